@@ -85,14 +85,17 @@ func (e *endpoint) members() (*wirepb.MembersResponse, error) {
 	return wirepb.NewClusterClient(e.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
 }
 
-// takeAnnounced takes the list that a node sent unasked, if there is one.
+// takeAnnounced takes the list that a node sent unasked, if there is one. A node that is missing from its own list
+// is leaving or still catching up, and that list would only lead the client away from a proxy that works.
 func (r *router) takeAnnounced(from *endpoint, list *wirepb.MembersResponse) {
-	if list == nil {
+	if list == nil || ownRecord(list) < 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	from.health.nodeID = list.NodeId // no answer may have named it yet, and a proxy or alias must count as that member
+	if from.health.nodeID == "" { // no answer has named it yet, and a proxy or alias must count as that member
+		from.health.nodeID = list.NodeId
+	}
 	r.take(list)
 }
 

@@ -461,3 +461,19 @@ func TestAWaitingClientOutlivesAReplacementOfAllNodesWithinSeconds(t *testing.T)
 		})
 	}
 }
+
+func TestAnAnnouncementDoesNotLeadAClientAwayFromItsMappedPort(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		c, err := client.Dial(client.Config{Endpoints: []string{"mapped:1"}, As: "w1", Dialer: func(ctx context.Context, _ string) (net.Conn, error) {
+			return cluster.Dial(ctx, cluster.Addr(0))
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+		writeOnce(t, c)
+		endpointsAre(t, c, "mapped:1")
+	})
+}

@@ -307,7 +307,7 @@ func (w *Watch) stream(ep *endpoint, failures *int) error {
 			break
 		}
 		ep.heardWatch(resp)
-		ep.c.routes.takeAnnounced(ep, resp.GetBookmark().GetMembers())
+		ep.c.routes.takeAnnounced(ep, resp.Members)
 		if resp.GetOpened() != nil {
 			*failures, patience = 0, watchSilence
 			w.b.c.routes.answered(ep, resp.GetOpened().NodeId, nil)

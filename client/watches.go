@@ -162,7 +162,7 @@ func (a *watches) receive(ctx context.Context) {
 		}
 		silence.Reset(watchSilence)
 		a.ep.heardWatch(resp)
-		a.ep.c.routes.takeAnnounced(a.ep, resp.Message.GetBookmark().GetMembers())
+		a.ep.c.routes.takeAnnounced(a.ep, resp.Message.GetMembers())
 		a.deliver(resp)
 	}
 }

@@ -9270,7 +9270,7 @@ type SessionResponse struct {
 	// id 0, only to a client that said packs: calls of this session wait for a slow link between the nodes, which is making
 	// progress. The node repeats this several times a second, and extends their timeouts meanwhile.
 	Forwarding bool `protobuf:"varint,22,opt,name=forwarding,proto3" json:"forwarding,omitempty"`
-	// id 0, only to a client that said packs: with packs, and whenever a node joins, leaves or moves.
+	// id 0, only to a client that said packs: in the first answer, and whenever a node joins, leaves or moves.
 	// It holds only cluster_id, node_id, applied, and the id and grpc_addr of each member.
 	Members       *MembersResponse `protobuf:"bytes,23,opt,name=members,proto3" json:"members,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -9615,8 +9615,9 @@ type WatchResponse struct {
 	//	*WatchResponse_Bookmark
 	//	*WatchResponse_Cut
 	Message       isWatchResponse_Message `protobuf_oneof:"message"`
-	Live          bool                    `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"` // there is no more by now: the watch may go on in Watches
-	Mark          *pb.Mark                `protobuf:"bytes,8,opt,name=mark,proto3" json:"mark,omitempty"`  // of entry
+	Live          bool                    `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`      // there is no more by now: the watch may go on in Watches
+	Mark          *pb.Mark                `protobuf:"bytes,8,opt,name=mark,proto3" json:"mark,omitempty"`       // of entry
+	Members       *MembersResponse        `protobuf:"bytes,9,opt,name=members,proto3" json:"members,omitempty"` // as in SessionResponse: with opened, and with an extra bookmark at each change
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9722,6 +9723,13 @@ func (x *WatchResponse) GetLive() bool {
 func (x *WatchResponse) GetMark() *pb.Mark {
 	if x != nil {
 		return x.Mark
+	}
+	return nil
+}
+
+func (x *WatchResponse) GetMembers() *MembersResponse {
+	if x != nil {
+		return x.Members
 	}
 	return nil
 }
@@ -10101,8 +10109,7 @@ func (x *WatchEvent) GetMark() *pb.Mark {
 
 type Bookmark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"`        // nothing up to it is missing
-	Members       *MembersResponse       `protobuf:"bytes,2,opt,name=members,proto3" json:"members,omitempty"` // as in SessionResponse; each change of the members causes a bookmark
+	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10142,13 +10149,6 @@ func (x *Bookmark) GetRev() uint64 {
 		return x.Rev
 	}
 	return 0
-}
-
-func (x *Bookmark) GetMembers() *MembersResponse {
-	if x != nil {
-		return x.Members
-	}
-	return nil
 }
 
 type ExportRequest struct {
@@ -14073,7 +14073,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\vincarnation\x18\b \x01(\tR\vincarnation\x12\x1c\n" +
 	"\texecution\x18\n" +
 	" \x01(\tR\texecutionB\a\n" +
-	"\x05start\"\x9f\x03\n" +
+	"\x05start\"\xd8\x03\n" +
 	"\rWatchResponse\x123\n" +
 	"\x06opened\x18\x01 \x01(\v2\x19.raftboard.v1.WatchOpenedH\x00R\x06opened\x121\n" +
 	"\x05entry\x18\x02 \x01(\v2\x19.raftboard.board.v1.EntryH\x00R\x05entry\x12>\n" +
@@ -14082,7 +14082,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\bbookmark\x18\x05 \x01(\v2\x16.raftboard.v1.BookmarkH\x00R\bbookmark\x12.\n" +
 	"\x03cut\x18\x06 \x01(\v2\x1a.raftboard.board.v1.ResultH\x00R\x03cut\x12\x12\n" +
 	"\x04live\x18\a \x01(\bR\x04live\x12,\n" +
-	"\x04mark\x18\b \x01(\v2\x18.raftboard.board.v1.MarkR\x04markB\t\n" +
+	"\x04mark\x18\b \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\x127\n" +
+	"\amembers\x18\t \x01(\v2\x1d.raftboard.v1.MembersResponseR\amembersB\t\n" +
 	"\amessage\"R\n" +
 	"\x0eWatchesRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x120\n" +
@@ -14105,10 +14106,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05entry\x18\x02 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x1d\n" +
 	"\n" +
 	"value_gone\x18\x03 \x01(\bR\tvalueGone\x12,\n" +
-	"\x04mark\x18\x04 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"U\n" +
+	"\x04mark\x18\x04 \x01(\v2\x18.raftboard.board.v1.MarkR\x04mark\"\x1c\n" +
 	"\bBookmark\x12\x10\n" +
-	"\x03rev\x18\x01 \x01(\x04R\x03rev\x127\n" +
-	"\amembers\x18\x02 \x01(\v2\x1d.raftboard.v1.MembersResponseR\amembers\"]\n" +
+	"\x03rev\x18\x01 \x01(\x04R\x03rev\"]\n" +
 	"\rExportRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12\x14\n" +
@@ -14907,13 +14907,13 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	109, // 232: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
 	157, // 233: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
 	185, // 234: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	101, // 235: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	102, // 236: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	108, // 237: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	221, // 238: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	212, // 239: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	185, // 240: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	138, // 241: raftboard.v1.Bookmark.members:type_name -> raftboard.v1.MembersResponse
+	138, // 235: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	101, // 236: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	102, // 237: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	108, // 238: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	221, // 239: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	212, // 240: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	185, // 241: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
 	112, // 242: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
 	113, // 243: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
 	114, // 244: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/testing/planted"
@@ -121,7 +122,9 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 		case answer := <-c.answers:
 			c.finish(answer)
 		case <-c.membersChanged:
-			c.ready = append(c.ready, &wirepb.SessionResponse{Members: c.members()})
+			if list := c.members(); list != nil {
+				c.ready = append(c.ready, &wirepb.SessionResponse{Members: list})
+			}
 		case <-c.asks.wake:
 		case <-c.asks.late.C:
 			c.waitForLink()
@@ -157,10 +160,14 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 	return nil
 }
 
-// members returns the nodes' addresses, and makes the main loop wake at their next change.
+// members returns the nodes' addresses unless the caller's token has ended, and makes the main loop wake at their next change.
 func (c *session) members() *wirepb.MembersResponse {
 	roster := c.Member.Roster()
 	c.membersChanged = roster.Outdated
+	n, token := c.Member.Node.Load(), c.actor.GetCredential()
+	if n == nil || token != "" && board.CredentialByID(n.View().Cluster(), token) == nil {
+		return nil
+	}
 	return roster.List
 }
 
@@ -274,8 +281,11 @@ func saidBy(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *strin
 // takeAll starts the calls of one message.
 func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, leaving bool) {
 	if request.Packs {
-		c.packs = true
-		c.ready = append(c.ready, &wirepb.SessionResponse{Packs: true, Members: c.members()})
+		answer := &wirepb.SessionResponse{Packs: true}
+		if !c.packs { // later greetings are pings on a crowded link
+			answer.Members = c.members()
+		}
+		c.packs, c.ready = true, append(c.ready, answer)
 	}
 	now := time.Now()
 	c.take(ctx, now, request, leaving)

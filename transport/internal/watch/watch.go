@@ -61,8 +61,9 @@ type watch struct {
 	values  bool
 
 	incarnation string
-	next        uint64         // the lowest rev not yet read
-	roster      *member.Roster // of the last bookmark
+	next        uint64 // the lowest rev not yet read
+
+	roster *member.Roster // the watcher hears when this one is outdated
 
 	send   func(context.Context, *Sending) error
 	cursor atomic.Uint64 // the lowest rev the stream has not taken
@@ -218,7 +219,7 @@ func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.Watch
 func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.hub.Member.Self.Id,
 		Unmatched: w.query.Unmatched()}
-	if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Opened{Opened: opened}}); cut != nil {
+	if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Opened{Opened: opened}, Members: w.roster.List}); cut != nil {
 		return cut
 	}
 	if w.request.GetSnapshot() {
@@ -230,7 +231,7 @@ func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 		return cut
 	}
 	w.subscribe()
-	if cut := w.put(ctx, w.bookmark()); cut != nil {
+	if cut := w.put(ctx, bookmark(w.next-1)); cut != nil {
 		return cut
 	}
 	return w.follow(ctx)
@@ -264,12 +265,12 @@ func (w *watch) follow(ctx context.Context) *boardpb.Result {
 				return cut
 			}
 		case <-idle.C:
-			if cut := w.put(ctx, w.bookmark()); cut != nil {
+			if cut := w.put(ctx, bookmark(w.next-1)); cut != nil {
 				return cut
 			}
 			idle.Reset(bookmarkEvery)
 		case <-w.roster.Outdated:
-			if cut := w.put(ctx, w.bookmark()); cut != nil {
+			if cut := w.announceMembers(ctx); cut != nil {
 				return cut
 			}
 		case <-age.C:
@@ -280,6 +281,14 @@ func (w *watch) follow(ctx context.Context) *boardpb.Result {
 			return nil
 		}
 	}
+}
+
+// announceMembers sends the new roster with a bookmark, which clients of every release expect at any time.
+func (w *watch) announceMembers(ctx context.Context) *boardpb.Result {
+	w.roster = w.hub.Member.Roster()
+	m := bookmark(w.next - 1)
+	m.Members = w.roster.List
+	return w.put(ctx, m)
 }
 
 // subscribe is where a watcher that is pushed to would be added to the list, when the history is
@@ -455,10 +464,8 @@ func (w *watch) cut(code boardpb.Code, message string) *boardpb.Result {
 	return r
 }
 
-func (w *watch) bookmark() *wirepb.WatchResponse {
-	w.roster = w.hub.Member.Roster()
-	return &wirepb.WatchResponse{Live: true,
-		Message: &wirepb.WatchResponse_Bookmark{Bookmark: &wirepb.Bookmark{Rev: w.next - 1, Members: w.roster.List}}}
+func bookmark(rev uint64) *wirepb.WatchResponse {
+	return &wirepb.WatchResponse{Live: true, Message: &wirepb.WatchResponse_Bookmark{Bookmark: &wirepb.Bookmark{Rev: rev}}}
 }
 
 func cutOf(why *boardpb.Result) *wirepb.WatchResponse {
