@@ -11,7 +11,7 @@ export const fingerprint = (pem: string) => sha256(Buffer.from(pem.replace(/----
 const sha256 = (data: Buffer) => createHash("sha256").update(data).digest();
 const read = (file: string) => readFileSync(file, "utf8").trim();
 const pinsIn = (file: string) => certificates(read(file)).map(fingerprint);
-const isLoopback = (url: URL) => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
+export const isLoopback = (url: URL) => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
 
 interface Login {
   origin: string;
@@ -68,6 +68,10 @@ export class Access {
     this.#load();
     const plain = this.urls.find((one) => one.protocol === "http:" && (needsTls || (this.token && !isLoopback(one))));
     if (plain) throw new Error(`${plain.origin} does not use TLS: write https, or leave out the login, token and certificates`);
+  }
+
+  get tokenFile(): string | undefined {
+    return this.#files.token;
   }
 
   /** Takes up files that were replaced. */

@@ -14,6 +14,8 @@ export interface Exchange {
   /** For so long it may be silent anyway, if it answers other requests. */
   waitMs?: number;
   signal?: AbortSignal;
+  /** The wait for the answer keeps no process alive, and sends no other requests. */
+  inBackground?: boolean;
   /** Is set once the request may have reached the node. */
   sent?: boolean;
 }
@@ -28,30 +30,61 @@ export class Silence extends Error {}
 const MAX_UNVERIFIED_BYTES = 1 << 20;
 
 export class Endpoint {
+  /** As the cluster lists the node. */
+  ownOrigin = "";
+  /** Of the list of members that it has sent last. */
+  membersVersion = "none";
   readonly #transport: typeof http | typeof https;
   readonly #agent: http.Agent;
   #probe: Promise<unknown> | undefined;
+  #showsCluster = false;
 
+  /** A learned URL has the `clusterId` that its server must show. */
   constructor(
     readonly url: URL,
     private readonly access: Access,
+    private readonly clusterId?: string,
   ) {
     this.#transport = url.protocol === "https:" ? https : http;
     // Idle connections keep no process alive, and end before a node would close them.
     this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: 30_000 });
   }
 
+  get isLearned(): boolean {
+    return this.clusterId !== undefined;
+  }
+
   async send(exchange: Exchange): Promise<Reply> {
+    await this.verify(exchange);
+    exchange.signal?.throwIfAborted();
+    return this.#run(exchange, this.#trust());
+  }
+
+  /** Throws unless the server may get the token. */
+  async verify({ patienceMs, signal }: Pick<Exchange, "patienceMs" | "signal">): Promise<void> {
     const { access } = this;
+    const asking = { method: "GET", patienceMs, signal };
     if (access.pin && !access.tls.ca) {
       // Nothing vouches for this connection, so it carries no credential, and only the pinned certificate counts.
-      const asking = { method: "GET", target: "/ca.crt", patienceMs: exchange.patienceMs, signal: exchange.signal };
-      const { status, body } = await this.#run(asking, { agent: false, rejectUnauthorized: false }, MAX_UNVERIFIED_BYTES);
+      const unverified = { agent: false, rejectUnauthorized: false };
+      const { status, body } = await this.#run({ ...asking, target: "/ca.crt" }, unverified, MAX_UNVERIFIED_BYTES);
       if (status >= 500 || status === 429) throw new Error(`GET /ca.crt got the answer ${status}`);
       access.tls.ca ??= certificates(body.toString()).find((one) => fingerprint(one) === access.pin);
       if (!access.tls.ca) throw new WrongServer("it lacks the authority of the login string");
     }
-    return this.#run(exchange, { agent: this.#agent, rejectUnauthorized: true, allowPartialTrustChain: true, ...access.tls });
+    if (this.isLearned && !this.#showsCluster) {
+      const { status, body } = await this.#run({ ...asking, target: "/v1/cluster/id" }, this.#trust(), MAX_UNVERIFIED_BYTES);
+      this.#showsCluster = status === 200 && JSON.parse(body.toString())?.cluster_id === this.clusterId;
+      if (!this.#showsCluster) throw new Error("it does not show the ID of this cluster");
+    }
+  }
+
+  readonly #forgetCluster = () => {
+    this.#showsCluster = false;
+  };
+
+  #trust(): https.RequestOptions {
+    return { agent: this.#agent, rejectUnauthorized: true, allowPartialTrustChain: true, ...this.access.tls };
   }
 
   closeIdle(): void {
@@ -71,11 +104,18 @@ export class Endpoint {
       await new Promise(setImmediate); // After a busy spell of this process, timers run before the answer is read.
       if (over || received > before) return;
       if (!exchange.sent || now() > waitsUntil + patienceMs / 2) return abort(new Silence("it did not answer in time"));
+      if (exchange.inBackground) return;
       const asking = { method: "GET", target: "/v1/whoami", headers: authorization ? { authorization } : undefined, patienceMs };
       this.#probe ??= this.send(asking).finally(() => (this.#probe = undefined));
       return this.#probe.catch(abort);
     }, patienceMs);
     signal?.addEventListener("abort", abort);
+    if (exchange.inBackground) watchdog.unref();
+    request.on("socket", (socket) => {
+      if (exchange.inBackground) socket.unref();
+      // Another cluster can take over the address only after the node's connections have closed.
+      if (!request.reusedSocket) socket.once("close", this.#forgetCluster);
+    });
 
     return new Promise<Reply>((resolve, reject) => {
       const [ready, connected] = [this.#transport === https ? "secureConnect" : "connect", () => (exchange.sent = true)];

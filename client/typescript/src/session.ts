@@ -2,13 +2,16 @@
 import { randomBytes } from "node:crypto";
 import { userInfo } from "node:os";
 import { Access, setting } from "./access.js";
-import { Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
+import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
 import { failure, RaftboardError } from "./errors.js";
 import { decode, encode } from "./json.js";
+import { Members } from "./members.js";
 import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
 
 const FIRST_TRY_MS = 2000;
+/** A call that fails for longer says so while it goes on. */
+const QUIET_MS = 10_000;
 const MAX_BODY_BYTES = 4 << 20;
 const MAX_IN_FLIGHT = 64;
 const SLOWEST_BYTES_PER_MS = 20;
@@ -39,6 +42,8 @@ export const PARTING: Call = { timeoutMs: 3000, persists: () => false };
 
 export const randomName = () => randomBytes(12).toString("hex");
 
+const printWarning = (message: string) => console.error(`raftboard: ${message}`);
+
 export class Session {
   readonly access: Access;
   readonly board: string;
@@ -47,7 +52,7 @@ export class Session {
   incarnation: string | undefined;
   rev = 0;
   readonly #name: string | undefined;
-  readonly #endpoints: Endpoint[]; // The first is in use.
+  readonly #members: Members;
   readonly #lanes: Lane[] = [];
   readonly #turns = new Turns(MAX_IN_FLIGHT);
   readonly #warnedAt = new Map<string, number>();
@@ -60,11 +65,18 @@ export class Session {
     this.board = options.board ?? setting("BOARD") ?? "default";
     this.timeoutMs = options.timeoutMs ?? milliseconds(setting("TIMEOUT") ?? "10s");
     if (!(this.timeoutMs > 0)) throw new RangeError("give timeoutMs a positive number, or RAFTBOARD_TIMEOUT a duration such as 30s");
-    this.warn = options.warn ?? ((message) => console.error(`raftboard: ${message}`));
+    this.warn = options.warn ?? printWarning;
     if (!(options.url || options.board || options.profile || options.login)) this.incarnation = setting("INCARNATION");
     const stated = options.as ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
     this.#name = stated ?? (this.access.token || this.access.tls.cert ? undefined : systemUser());
-    this.#endpoints = this.access.urls.map((url) => new Endpoint(url, this.access));
+    this.#members = new Members(this.access, new WeakRef(this), this.warn);
+  }
+
+  credentials(): Record<string, string> {
+    const headers: Record<string, string> = {};
+    if (this.access.token) headers.authorization = `Bearer ${this.access.token}`;
+    if (this.#name) headers["raftboard-as"] = this.#name;
+    return headers;
   }
 
   /** Warns at most once a minute about one subject. */
@@ -103,7 +115,7 @@ export class Session {
 
   async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
     const { body, signal, timeoutMs = this.timeoutMs } = call;
-    const [endpoints, onBoard, target] = [this.#endpoints, !path.startsWith("/"), this.#target(path, call)];
+    const [endpoints, onBoard, target] = [this.#members.endpoints, !path.startsWith("/"), this.#target(path, call)];
     const waitMs = (call.waitMs ?? 0) + (body?.length ?? 0) / SLOWEST_BYTES_PER_MS;
     const firstTryMs = Math.min(call.urgentMs ?? Infinity, FIRST_TRY_MS, timeoutMs / endpoints.length);
     const causes = new Map<Endpoint, NodeJS.ErrnoException>();
@@ -115,11 +127,13 @@ export class Session {
       const patienceMs = Math.max(Math.min(firstTryMs * 2 ** Math.min(silences, 4), leftMs), Math.min(firstTryMs, 500));
       // Only an answer that arrives before this try ends can show that nothing was done.
       const headers = this.#headers(call, onBoard, waitMs + patienceMs * 0.6);
+      headers["raftboard-known-members"] = endpoint.membersVersion;
       const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal };
       let cause: Error;
       try {
         const reply = await endpoint.send(exchange);
         const answer = parse(reply, call);
+        this.#members.note(endpoint, reply.headers["raftboard-members"] as string | undefined);
         if (reply.status < 500) this.#answeredAt = now();
         if (onBoard) await this.#note(reply, call, seenRev);
         if (reply.status < 300) return answer;
@@ -147,16 +161,16 @@ export class Session {
         if (refusal.code !== "unauthenticated" || !this.access.origin) throw cause;
         throw new RaftboardError({ ...refusal, hint: `the token comes from ${this.access.origin}: log in with a new string` });
       }
+      if (!this.#answeredAt && cause instanceof WrongServer) await this.#members.checkSpares();
       if (!this.#answeredAt && !inDoubt && endpoints.every((one) => causes.get(one) instanceof WrongServer)) {
         throw failure("bad_request", describe(causes), "check the URLs, and the login or cacert", { field: "url" });
       }
-      if (!limited && endpoints[0] === endpoint) {
-        endpoint.closeIdle();
-        endpoints.push(...endpoints.splice(0, 1));
-      }
+      if (!limited) this.#members.moveOn(endpoint);
       if (now() >= began + waited + timeoutMs && (tries >= endpoints.length || leftMs < 0)) {
         if (!call.persists?.()) throw limited && !inDoubt ? cause : this.#unavailable(causes, inDoubt, call);
-        this.warnSeldom("outage", `${describe(causes)}; the client keeps trying`);
+      }
+      if (tries >= endpoints.length && now() >= began + waited + Math.min(timeoutMs, QUIET_MS)) {
+        this.warnSeldom("outage", `${describe(causes)}; the client keeps trying${refusal ? "" : `; ${this.#remedy()}`}`);
       }
       const askedMs = limited ? Math.min(refusal.retry_after_ms ?? 0, timeoutMs) : 0;
       if (limited || tries % endpoints.length === 0) await pause(askedMs + backoff(tries / endpoints.length - 1), signal);
@@ -164,9 +178,14 @@ export class Session {
   }
 
   #unavailable(causes: Map<Endpoint, Error>, inDoubt: boolean, call: Call): RaftboardError {
-    if (!inDoubt) return failure("unavailable", describe(causes), "nothing was done: check that the nodes run", { proposed: "no" });
+    if (!inDoubt) return failure("unavailable", describe(causes), `nothing was done: ${this.#remedy()}`, { proposed: "no" });
     const hint = "a try may have been done: read first, or repeat the call with details.idempotency_key as its idempotencyKey";
     return failure("unavailable", describe(causes), hint, { proposed: "unknown", idempotency_key: call.idempotencyKey });
+  }
+
+  #remedy(): string {
+    const renewal = this.access.origin ? "log in with a new string from `raftboard invite NAME`" : "give the new URLs";
+    return `check that the nodes run; if all were replaced, ${renewal}`;
   }
 
   #target(path: string, call: Call): string {
@@ -179,9 +198,8 @@ export class Session {
   #headers(call: Call, onBoard: boolean, leaderWaitMs: number): Record<string, string> {
     const all = Object.entries({
       "user-agent": "raftboard-typescript",
-      authorization: this.access.token && `Bearer ${this.access.token}`,
+      ...this.credentials(),
       "idempotency-key": call.idempotencyKey,
-      "raftboard-as": this.#name,
       "raftboard-incarnation": onBoard ? this.incarnation : "",
       "raftboard-leader-wait-ms": String(Math.ceil(leaderWaitMs)),
       ...call.headers,
@@ -209,7 +227,7 @@ export class Session {
   async close(): Promise<void> {
     const names = this.#lanes.splice(0).flatMap((lane) => (this.#crowded && !lane.unanswered ? lane.name : []));
     while (names.length) await this.send("POST", "lanes/forget", { body: { lanes: names.splice(0, 256) }, idempotencyKey: "" });
-    for (const endpoint of this.#endpoints) endpoint.closeIdle();
+    this.#members.close();
   }
 }
 

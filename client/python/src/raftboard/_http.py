@@ -1,6 +1,7 @@
 """HTTP/1.1 over kept-alive connections, since the standard library has no client for asyncio."""
 
 import asyncio
+import json
 import ssl
 from urllib.parse import SplitResult
 
@@ -24,14 +25,22 @@ class ClientRefused(OSError):
         return f"it refused the client's certificate, or wants one: {self.args[0]}"
 
 
-class Node:
-    """The connections to one URL."""
+def port_of(url: SplitResult) -> int:
+    return url.port or (443 if url.scheme == "https" else 80)
 
-    def __init__(self, url: SplitResult, config: Config) -> None:
+
+class Node:
+    """The connections to one URL. A learned URL has the `cluster_id` that its server must show."""
+
+    def __init__(self, url: SplitResult, config: Config, cluster_id: str = "") -> None:
         self.url = url
+        self.own_url: SplitResult | None = None  # As the cluster lists the node.
+        self.members_version = "none"  # Of the list of members that it has sent last.
+        self.is_learned = bool(cluster_id)
+        self._cluster_id = cluster_id
         self._tls = config.tls if url.scheme == "https" else None
         server_name = (config.server_name or url.hostname) if self._tls else None
-        self.dialer = Dialer(url.hostname or "", url.port or (443 if self._tls else 80), server_name)
+        self.dialer = Dialer(url.hostname or "", port_of(url), server_name)
         self._busy: set[Connection] = set()
         self._idle: dict[Connection, asyncio.TimerHandle] = {}
         self.heard_at = self._transfer_moved_at = self._looked_at = 0.0
@@ -45,7 +54,23 @@ class Node:
                 return connection
         if isinstance(self._tls, PinnedTLS) and not self._tls.authority:
             self._tls.offer(await self._fetch_authorities())
-        return await self._open(self._tls.context() if self._tls else None)
+        connection = await self._open(self._tls.context() if self._tls else None)
+        if self.is_learned:
+            await self._check_cluster(connection)
+        return connection
+
+    async def _check_cluster(self, connection: Connection) -> None:
+        """Another cluster may take over an address at any time, so each connection asks before it carries a token."""
+        allowed, connection.bytes_left = connection.bytes_left, MAX_UNVERIFIED_BYTES
+        response = await self._round_trip(connection, "GET", "/v1/cluster/id", {}, b"")
+        connection.bytes_left = allowed
+        try:
+            shown = json.loads(response.body)["cluster_id"]
+        except (ValueError, LookupError, TypeError):
+            shown = None
+        if shown != self._cluster_id:
+            connection.transport.abort()
+            raise ConnectionError("it does not show the ID of this cluster")
 
     async def _fetch_authorities(self) -> bytes:
         """Nothing vouches for this connection, so it carries no credential and is never used again."""
@@ -85,10 +110,13 @@ class Node:
         self.heard_at = now()
         if connection.is_large:
             self._transfer_moved_at = self.heard_at
+        self.keep_idle(connection)
+        return response
+
+    def keep_idle(self, connection: Connection) -> None:
         self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_TIME, self._drop, connection)
         if len(self._idle) > MAX_IDLE:
             self._drop(connection)
-        return response
 
     async def _round_trip(
         self, connection: Connection, method: str, target: str, headers: dict[str, str], body: bytes

@@ -21,6 +21,7 @@ from ._grants import announced_leases, restore_values
 from ._http import ClientRefused, Node
 from ._journal import Journal
 from ._lanes import Lane
+from ._members import Members
 from ._origin import item_behind, job_behind
 from ._pin import check_cluster
 from ._progress import Try
@@ -38,6 +39,7 @@ LANES_PER_REQUEST = 256
 AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
 RENEST_TIME = 60.0
 WARN_EVERY = 60.0
+QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goes on.
 
 # A node gives these answers without looking up the idempotency key, so an earlier try may have run.
 _HIDES_EARLIER_TRIES = ("unauthenticated", "reset", "internal")
@@ -99,7 +101,7 @@ class Session:
         self.incarnation = incarnation
         self.token = config.token
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
-        self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
+        self.members = Members(config, self.credentials)
         self.slots: dict[object, int] = {}  # Of each worker that runs.
         self.phases_read: dict[str, int] = {}
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
@@ -119,6 +121,10 @@ class Session:
         self._answered = 0.0
         self._calls = asyncio.Semaphore(MAX_IN_FLIGHT)
         self._renewals = asyncio.Semaphore(MAX_IN_FLIGHT)  # A burst of calls must not cost a lease.
+
+    @property
+    def nodes(self) -> list[Node]:
+        return self.members.nodes
 
     async def send(self, request: Request) -> Object:
         """Return an answer or an outcome such as a conflict, and raise a refusal."""
@@ -230,12 +236,6 @@ class Session:
             self._next_warning = now() + WARN_EVERY
             log.warning("%s: %s; calls keep trying until their timeout", node.url.geturl(), cause)
 
-    def move_on(self, failed: Node) -> None:
-        failed.close_idle()
-        failed.dialer.last_way = ""
-        self.nodes.remove(failed)
-        self.nodes.append(failed)
-
     def clean_up(self, work: Coro[None]) -> Future[None]:
         future = self.engine.clean_up(work)
         self._cleanups.add(future)
@@ -256,8 +256,7 @@ class Session:
                 for start in range(0, len(names), LANES_PER_REQUEST):
                     body = encode({"lanes": names[start : start + LANES_PER_REQUEST]})
                     await self.send(Request("POST", "lanes/forget", body, key=""))
-        for node in self.nodes:
-            node.close_idle()
+        await self.members.close()
 
 
 class Call:
@@ -306,6 +305,7 @@ class Call:
 
     async def _try_nodes(self) -> Object:
         session, tries, timeouts = self.session, 0, 0
+        began = now()
         answer: Object = {}
         without_store: dict[Node, Object] = {}
         while now() < self.deadline and not self._misconfigured():
@@ -320,7 +320,11 @@ class Call:
                 timeouts += isinstance(error, TimeoutError)
                 if pause and isinstance(error, Throttled):
                     pause += error.retry_after
-                session.move_on(node)
+                session.members.move_on(node)
+                if self._misconfigured():
+                    await session.members.await_spares()
+                elif rounds and began + QUIET_TIME < now() < self.deadline:
+                    session.warn_of_outage(node, str(error) or "no answer")
             else:
                 code = answer.get("code")
                 if code and self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
@@ -335,14 +339,14 @@ class Call:
                 if code == "limit_requests":
                     pause = answer.get("retry_after_ms", 0) / 1000 + backoff(tries)
                 elif code in ("unavailable", "read_timeout", "slow_reader"):
-                    session.move_on(node)
+                    session.members.move_on(node)
                     if rounds and answer.get("field") in ("majority", "replay"):  # No other node has done better.
                         session.warn_of_outage(node, answer["message"])
                 elif code == "store_unavailable" and node not in without_store:  # Another node may reach it.
                     without_store[node] = answer
-                    if len(without_store) == len(session.nodes):  # The cluster has no store only if all say so.
+                    if len(without_store) >= len(session.nodes):  # The cluster has no store only if all say so.
                         return min(without_store.values(), key=lambda said: said.get("field") == "no_store")
-                    session.move_on(node)
+                    session.members.move_on(node)
                 elif self.in_doubt and (code in _HIDES_EARLIER_TRIES or answer.get("field") == "proxy"):
                     break
                 else:
@@ -371,6 +375,7 @@ class Call:
         # Only an answer that arrives before this try ends can show that nothing was done.
         leader_wait = min(request.wait + patience * 0.6, 24 * 3600)
         self.headers["Raftboard-Leader-Wait-Ms"] = str(round(leader_wait * 1000))
+        self.headers["Raftboard-Known-Members"] = node.members_version
         self.unanswered += 1
         sent = now()
         try:
@@ -386,6 +391,7 @@ class Call:
             self.wait_left -= waited
             self.deadline += waited
             self._excuse(attempt)
+        self.session.members.note(node, response.headers.get("raftboard-members"))
         self.session.window.note(request.kind, len(request.body), len(response.body), now() - sent)
         if request.kind == "claim":
             restore_values(answer, response.body)
@@ -432,7 +438,8 @@ class Call:
             message = f"the outcome is unknown, because a try may have been done: {message}"
             hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
             return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
-        step = "check that the nodes run, and repeat it"
+        remedy = "log in with a new string from `raftboard invite NAME`" if origin else "give the new URLs"
+        step = f"check that the nodes run, and repeat it; if all were replaced, {remedy}"
         if any(isinstance(cause, ClientRefused) for cause in self.causes.values()):
             step = "check that cert has not expired, and that an authority which the nodes trust has issued it"
         elif any(isinstance(cause, Throttled) for cause in self.causes.values()):

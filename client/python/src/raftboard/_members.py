@@ -1,0 +1,170 @@
+"""Follows the cluster while its nodes are replaced. All but the constructor runs on the engine."""
+
+import asyncio
+import contextvars
+import json
+import weakref
+from collections.abc import Callable
+from contextlib import suppress
+from urllib.parse import SplitResult, urlencode
+
+from ._config import Config, is_loopback, parse_urls
+from ._engine import backoff
+from ._http import Node, port_of
+from ._node_files import NodeFiles
+
+WATCH_AFTER = 0.5  # A program that ends sooner opens no connection for the watch.
+WATCH_TIME = 25.0
+CONNECT_TIME = 5.0
+PAUSE = 1.0
+
+
+class Members:
+    """The URLs that calls try: all configured ones, and the learned ones at which the cluster has answered.
+
+    A learned URL is a spare until a node fails. It is then checked in the background, so that an address which
+    this machine cannot reach costs a call no time.
+    """
+
+    def __init__(self, config: Config, credentials: Callable[[], dict[str, str]]) -> None:
+        self._config = config
+        self._credentials = weakref.WeakMethod(credentials)  # The watch must end with a client that nobody closes.
+        self._files = NodeFiles(config)
+        self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
+        self._cluster_id = config.token_cluster or ""
+        self._applied = 0
+        self._announced: list[SplitResult] = []
+        self._checks: dict[SplitResult, asyncio.Task[None]] = {}
+        self._watch: asyncio.Task[None] | None = None
+
+    def note(self, source: Node, announcement: str | bytes | None) -> None:
+        """Take the list of members that a node adds to an answer if the client does not know it yet."""
+        if announcement:
+            with suppress(ValueError, LookupError, TypeError):  # A damaged list must not cost the call its answer.
+                self._learn(source, announcement)
+        is_watching = self._watch and not self._watch.done()
+        if self._announced and not is_watching:
+            # The caller's context may hold its job, and thereby the client.
+            self._watch = asyncio.create_task(self._watch_for_changes(), context=contextvars.Context())
+
+    def _learn(self, source: Node, announcement: str | bytes) -> None:
+        listed = json.loads(announcement)
+        source.members_version = listed["version"]
+        own_url = parse_urls([listed["url"]])[0]
+        if port_of(own_url) != port_of(source.url):  # Whoever names a proxy or a tunnel wants calls to go through it.
+            return
+        self._cluster_id = self._cluster_id or listed["cluster_id"]
+        if listed["cluster_id"] != self._cluster_id:
+            return
+        source.own_url = own_url
+        if listed["applied"] < self._applied:
+            return
+        self._applied = listed["applied"]
+        self._announced = usable_urls(self._config, listed["urls"], from_afar=not _on_loopback(source.url))
+        for node in self.nodes.copy():
+            if node.is_learned and node.url not in self._announced and node is not source:
+                self.nodes.remove(node)
+                node.close_idle()
+        self._files.save(self._cluster_id, [url.geturl() for url in self._announced])
+
+    def move_on(self, failed: Node) -> None:
+        failed.close_idle()
+        failed.dialer.last_way = ""
+        if failed in self.nodes:
+            self.nodes.remove(failed)
+            self.nodes.append(failed)
+        self._check_spares()
+
+    def _check_spares(self) -> None:
+        urls = self._announced.copy()
+        for cluster_id, saved in self._files.read():
+            self._cluster_id = self._cluster_id or cluster_id
+            if cluster_id == self._cluster_id:
+                urls += usable_urls(self._config, saved, from_afar=False)
+        for url in urls:
+            is_in_use = any(url in (node.url, node.own_url) for node in self.nodes)
+            if not is_in_use and url not in self._checks:
+                self._checks[url] = asyncio.create_task(self._check(url))
+
+    async def _check(self, url: SplitResult) -> None:
+        node = Node(url, self._config, self._cluster_id)
+        try:
+            async with asyncio.timeout(CONNECT_TIME):
+                node.keep_idle(await node.connect())
+            self.nodes.insert(1, node)
+        except OSError:
+            await asyncio.sleep(PAUSE)  # Until then, other failed calls do not check it again.
+        finally:
+            del self._checks[url]
+
+    async def await_spares(self) -> None:
+        """Wait for the checks that are under way, before a call gives up early."""
+        if self._checks:
+            await asyncio.wait(list(self._checks.values()), timeout=PAUSE, return_when=asyncio.FIRST_COMPLETED)
+
+    async def _watch_for_changes(self) -> None:
+        """Without this, a client that makes no call while all nodes are replaced would lose the cluster."""
+        await asyncio.sleep(WATCH_AFTER)
+        failed: set[Node] = set()
+        rounds = 0
+        while headers := self._headers():
+            if failed.issuperset(self.nodes):
+                await asyncio.sleep(backoff(rounds) * CONNECT_TIME)
+                failed, rounds = set(), rounds + 1
+            node = next(node for node in self.nodes if node not in failed)
+            if await self._wait_at(node, headers):
+                rounds = 0
+            else:
+                failed.add(node)
+                self._check_spares()
+
+    def _headers(self) -> dict[str, str] | None:
+        credentials = self._credentials()
+        return credentials() if credentials else None
+
+    async def _wait_at(self, node: Node, headers: dict[str, str]) -> bool:
+        """Wait for a change, and tell whether this node will also know of the next one."""
+        known = node.members_version
+        query = urlencode({"version": known, "wait_ms": round(WATCH_TIME * 1000)})
+        try:
+            async with asyncio.timeout(CONNECT_TIME):
+                connection = await node.connect()
+            async with asyncio.timeout(WATCH_TIME + CONNECT_TIME):
+                response = await node.exchange(connection, "GET", f"/v1/cluster/members?{query}", headers, b"")
+        except OSError:
+            return False
+        if response.status != 200:
+            return False
+        self.note(node, response.body)
+        if node.members_version == known:  # A node that is stopping answers at once.
+            await asyncio.sleep(backoff(1))
+        return node.own_url in self._announced
+
+    async def close(self) -> None:
+        tasks = [task for task in (self._watch, *self._checks.values()) if task]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        self._checks = {url: check for url, check in self._checks.items() if not check.done()}
+        for node in self.nodes:
+            node.close_idle()
+
+
+def usable_urls(config: Config, texts: list[str], *, from_afar: bool) -> list[SplitResult]:
+    """Leave out the URLs that would be less safe than the configured ones, or mean something else on this machine."""
+    usable = []
+    for text in texts:
+        try:
+            url = parse_urls([text])[0]
+        except ValueError:
+            continue
+        keeps_trust = (url.scheme == "https") == bool(config.tls)
+        exposes_token = config.token and url.scheme == "http" and not _on_loopback(url)
+        is_foreign_loopback = from_afar and _on_loopback(url)
+        if keeps_trust and not exposes_token and not is_foreign_loopback:
+            usable.append(url)
+    return usable
+
+
+def _on_loopback(url: SplitResult) -> bool:
+    return is_loopback(url.hostname or "")

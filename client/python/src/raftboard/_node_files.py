@@ -1,0 +1,70 @@
+"""Files on this machine that know the cluster's nodes better than a client's settings do."""
+
+import json
+import os
+import secrets
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from ._config import Config, parse_urls, setting
+from ._engine import log
+from ._records import Object
+
+
+class NodeFiles:
+    """A file counts only if the client got its URLs from the same source. Other URLs may lead to another cluster."""
+
+    def __init__(self, config: Config) -> None:
+        self._configured = {url.geturl() for url in config.urls}
+        self._paths: list[Path] = []
+        self._learned: Path | None = None
+
+        of_worker = setting(None, "NODES_FILE")  # `raftboard work` keeps it current for its jobs.
+        if of_worker and any(map(self._are_configured, _texts(_read(Path(of_worker)), "inherited_urls"))):
+            self._paths.append(Path(of_worker))
+        if config.token_cluster:
+            profile = Path(config.token_file).with_name("profile.json")
+            if self._configured.intersection(_texts(_read(profile), "urls")):
+                self._learned = profile.with_name("learned-urls.json")
+                self._paths += [profile, self._learned]
+
+    def _are_configured(self, urls: str) -> bool:
+        try:
+            return {url.geturl() for url in parse_urls(urls)} == self._configured
+        except ValueError:
+            return False
+
+    def read(self) -> Iterator[tuple[str, list[str]]]:
+        """Yield the cluster's ID and the URLs that each file has now."""
+        for saved in map(_read, self._paths):
+            if saved.get("cluster_id"):
+                yield saved["cluster_id"], _texts(saved, "urls")
+
+    def save(self, cluster_id: str, urls: list[str]) -> None:
+        """Keep new URLs beside the saved login, so that a restarted program finds the cluster."""
+        if not self._learned or self._configured.issuperset(urls):
+            return
+        content = {"cluster_id": cluster_id, "urls": urls}
+        if _read(self._learned) == content:
+            return
+        draft = self._learned.with_suffix(f".{secrets.token_hex(4)}")
+        try:
+            draft.write_text(json.dumps(content))
+            os.replace(draft, self._learned)
+        except OSError as error:
+            log.warning("the cluster has new nodes, which cannot be saved (%s): run `raftboard login` again", error)
+            with suppress(OSError):
+                draft.unlink()
+
+
+def _read(path: Path) -> Object:
+    with suppress(OSError, ValueError):  # The configured URLs work without the file.
+        if isinstance(saved := json.loads(path.read_bytes()), dict):
+            return saved
+    return {}
+
+
+def _texts(saved: Object, name: str) -> list[str]:
+    values = saved.get(name)
+    return [value for value in values if isinstance(value, str)] if isinstance(values, list) else []

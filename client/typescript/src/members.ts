@@ -1,0 +1,165 @@
+// Follows the cluster while its nodes are replaced.
+import { setTimeout } from "node:timers/promises";
+import { type Access, isLoopback } from "./access.js";
+import { Endpoint } from "./endpoint.js";
+import { NodeFiles } from "./nodefiles.js";
+import { backoff, now } from "./time.js";
+
+/** A program that ends sooner opens no connection for the watch. */
+const WATCH_AFTER_MS = 500;
+const WATCH_MS = 25_000;
+const CONNECT_MS = 3000;
+const RECHECK_MS = 1000;
+
+/** What the watch needs of its session. */
+interface Owner {
+  credentials(): Record<string, string>;
+}
+
+const idle = (ms: number) => setTimeout(ms, undefined, { ref: false });
+
+/**
+ * The URLs that calls try: all configured ones, and the learned ones at which the cluster has answered.
+ *
+ * A learned URL is a spare until a node fails. It is then checked in the background, so that an address which this
+ * machine cannot reach costs a call no time.
+ */
+export class Members {
+  /** The first is in use. */
+  readonly endpoints: Endpoint[];
+  readonly #files: NodeFiles;
+  #clusterId: string | undefined;
+  #applied = 0;
+  #announced: string[] = [];
+  #checks: Promise<unknown> | undefined;
+  #nextCheckAt = 0;
+  #watch: AbortController | undefined;
+
+  /** The owner is weak, because the watch must end with a client that nobody closes. */
+  constructor(
+    private readonly access: Access,
+    private readonly owner: WeakRef<Owner>,
+    warn: (message: string) => void,
+  ) {
+    this.endpoints = access.urls.map((url) => new Endpoint(url, access));
+    this.#files = new NodeFiles(access, warn);
+    this.#clusterId = this.#files.clusterId;
+  }
+
+  /** Takes the list of members that a node adds to an answer if the client does not know it yet. */
+  note(source: Endpoint, announcement: string | undefined): void {
+    try {
+      if (announcement) this.#learn(source, announcement);
+    } catch {
+      // A damaged list must not cost the call its answer.
+    }
+    if (this.#watch || !this.#announced.length) return;
+    this.#watch = new AbortController();
+    void this.#watchForChanges(this.#watch.signal);
+  }
+
+  #learn(source: Endpoint, announcement: string): void {
+    const listed = JSON.parse(announcement);
+    source.membersVersion = listed.version;
+    const ownUrl = new URL(listed.url);
+    if (ownUrl.port !== source.url.port) return; // Whoever names a proxy or a tunnel wants calls to go through it.
+    this.#clusterId ||= listed.cluster_id;
+    if (listed.cluster_id !== this.#clusterId) return;
+    source.ownOrigin = ownUrl.origin;
+    if (listed.applied < this.#applied) return;
+    this.#applied = listed.applied;
+    this.#announced = usableOrigins(this.access, listed.urls, !isLoopback(source.url));
+    for (const endpoint of [...this.endpoints]) {
+      const hasLeft = endpoint.isLearned && !this.#announced.includes(endpoint.url.origin);
+      if (hasLeft && endpoint !== source) this.endpoints.splice(this.endpoints.indexOf(endpoint), 1);
+    }
+    this.#files.save(listed.cluster_id, this.#announced);
+  }
+
+  moveOn(failed: Endpoint): void {
+    if (this.endpoints[0] !== failed) return;
+    failed.closeIdle();
+    this.endpoints.push(...this.endpoints.splice(0, 1));
+    void this.checkSpares();
+  }
+
+  /** Ends when each spare has answered or failed. */
+  async checkSpares(): Promise<void> {
+    if (!this.#checks && now() >= this.#nextCheckAt) {
+      this.#nextCheckAt = now() + RECHECK_MS;
+      const checks = this.#spares().map(async (origin) => {
+        const endpoint = new Endpoint(new URL(origin), this.access, this.#clusterId);
+        await endpoint.verify({ patienceMs: CONNECT_MS });
+        this.endpoints.splice(1, 0, endpoint);
+      });
+      this.#checks = Promise.allSettled(checks).finally(() => (this.#checks = undefined));
+    }
+    await this.#checks;
+  }
+
+  #spares(): string[] {
+    const origins = [...this.#announced];
+    for (const { clusterId, urls } of this.#files.read()) {
+      this.#clusterId ||= clusterId;
+      if (clusterId === this.#clusterId) origins.push(...usableOrigins(this.access, urls, false));
+    }
+    const inUse = this.endpoints.flatMap((endpoint) => [endpoint.url.origin, endpoint.ownOrigin]);
+    return [...new Set(origins)].filter((origin) => !inUse.includes(origin));
+  }
+
+  /** Without this, a client that makes no call while all nodes are replaced would lose the cluster. It keeps no process alive. */
+  async #watchForChanges(signal: AbortSignal): Promise<void> {
+    await idle(WATCH_AFTER_MS);
+    const failed = new Set<Endpoint>();
+    let rounds = 0;
+    while (!signal.aborted && this.owner.deref()) {
+      const endpoint = this.endpoints.find((one) => !failed.has(one));
+      if (!endpoint) {
+        failed.clear();
+        await idle(5 * backoff(rounds++));
+      } else if (await this.#waitAt(endpoint, signal).catch(() => false)) {
+        rounds = 0;
+      } else if (!signal.aborted) {
+        failed.add(endpoint);
+        void this.checkSpares();
+        await idle(backoff(0));
+      }
+    }
+  }
+
+  /** Waits for a change, and tells whether this node will also know of the next one. */
+  async #waitAt(endpoint: Endpoint, signal: AbortSignal): Promise<boolean> {
+    const known = endpoint.membersVersion;
+    const { status, body } = await endpoint.send({
+      method: "GET",
+      target: `/v1/cluster/members?version=${encodeURIComponent(known)}&wait_ms=${WATCH_MS}`,
+      headers: this.owner.deref()?.credentials(),
+      patienceMs: CONNECT_MS,
+      waitMs: WATCH_MS,
+      inBackground: true,
+      signal,
+    });
+    if (status !== 200) return false;
+    this.#learn(endpoint, body.toString());
+    if (endpoint.membersVersion === known) await idle(backoff(1)); // A node that is stopping answers at once.
+    return this.#announced.includes(endpoint.ownOrigin);
+  }
+
+  close(): void {
+    this.#watch?.abort();
+    this.#watch = undefined;
+    for (const endpoint of this.endpoints) endpoint.closeIdle();
+  }
+}
+
+/** Leaves out the URLs that would be less safe than the configured ones, or mean something else on this machine. */
+function usableOrigins(access: Access, texts: string[], fromAfar: boolean): string[] {
+  const protocol = access.urls.some((url) => url.protocol === "https:") ? "https:" : "http:";
+  const isUsable = (url: URL) => {
+    if (url.protocol !== protocol) return false;
+    if (isLoopback(url)) return !fromAfar;
+    return protocol === "https:" || !access.token;
+  };
+  const urls = texts.flatMap((text) => (URL.canParse(text) ? new URL(text) : []));
+  return urls.filter(isUsable).map((url) => url.origin);
+}

@@ -1,0 +1,64 @@
+// Files on this machine that know the cluster's nodes better than a client's settings do.
+import { randomUUID } from "node:crypto";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type Access, setting } from "./access.js";
+import type { Answer } from "./types.js";
+
+/** A file counts only if the client got its URLs from the same source. Other URLs may lead to another cluster. */
+export class NodeFiles {
+  /** That of the saved login, if the client uses one. */
+  readonly clusterId: string | undefined;
+  readonly #configured: string[];
+  readonly #paths: string[] = [];
+  readonly #learned: string | undefined;
+
+  constructor(
+    access: Access,
+    private readonly warn: (message: string) => void,
+  ) {
+    this.#configured = access.urls.map((url) => url.href);
+    const ofWorker = setting("NODES_FILE"); // `raftboard work` keeps it current for its jobs.
+    const areConfigured = (urls: string) => urls.split(",").every(this.#isConfigured);
+    if (ofWorker && texts(read(ofWorker).inherited_urls).some(areConfigured)) this.#paths.push(ofWorker);
+
+    if (!access.tokenFile) return;
+    const profile = join(dirname(access.tokenFile), "profile.json");
+    const saved = read(profile);
+    if (!texts(saved.urls).some(this.#isConfigured)) return;
+    this.clusterId = saved.cluster_id;
+    this.#learned = join(dirname(profile), "learned-urls.json");
+    this.#paths.push(profile, this.#learned);
+  }
+
+  readonly #isConfigured = (url: string) => URL.canParse(url) && this.#configured.includes(new URL(url).href);
+
+  /** Returns what each file has now. */
+  read(): { clusterId: string; urls: string[] }[] {
+    return this.#paths.map(read).flatMap((saved) => (saved.cluster_id ? { clusterId: saved.cluster_id, urls: texts(saved.urls) } : []));
+  }
+
+  /** Keeps new URLs beside the saved login, so that a restarted program finds the cluster. */
+  save(clusterId: string, urls: string[]): void {
+    if (!this.#learned || urls.every(this.#isConfigured)) return;
+    const content = JSON.stringify({ cluster_id: clusterId, urls });
+    if (JSON.stringify(read(this.#learned)) === content) return;
+    const draft = `${this.#learned}.${randomUUID()}`;
+    try {
+      writeFileSync(draft, content);
+      renameSync(draft, this.#learned);
+    } catch (error) {
+      this.warn(`the cluster has new nodes, which cannot be saved (${(error as Error).message}): run \`raftboard login\` again`);
+    }
+  }
+}
+
+function read(file: string): Answer {
+  try {
+    return JSON.parse(readFileSync(file, "utf8")) ?? {};
+  } catch {
+    return {}; // The configured URLs work without the file.
+  }
+}
+
+const texts = (values: unknown): string[] => (Array.isArray(values) ? values.filter((value) => typeof value === "string") : []);
