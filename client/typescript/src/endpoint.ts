@@ -28,6 +28,7 @@ export class WrongServer extends Error {}
 export class Silence extends Error {}
 
 const MAX_UNVERIFIED_BYTES = 1 << 20;
+const MAX_BLOCKED_SPELLS = 8; // A request needs fewer turns of the event loop, even on a new connection with TLS.
 
 export class Endpoint {
   /** As the cluster lists the node. */
@@ -97,10 +98,15 @@ export class Endpoint {
     const request = this.#transport.request(this.url, { ...options, method, path, headers });
     const authorization = headers?.authorization;
     const waitsUntil = now() + (exchange.waitMs ?? 0);
-    let [received, over] = [0, false];
+    let [received, over, excuses] = [0, false, MAX_BLOCKED_SPELLS];
     const abort = (error: unknown) => over || request.destroy(error instanceof Error ? error : undefined);
+    let watchedAt = now();
     const watchdog = setInterval(async () => {
       const before = received;
+      // While a job blocks the event loop, the request may not even leave this process, which is not the node's fault.
+      const wasBlocked = now() - watchedAt > patienceMs * 1.5;
+      watchedAt = now();
+      if (wasBlocked && excuses-- > 0) return;
       await new Promise(setImmediate); // After a busy spell of this process, timers run before the answer is read.
       if (over || received > before) return;
       if (!exchange.sent || now() > waitsUntil + patienceMs / 2) return abort(new Silence("it did not answer in time"));
@@ -128,6 +134,7 @@ export class Endpoint {
         response.on("error", reject).on("data", (chunk: Buffer) => {
           chunks.push(chunk);
           watchdog.refresh();
+          watchedAt = now();
           received += chunk.length;
           if (received > maxBytes) abort(new WrongServer("its answer is too long"));
         });
