@@ -62,6 +62,12 @@ def board(connect):
 
 
 @pytest.fixture
+def strict(options):
+    with raftboard.connect(**options) as board:
+        yield board
+
+
+@pytest.fixture
 def bob(connect):
     return connect(name="bob")
 

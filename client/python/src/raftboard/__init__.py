@@ -1,9 +1,10 @@
-"""The client for raftboard. Start with `Board`, or with `AsyncBoard` under asyncio."""
+"""The client for raftboard. Start with `connect`, or with `connect_async` under asyncio."""
 
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
 from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork
+from ._connect import connect, connect_async
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
 from ._inbox import Agent, Message, News, Sent
@@ -114,4 +115,6 @@ __all__ = [
     "Unlocked",
     "Watch",
     "WorkSummary",
+    "connect",
+    "connect_async",
 ]

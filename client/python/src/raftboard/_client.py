@@ -16,6 +16,7 @@ from ._transfer import Progress, Transfer, references
 
 class Client:
     _run = Runner()
+    _strict = False  # Only the constructor reads this. Other code reads `_config.strict`.
 
     def __init__(
         self,
@@ -62,6 +63,7 @@ class Client:
             incarnation=setting(incarnation, "INCARNATION"),
             timeout=default_timeout() if timeout is None else timeout,
             send_logs=send_logs,
+            strict=self._strict,
         )
         self._sessions: dict[Engine, Session] = {}
 

@@ -51,6 +51,7 @@ class Config(Access):
     incarnation: str
     timeout: float
     send_logs: bool = True
+    strict: bool = False  # The client comes from `connect` or `connect_async`.
 
     def __post_init__(self) -> None:
         for name in ("name", "agent", "parent_agent", "token", "incarnation"):

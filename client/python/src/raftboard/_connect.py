@@ -1,0 +1,69 @@
+"""Makes strict boards. What strictness changes is decided where it applies, by `Config.strict`."""
+
+import inspect
+from collections.abc import Callable, Generator
+from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar
+
+from ._blocking import Board
+from ._board import AsyncBoard
+from ._client import Client
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class StrictBoard(Board):
+    _strict = True
+
+    if not TYPE_CHECKING:  # A type checker should report these mistakes too.
+
+        def __aenter__(self, *_):
+            raise TypeError("connect() gives a blocking board: write `async with raftboard.connect_async() as board:`")
+
+        __aexit__ = __aenter__
+
+        def __await__(self):
+            raise TypeError("connect() gives a blocking board: leave `await` out, or use raftboard.connect_async()")
+
+
+class StrictAsyncBoard(AsyncBoard):
+    _strict = True
+
+    def __await__(self) -> Generator[None, None, Self]:
+        """Other libraries have taught people to await a connection."""
+        yield from ()
+        return self
+
+    if not TYPE_CHECKING:
+
+        def __enter__(self, *_):
+            raise TypeError("connect_async() needs `async with`: without asyncio, use raftboard.connect()")
+
+        __exit__ = __enter__
+
+
+def _with_parameters_of(constructor: Callable[P, Client]) -> Callable[[Callable[..., T]], Callable[P, T]]:
+    """Show the constructor's parameters to type checkers and to `help`."""
+
+    def decorate(function: Callable[..., T]) -> Callable[P, T]:
+        returned = inspect.signature(function).return_annotation
+        vars(function)["__signature__"] = inspect.signature(constructor).replace(return_annotation=returned)
+        function.__doc__ = f"{inspect.getdoc(function)}\n\n{inspect.getdoc(Client.__init__)}"
+        return function
+
+    return decorate
+
+
+@_with_parameters_of(Client)
+def connect(*args: Any, **options: Any) -> Board:
+    """Return a strict board, as in `with raftboard.connect() as board:`.
+
+    Every refusal raises, and the block of a lock or a claim runs only once that is granted.
+    """
+    return StrictBoard(*args, **options)
+
+
+@_with_parameters_of(Client)
+def connect_async(*args: Any, **options: Any) -> AsyncBoard:
+    """Like `connect`, for asyncio: `async with raftboard.connect_async() as board:`."""
+    return StrictAsyncBoard(*args, **options)
