@@ -19,7 +19,8 @@ var (
 	tickOp    = newOp(operation[*boardpb.Tick]{role: nodesOnly, manage: acknowledge[*boardpb.Tick]})
 	levelOp   = newOp(operation[*boardpb.Level]{role: nodesOnly, manage: raiseLevel})
 	nodePutOp = newOp(operation[*boardpb.NodePut]{role: nodesOnly, manage: putNode,
-		usesLevel3: func(o *boardpb.NodePut) bool { return o.GetNode().GetMemoryBytes() != 0 }})
+		usesLevel3: func(o *boardpb.NodePut) bool { return o.GetNode().GetMemoryBytes() != 0 },
+		usesLevel6: func(o *boardpb.NodePut) bool { return o.GetNode().GetHttpUrl() != "" }})
 	nodeDropOp   = newOp(operation[*boardpb.NodeDrop]{role: nodesOnly, manage: dropNode})
 	clusterSetOp = newOp(operation[*boardpb.ClusterSet]{role: operators, manage: setCluster,
 		usesLevel3: func(o *boardpb.ClusterSet) bool { return o != nil && o.MemoryBudgetBytes != nil },
@@ -72,7 +73,7 @@ func putNode(s *state.State, _ *boardpb.Command, o *boardpb.NodePut) *boardpb.Re
 	if n.GetId() == "" || n.GetName() == "" {
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "node", Message: "node: an id and a name"}
 	}
-	for _, text := range []string{n.Id, n.Name, n.RaftAddr, n.GrpcAddr, n.Version} {
+	for _, text := range []string{n.Id, n.Name, n.RaftAddr, n.GrpcAddr, n.Version, n.HttpUrl} {
 		if len(text) > state.MaxNodeText {
 			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "node", Got: uint64(len(text)), Limit: state.MaxNodeText,
 				Message: fmt.Sprintf("node: a text of %d bytes, at most %d", len(text), state.MaxNodeText)}

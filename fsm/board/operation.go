@@ -21,7 +21,8 @@ type operation[O any] struct {
 	usesLevel2 func(O) bool                              // tells whether the message sets a field that feature level 2 added
 	usesLevel3 func(O) bool                              // the same for feature level 3
 	usesLevel4 func(O) bool                              // for feature level 4
-	usesLevel5 func(O) bool                              // and for feature level 5
+	usesLevel5 func(O) bool                              // for feature level 5
+	usesLevel6 func(O) bool                              // and for feature level 6
 	check      func(O) *boardpb.Result                   // refuses what is malformed whatever the state is
 	checkWith  func(*boardpb.Command, O) *boardpb.Result // does the same after check, for what depends on the envelope
 
@@ -73,7 +74,8 @@ func newOp[O proto.Message](op operation[O]) *descriptor {
 	}
 	d := &descriptor{message: reflect.TypeFor[O](), cluster: op.manage != nil, namesBoard: op.board != nil, operation: operation[any]{
 		level: max(op.level, 1), role: op.role, surface: op.surface, flags: op.flags, recall: op.recall,
-		usesLevel2: untyped(op.usesLevel2), usesLevel3: untyped(op.usesLevel3), usesLevel4: untyped(op.usesLevel4), usesLevel5: untyped(op.usesLevel5),
+		usesLevel2: untyped(op.usesLevel2), usesLevel3: untyped(op.usesLevel3), usesLevel4: untyped(op.usesLevel4),
+		usesLevel5: untyped(op.usesLevel5), usesLevel6: untyped(op.usesLevel6),
 		check: untyped(op.check), checkWith: untyped2(op.checkWith),
 		key: untyped(op.key), keys: untyped(op.keys), storedKey: untyped2(op.storedKey), loops: untyped(op.loops),
 		reach: untyped(op.reach), board: untyped(op.board), audit: untyped2(op.audit), apply: untyped2(op.apply),
@@ -195,6 +197,9 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 		}
 		if op.usesLevel5(o) {
 			level = max(level, state.Level5)
+		}
+		if op.usesLevel6(o) {
+			level = max(level, state.Level6)
 		}
 	})
 	return level

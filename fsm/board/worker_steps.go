@@ -1,32 +1,42 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/testing/planted"
 )
 
 // constant: the operation store_steps. Like a heartbeat, it renews the lease, takes no rev and leaves no event.
 var storeStepsOp = keyOp(operation[*boardpb.StoreSteps]{level: state.Level5, role: writers, surface: leaseSurface, flags: says | needsLoop,
-	check: checkSteps, apply: storeSteps})
+	usesLevel6: func(o *boardpb.StoreSteps) bool { return o.GetRepeated() != "" },
+	check:      checkSteps, apply: storeSteps})
 
-func checkStepName(name string) *boardpb.Result {
+func checkStepName(field, name string) *boardpb.Result {
 	if name == "" || strings.ContainsFunc(name, unicode.IsControl) {
-		return bad("name", "a step needs a name of one line, without control characters")
+		return bad(field, "a step needs a name of one line, without control characters")
 	}
-	return checkText("name", name, boardpb.MaxStepNameBytes)
+	return checkText(field, name, boardpb.MaxStepNameBytes)
 }
 
 func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
-	if n := len(o.Steps); n == 0 || n > boardpb.MaxStepsAtOnce {
+	if o.Repeated != "" {
+		if r := checkStepName("repeated", o.Repeated); r != nil {
+			return r
+		}
+	}
+	isEmpty := len(o.Steps) == 0 && o.Repeated == ""
+	if n := len(o.Steps); isEmpty || n > boardpb.MaxStepsAtOnce {
 		return bad("steps", "give 1 to %d steps at a time, not %d", boardpb.MaxStepsAtOnce, n)
 	}
 	named, size := make(map[string]bool, len(o.Steps)), 0
 	for _, step := range o.Steps {
-		if r := checkStepName(step.GetName()); r != nil {
+		if r := checkStepName("name", step.GetName()); r != nil {
 			return r
 		}
 		if named[step.Name] {
@@ -47,7 +57,9 @@ func checkSteps(o *boardpb.StoreSteps) *boardpb.Result {
 
 func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	if r := OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}); r != nil {
-		return r
+		if !planted.Bug("M67") || x.Lease(o.Key).GetState() != held { // the bug: an earlier holder stores steps too
+			return r
+		}
 	}
 	for _, step := range o.Steps {
 		if r := checkSize(x, x.Space(o.Key).MaxValueBytes, o.Key, len(step.Value)); r != nil {
@@ -63,7 +75,22 @@ func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	for _, step := range o.Steps {
 		x.PutStep(l, step)
 	}
+	noteRepeatedStep(x, l, o)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
+}
+
+// noteRepeatedStep marks the item of a job that has used a step's name twice. A full board takes the mark too,
+// because it takes the result.
+func noteRepeatedStep(x *state.Txn, l *boardpb.Lease, o *boardpb.StoreSteps) {
+	name := cmp.Or(l.RepeatedStep, o.Repeated)
+	if name == "" || !x.AtLevel(state.Level6) {
+		return
+	}
+	stores := slices.ContainsFunc(o.Steps, func(step *boardpb.StepValue) bool { return len(step.Value) > 0 })
+	next := x.CloneLease(l)
+	next.RepeatedStep = name
+	next.StoredAfterRepeat = l.StoredAfterRepeat || stores
+	x.PutLease(next)
 }
 
 // CheckStepsRead refuses what storing these steps would be refused for, so that a job does not run them in vain.
@@ -77,7 +104,7 @@ func CheckStepsRead(b *state.Board, key string, generation uint64, names []strin
 		return bad("name", "give at most %d names at a time, not %d", boardpb.MaxStepsAtOnce, len(names))
 	}
 	for _, name := range names {
-		if r := checkStepName(name); r != nil {
+		if r := checkStepName("name", name); r != nil {
 			return r
 		}
 	}

@@ -11514,6 +11514,9 @@ type Lease struct {
 	ReplacedListBytes uint64   `protobuf:"varint,50,opt,name=replaced_list_bytes,json=replacedListBytes,proto3" json:"replaced_list_bytes,omitempty"` // a running total of the needs and after that were replaced, for the memory budget
 	HasAttachments    bool     `protobuf:"varint,51,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"`            // its input has files
 	Lineage           *Lineage `protobuf:"bytes,52,opt,name=lineage,proto3" json:"lineage,omitempty"`                                                 // feature level 5
+	// Feature level 6.
+	RepeatedStep      string `protobuf:"bytes,53,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"`                   // a step's name that its job used twice, and got the first value both times
+	StoredAfterRepeat bool   `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -11910,6 +11913,20 @@ func (x *Lease) GetLineage() *Lineage {
 		return x.Lineage
 	}
 	return nil
+}
+
+func (x *Lease) GetRepeatedStep() string {
+	if x != nil {
+		return x.RepeatedStep
+	}
+	return ""
+}
+
+func (x *Lease) GetStoredAfterRepeat() bool {
+	if x != nil {
+		return x.StoredAfterRepeat
+	}
+	return false
 }
 
 // Lineage says what an item comes from, beside its needs and its after (feature level 5). Most items have none.
@@ -13264,6 +13281,7 @@ type Node struct {
 	Removed       bool                   `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                            // kept, so that the name and id are refused
 	Nonvoter      bool                   `protobuf:"varint,8,opt,name=nonvoter,proto3" json:"nonvoter,omitempty"`                          // wanted as a non-voter: it is not promoted when it has caught up
 	MemoryBytes   uint64                 `protobuf:"varint,9,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // what its process may use; 0: not known (feature level 3)
+	HttpUrl       string                 `protobuf:"bytes,10,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"`             // where clients reach its HTTP port; empty: none, or not known (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13359,6 +13377,13 @@ func (x *Node) GetMemoryBytes() uint64 {
 		return x.MemoryBytes
 	}
 	return 0
+}
+
+func (x *Node) GetHttpUrl() string {
+	if x != nil {
+		return x.HttpUrl
+	}
+	return ""
 }
 
 type Leadership struct {
@@ -18381,7 +18406,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\x12\x18\n" +
 	"\astopped\x18\f \x01(\bR\astopped\x12\x1f\n" +
 	"\vblames_item\x18\r \x01(\bR\n" +
-	"blamesItem\"\xcb\r\n" +
+	"blamesItem\"\xa0\x0e\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -18445,7 +18470,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"expectedBy\x12.\n" +
 	"\x13replaced_list_bytes\x182 \x01(\x04R\x11replacedListBytes\x12'\n" +
 	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachments\x125\n" +
-	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineageB\v\n" +
+	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineage\x12#\n" +
+	"\rrepeated_step\x185 \x01(\tR\frepeatedStep\x12.\n" +
+	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeatB\v\n" +
 	"\t_priority\"\xdd\x03\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
@@ -18605,7 +18632,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"oldest_rev\x18\x17 \x01(\x04R\toldestRev\x12,\n" +
 	"\x04code\x18\x18 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x1c\n" +
 	"\texecution\x18\x19 \x01(\tR\texecution\x12\x16\n" +
-	"\x06nested\x18< \x01(\bR\x06nested\"\xf4\x01\n" +
+	"\x06nested\x18< \x01(\bR\x06nested\"\x8f\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -18615,7 +18642,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tmax_level\x18\x06 \x01(\rR\bmaxLevel\x12\x18\n" +
 	"\aremoved\x18\a \x01(\bR\aremoved\x12\x1a\n" +
 	"\bnonvoter\x18\b \x01(\bR\bnonvoter\x12!\n" +
-	"\fmemory_bytes\x18\t \x01(\x04R\vmemoryBytes\"\x7f\n" +
+	"\fmemory_bytes\x18\t \x01(\x04R\vmemoryBytes\x12\x19\n" +
+	"\bhttp_url\x18\n" +
+	" \x01(\tR\ahttpUrl\"\x7f\n" +
 	"\n" +
 	"Leadership\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x17\n" +

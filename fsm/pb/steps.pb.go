@@ -25,10 +25,13 @@ const (
 
 // StoreSteps stores and forgets steps of an item, all or none. Only its holder may send it.
 type StoreSteps struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Steps         []*StepValue           `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Steps      []*StepValue           `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The name of a step that the job has used again after it had returned, so that results warns. With it,
+	// steps may be empty. The item keeps the first such name (feature level 6).
+	Repeated      string `protobuf:"bytes,4,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -82,6 +85,13 @@ func (x *StoreSteps) GetSteps() []*StepValue {
 		return x.Steps
 	}
 	return nil
+}
+
+func (x *StoreSteps) GetRepeated() string {
+	if x != nil {
+		return x.Repeated
+	}
+	return ""
 }
 
 type StepValue struct {
@@ -241,14 +251,15 @@ var File_fsm_pb_steps_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_steps_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/steps.proto\x12\x12raftboard.board.v1\"s\n" +
+	"\x12fsm/pb/steps.proto\x12\x12raftboard.board.v1\"\x8f\x01\n" +
 	"\n" +
 	"StoreSteps\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x123\n" +
-	"\x05steps\x18\x03 \x03(\v2\x1d.raftboard.board.v1.StepValueR\x05steps\"5\n" +
+	"\x05steps\x18\x03 \x03(\v2\x1d.raftboard.board.v1.StepValueR\x05steps\x12\x1a\n" +
+	"\brepeated\x18\x04 \x01(\tR\brepeated\"5\n" +
 	"\tStepValue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xc7\x01\n" +

@@ -37,7 +37,10 @@ func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster := without(backup.level5, cloneCluster(v.cluster))
+	cluster := without(backup.level6, cloneCluster(v.cluster))
+	if level < Level5 {
+		cluster = without(backup.level5, cluster)
+	}
 	if level < Level4 {
 		cluster = without(backup.level4, cluster)
 	}
@@ -61,6 +64,7 @@ type olderBackup struct {
 	level3  *fieldFilter
 	level4  *fieldFilter
 	level5  *fieldFilter
+	level6  *fieldFilter
 	items   map[string]*level2Items                  // by board
 	spared  map[keyOfBoard][]*boardpb.SnapshotRecord // converted, oldest first
 	sum     Sum
@@ -73,7 +77,8 @@ type keyOfBoard struct{ board, key string }
 func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) {
 	digest := source.Digest()
 	b := &olderBackup{view: v, source: source, level: level,
-		level3: newFieldFilter(isLevel3Field), level4: newFieldFilter(isLevel4Field), level5: newFieldFilter(isLevel5Field),
+		level3: newFieldFilter(isLevel3Field), level4: newFieldFilter(isLevel4Field),
+		level5: newFieldFilter(isLevel5Field), level6: newFieldFilter(isLevel6Field),
 		items: map[string]*level2Items{}, spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
 	var e encoder
 	err := source.Export(func(r *boardpb.SnapshotRecord) error {
@@ -93,6 +98,9 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
+	if r = without(b.level6, r); b.level >= Level5 {
+		return r, nil
+	}
 	if r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetGroupTurn() != nil || r.GetFailureStreak() != nil && RecordLevel(r) == Level5 || r.GetUsage().GetDay() != nil || r.GetFollowUp().GetKind() > triggersLeft ||
 		r.GetTrigger().GetEvent() == onStalled || r.GetJobStep() != nil {
 		return nil, nil

@@ -42,6 +42,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.Retried, to.Poster, to.LockFor = l.Retried, l.Poster, l.LockFor
 	to.LostNeed, to.ExpectedBy, to.ReplacedListBytes, to.HasAttachments = l.LostNeed, l.ExpectedBy, l.ReplacedListBytes, l.HasAttachments
 	to.Lineage = l.Lineage
+	to.RepeatedStep, to.StoredAfterRepeat = l.RepeatedStep, l.StoredAfterRepeat
 	return to
 }
 

@@ -96,6 +96,7 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	}
 	e.writeReplacedInputs(v)
 	e.writeLineage(v)
+	e.writeRepeatedStep(v)
 }
 
 // Fields of nested messages have no number in a Lease, so they borrow those of fields that are written without one.

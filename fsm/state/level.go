@@ -17,8 +17,11 @@ const Level3 = 3
 // Level4 brought triggers, attachments, logs and landing.
 const Level4 = 4
 
-// Level5 is the newest feature level. Levels 1 to 4 are released, so their rules never change.
+// Level5 brought steps, budgets and the lineage of items.
 const Level5 = 5
+
+// Level6 is the newest feature level. Levels 1 to 5 are released, so their rules never change.
+const Level6 = 6
 
 // AtLevel tells whether the rules of a feature level apply.
 func (s *State) AtLevel(level uint32) bool { return s.cluster.Level >= level }
@@ -76,7 +79,12 @@ func isLevel4Field(d protoreflect.FieldDescriptor) bool {
 }
 
 // isLevel5Field lists those that feature level 4 does not have.
-func isLevel5Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel5Field) }
+func isLevel5Field(d protoreflect.FieldDescriptor) bool {
+	return isAddedField(d, firstLevel5Field) || isLevel6Field(d)
+}
+
+// isLevel6Field lists those that feature level 5 does not have.
+func isLevel6Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel6Field) }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
 	if d.ContainingMessage().Name() == "SnapshotRecord" && d.ContainingOneof() == nil {
@@ -171,9 +179,18 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"RetryItems":     4,
 }
 
+// constant: the same for feature level 6.
+var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"Lease":      53,
+	"Node":       10,
+	"StoreSteps": 4,
+}
+
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
+	case hasField(r.ProtoReflect(), isLevel6Field):
+		return Level6
 	case r.GetFollowUp().GetKind() > triggersLeft, hasField(r.ProtoReflect(), isLevel5Field):
 		return Level5
 	case isAttemptPosition(r), hasField(r.ProtoReflect(), isLevel4Field):

@@ -167,6 +167,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	}
 	r.replacedInputs(l)
 	r.lineage(l)
+	r.repeatedStep(l)
 }
 
 func (r *reader) replacedInputs(l *boardpb.Lease) {

@@ -80,6 +80,7 @@ func (was beforeDone) undoClaim(l *boardpb.Lease) {
 	l.State, l.Rev, l.First, l.Generation, l.QueuePos = boardpb.LeaseState_LEASE_STATE_FREE, was.readyRev, true, l.Generation-1, l.PostedPos
 	l.Owner, l.Loop, l.GrantSeq, l.LetGo, l.Attempts, l.MaxAttempts, l.TimeLimitMs = "", "", 0, false, 0, 0, 0
 	l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs, l.ExpiresTMs, l.DurationMs = 0, 0, 0, 0, 0
+	l.RepeatedStep, l.StoredAfterRepeat = "", false
 }
 
 // mayFold tells whether fold is worth trying on a state.

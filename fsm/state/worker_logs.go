@@ -151,6 +151,7 @@ func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
 	x.forgetSpentSteps(old, l)
+	x.forgetRepeatedStep(old, l)
 	replaced := l == nil || old.GetPosted() != l.Posted
 	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
 		return

@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/testing/planted"
 )
 
 var jobStepTable = new(plainTable[*boardpb.JobStep]) // constant: by item and name
@@ -126,6 +127,9 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 		spent = !old.Posted || !slices.Equal(old.Needs, l.Needs) || !slices.Equal(old.After, l.After)
 	default: // a key without an item may serve as a lock, whose next holder has other work
 		spent = isHeld(old) && (l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED || x.Key(l.Key).Deleted())
+	}
+	if planted.Bug("M66") && l.GetEndedBy() == boardpb.EndedBy_ENDED_BY_EXPIRED { // the bug: the steps go with the lease
+		spent = true
 	}
 	if spent {
 		x.ForgetSteps(old)

@@ -6850,7 +6850,8 @@ type ItemResult struct {
 	InputAttachments []*pb.Attachment       `protobuf:"bytes,19,rep,name=input_attachments,json=inputAttachments,proto3" json:"input_attachments,omitempty"`
 	InputRef         string                 `protobuf:"bytes,20,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // with input_attachments: key@version
 	Gaps             *pb.InputGaps          `protobuf:"bytes,32,opt,name=gaps,proto3" json:"gaps,omitempty"`
-	Sums             []*pb.Count            `protobuf:"bytes,40,rep,name=sums,proto3" json:"sums,omitempty"` // of all its attempts, by name
+	Sums             []*pb.Count            `protobuf:"bytes,40,rep,name=sums,proto3" json:"sums,omitempty"`                                     // of all its attempts, by name
+	RepeatedStep     string                 `protobuf:"bytes,41,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // of a done item: its job used this step's name twice, so the result may be wrong
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7051,6 +7052,13 @@ func (x *ItemResult) GetSums() []*pb.Count {
 		return x.Sums
 	}
 	return nil
+}
+
+func (x *ItemResult) GetRepeatedStep() string {
+	if x != nil {
+		return x.RepeatedStep
+	}
+	return ""
 }
 
 type EventsAnswer struct {
@@ -13798,7 +13806,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xa4\a\n" +
+	"incomplete\"\xc9\a\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -13835,7 +13843,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x11input_attachments\x18\x13 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\x10inputAttachments\x12\x1b\n" +
 	"\tinput_ref\x18\x14 \x01(\tR\binputRef\x121\n" +
 	"\x04gaps\x18  \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12-\n" +
-	"\x04sums\x18( \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\"\x96\x01\n" +
+	"\x04sums\x18( \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12#\n" +
+	"\rrepeated_step\x18) \x01(\tR\frepeatedStep\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +

@@ -7,6 +7,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/format/triggertext"
 	wirepb "raftboard/transport/pb"
 )
@@ -63,6 +64,8 @@ func ItemResult(item *wirepb.ItemResult) Object {
 	if item.Gaps != nil {
 		addInputNotes(&o, &boardpb.InputNotes{Gaps: item.Gaps})
 	}
+	o.AddSet("repeated_step", item.RepeatedStep)
+	o.AddSet("result_warnings", marktext.ResultWarnings(item.RepeatedStep))
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)

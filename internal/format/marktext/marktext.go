@@ -70,3 +70,12 @@ func Missing(gaps *boardpb.InputGaps) (sentences []string) {
 		"triggers may add to the input later, because %d items that feed them are unfinished")
 	return sentences
 }
+
+// ResultWarnings has one sentence, without a full stop, for each reason to doubt how a job made its result.
+func ResultWarnings(repeatedStep string) []string {
+	if repeatedStep == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("the result may be wrong, because its job used the step name %q more than once and got the first value each time; "+
+		"give each step its own name, and retry the item", repeatedStep)}
+}

@@ -17,7 +17,8 @@ func queueRoutes() group {
 	const requeued = "...Result count:int skipped?:int dry_run?:bool"
 	const steered = "outcome changed:int dependents?:int held?:int forbidden?:int skipped?:int dry_run?:bool replayed?:bool"
 	const files = " attachments?:[Attachment] input_attachments?:[Attachment] input_ref?"
-	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef input_warnings?:[string] input_gaps?:InputGaps"
+	const marks = " input_mark?:MarkedRef result_mark?:MarkedRef input_warnings?:[string] input_gaps?:InputGaps" +
+		" repeated_step? result_warnings?:[string]"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
 			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int"},

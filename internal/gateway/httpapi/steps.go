@@ -58,10 +58,11 @@ func storeSteps(q *request, in *struct {
 		Name  string       `json:"name" required:"true" doc:"Up to 256 bytes, without control characters."`
 		Value jsonform.Raw `json:"value" required:"true" doc:"It replaces an earlier value."`
 	} `json:"steps" doc:"Their values may have 1 MiB together."`
-	Forget []string `json:"forget" doc:"The names of steps to drop. A request has at most 256 names in all."`
+	Forget   []string `json:"forget" doc:"The names of steps to drop. A request has at most 256 names in all."`
+	Repeated string   `json:"repeated" doc:"The name of a step that the job has used again after it had returned. The item's result then carries a warning. It needs no steps."`
 }) (jsonform.Object, error) {
 	return in.write(q, nil, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
-		op := &boardpb.StoreSteps{Key: h.Key, Generation: h.Generation}
+		op := &boardpb.StoreSteps{Key: h.Key, Generation: h.Generation, Repeated: in.Repeated}
 		for _, step := range in.Steps {
 			op.Steps = append(op.Steps, &boardpb.StepValue{Name: step.Name, Value: step.Value})
 		}

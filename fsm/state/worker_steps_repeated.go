@@ -1,0 +1,50 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+// A job that uses a step's name twice gets the first value both times, so whatever it makes afterwards may be wrong.
+// The item's record keeps that name for as long as any such work can reach its result.
+
+const repeatedStepTag, storedAfterRepeatTag = 53, 54 // the numbers of the fields in a Lease
+
+// forgetRepeatedStep runs when the record of an item changes from old to l, after its spent steps were dropped.
+func (x *Txn) forgetRepeatedStep(old, l *boardpb.Lease) {
+	if l.GetRepeatedStep() == "" {
+		return
+	}
+	removed := old.GetPosted() && !l.Posted
+	newAttempt := isHeld(l) && l.Generation != old.GetGeneration()
+	// Such a step may contain the repeated call, which an attempt that skips the step never sees.
+	resumesFromIt := l.StoredAfterRepeat && x.HasSteps(l.Key)
+	if removed || newAttempt && !resumesFromIt {
+		l.RepeatedStep, l.StoredAfterRepeat = "", false
+	}
+}
+
+func (e *encoder) writeRepeatedStep(l *boardpb.Lease) {
+	if l.RepeatedStep != "" {
+		e.u64(repeatedStepTag)
+		e.str(l.RepeatedStep)
+	}
+	e.flagField(storedAfterRepeatTag, l.StoredAfterRepeat)
+}
+
+func (r *reader) repeatedStep(l *boardpb.Lease) {
+	l.RepeatedStep = ""
+	if r.has(repeatedStepTag) {
+		l.RepeatedStep = r.str()
+	}
+	l.StoredAfterRepeat = r.added(storedAfterRepeatTag) != 0
+}
+
+// repeatedStepMemory is the price of the name in a lease, which may be nil, and in so many of its earlier states.
+func repeatedStepMemory(l *boardpb.Lease, earlierStates int) int {
+	return len(l.GetRepeatedStep()) * (1 + earlierStates)
+}
+
+func isSoundRepeatedStep(l *boardpb.Lease) bool {
+	if l.RepeatedStep == "" {
+		return !l.StoredAfterRepeat
+	}
+	return len(l.RepeatedStep) <= boardpb.MaxStepNameBytes
+}
