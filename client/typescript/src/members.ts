@@ -76,6 +76,14 @@ export class Members {
     this.#files.save(listed.cluster_id, this.#announced);
   }
 
+  /** All URLs, with the announced spares. One that has a `clusterId` may get the token only after it has shown that. */
+  known(): { url: string; clusterId?: string }[] {
+    const learned = (url: string) => ({ url, clusterId: this.#clusterId ?? "" });
+    const inUse = this.endpoints.map(({ url, isLearned }) => (isLearned ? learned(url.origin) : { url: url.href.replace(/\/+$/, "") }));
+    const spares = this.#announced.filter((origin) => inUse.every(({ url }) => url !== origin));
+    return [...inUse, ...spares.map(learned)];
+  }
+
   moveOn(failed: Endpoint): void {
     if (this.endpoints[0] !== failed) return;
     failed.closeIdle();

@@ -86,10 +86,10 @@ export class Session {
     this.warn(message);
   }
 
-  /** What another thread needs to call a route of the board. It sends the token to each of these URLs, so all must be trusted. */
-  directions(path: string): { urls: string[]; headers: Record<string, string>; tls: Access["tls"] } {
-    const urls = this.#endpoints.map(({ url }) => url.href.replace(/\/+$/, "") + this.#target(path, {}));
-    return { urls, headers: this.#headers({}, true, FIRST_TRY_MS), tls: this.access.tls };
+  /** What another thread needs to call a route of the board. */
+  directions(path: string) {
+    const headers = this.#headers({}, true, FIRST_TRY_MS);
+    return { nodes: this.#members.known(), target: this.#target(path, {}), headers, tls: this.access.tls };
   }
 
   /** Returns the answer to a success, and throws any other. The path is relative to the board unless it starts with a slash. */
