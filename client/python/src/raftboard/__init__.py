@@ -6,7 +6,20 @@ from ._board import AsyncBoard
 from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork
 from ._connect import connect, connect_async
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
-from ._errors import Error, Forbidden, Gone, LeaseLost, NotDone, NotFound, RateLimited, Unavailable, UnknownOutcome
+from ._errors import (
+    Conflict,
+    Error,
+    Forbidden,
+    Gone,
+    LeaseLost,
+    NotDone,
+    NotFound,
+    NotGranted,
+    RateLimited,
+    Refused,
+    Unavailable,
+    UnknownOutcome,
+)
 from ._inbox import Agent, Message, News, Sent
 from ._lease import AsyncLease, AsyncLock
 from ._locks import Unlocked
@@ -57,6 +70,7 @@ __all__ = [
     "Board",
     "Budget",
     "Citation",
+    "Conflict",
     "ConflictCheck",
     "DigestPlan",
     "Entry",
@@ -85,6 +99,7 @@ __all__ = [
     "News",
     "NotDone",
     "NotFound",
+    "NotGranted",
     "PathLock",
     "PauseWorker",
     "Permanent",
@@ -94,6 +109,7 @@ __all__ = [
     "Posted",
     "Rate",
     "RateLimited",
+    "Refused",
     "Removed",
     "Result",
     "Retried",

@@ -10,6 +10,7 @@ from typing import Any
 from ._disk import Attach, Found, find
 from ._patterns import KeyFinder
 from ._records import Object, encode, given, millis
+from ._unseen import Observed
 
 BATCH_ITEMS = 256
 BATCH_NEEDS = 4096
@@ -51,7 +52,7 @@ def key_list(name: str, keys: Sequence[str]) -> list[str]:
 
 
 @dataclass
-class Posted:
+class Posted(Observed):
     """What `post_all` did. `different` counts the existing items that have another value on the board.
 
     `restored` counts the existing items that had lost their input below feature level 3, and got it back.

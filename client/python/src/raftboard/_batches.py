@@ -8,14 +8,16 @@ from ._batching import BatchClaim, Ending, check_size, finish_each
 from ._batchworker import BatchJob, BatchWorker, one_for_each, returned_for
 from ._block import claim_block
 from ._causes import Permanent, StopWork
-from ._errors import Error, LeaseLost
+from ._errors import Error, LeaseLost, refusal
 from ._holding import writes_under
 from ._jobfiles import share_patience, store_outputs
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._records import Object, Result, millis
+from ._refusals import checked, checked_grant, refused
 from ._summary import WorkSummary
+from ._unseen import NoLeases
 from ._worker import Flag, some
 
 
@@ -32,7 +34,7 @@ class BatchCalls(QueueCalls):
         time_limit: float | None = None,
         retries_alone: bool = False,
     ) -> AsyncIterator[list[AsyncLease]]:
-        """Like `claim(next=pattern)`, for up to `size` items in one commit. The list is empty if none was ready.
+        """Like `claim(next=pattern)`, for up to `size` items in one commit.
 
         `wait` waits for the first item only. End the leases with `finish_batch`, or one by one.
         With `retries_alone`, an item that is past its first attempt comes without others, from feature level 3 on.
@@ -49,15 +51,16 @@ class BatchCalls(QueueCalls):
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            with writes_under(claim.holds):
-                yield leases
+            answer = {"outcome": "ok"} if leases else claim.answer  # An older node fills a batch until it refuses.
+            with checked_grant(answer, self._raises), writes_under(claim.holds):
+                yield leases or NoLeases(answer)
 
     async def finish_batch(self, leases: Sequence[ItemGrant], results: Iterable[Any]) -> list[Result]:
         """Complete each lease with the result at its position, in one commit, and return an answer for each.
 
         An exception in place of a result fails that item. Permanent parks it, RetryAfter delays it, and
         StopWork gives it back; the last two use no attempt. An item that the board refuses leaves the others
-        standing. Its answer is false, and has the code as its `outcome`. A result that is not JSON raises
+        standing. Its refusal is raised, with all answers in `json["results"]`. A result that is not JSON raises
         TypeError or ValueError, after the others have been sent. So does the error of an `output_dir` that
         cannot be stored.
         """
@@ -98,7 +101,13 @@ class BatchCalls(QueueCalls):
             raise first
         for position, row in lost.items():
             rows.insert(position, row)
-        return [Result.parse({"outcome": row.get("code"), **row}) for row in rows]
+        unfinished = {lease.key: row for lease, row in zip(leases, rows, strict=True) if row.get("outcome") != "ok"}
+        if unfinished and self._raises:
+            problem = unfinished[min(unfinished)] | {"results": rows}
+            first = refusal(problem) if "code" in problem else refused(problem)
+            first.add_note(f"The board has refused {some(unfinished)}. The other results were stored.")
+            raise first
+        return [checked({"outcome": row.get("code"), **row}, strict=False) for row in rows]
 
     async def work_batch(
         self,
@@ -131,7 +140,7 @@ class BatchCalls(QueueCalls):
         The job is stopped after `time_limit` seconds, or once all its items are cancelled.
         """
 
-        async def checked(leases: Sequence[AsyncLease]) -> list[Any]:
+        async def call(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(leases)
             if not inspect.isawaitable(results):
                 raise StopWork("AsyncBoard.work_batch needs an async function: use Board for a plain one")
@@ -139,5 +148,5 @@ class BatchCalls(QueueCalls):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self, pattern, *options, checked, size)
+        worker = BatchWorker(self, pattern, *options, call, size)
         return await worker.run(concurrency)

@@ -49,7 +49,7 @@ class Ending:
         """An exception fails, postpones or gives back the item. Anything else is its result."""
         handle = hold.grant["lease"]
         if not isinstance(outcome, BaseException):
-            body = encode({"result": outcome} | (files or {}))
+            body = hold.encode_result({"result": outcome} | (files or {}))
             return cls(hold, Request("POST", f"claims/{handle}/complete", body), "done")
         if isinstance(outcome, StopWork):
             return cls.giving_back(hold)

@@ -18,6 +18,7 @@ from ._phases import AsyncPhaseLock
 from ._records import Event
 from ._steps import run_step
 from ._summary import WorkSummary
+from ._unseen import NoLeases, answer_of
 from ._watch import AsyncWatch
 from ._worker import Flag, Worker
 
@@ -89,7 +90,7 @@ class Watch(_Steps[Event]):
 
 class _BlockingGrant(Grant):
     def __init__(self, grant: Grant) -> None:
-        super().__init__(grant.json, grant._hold)
+        super().__init__(answer_of(grant), grant._hold)
         self._async = grant
 
     wait_lost = _call(AsyncLease.wait_lost)
@@ -129,11 +130,16 @@ class PhaseLock(_BlockingGrant):
 
 
 def _leases(leases: list[AsyncLease]) -> list[Lease]:
-    return [Lease(lease) for lease in leases]
+    return leases if isinstance(leases, NoLeases) else [Lease(lease) for lease in leases]
 
 
 class Board(Client):
-    """A board. Threads may share one, and it keeps working in a forked child."""
+    """A board. Threads may share one, and it keeps working in a forked child.
+
+    Make it with `raftboard.connect()`, which gives the strict board that the methods describe. One from this
+    constructor returns a false value instead of raising Refused, and runs the block of a claim or a lock even if
+    that was not granted. Its locks wait only if you pass `wait`, and `work` says how its workers differ.
+    """
 
     @property
     def _async(self) -> AsyncBoard:

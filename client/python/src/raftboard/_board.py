@@ -13,6 +13,7 @@ from ._locks import LockCalls
 from ._logs import LogCalls
 from ._phases import PhaseCalls
 from ._records import Object, encode
+from ._refusals import refused
 from ._results import ResultCalls
 from ._rules import RuleCalls
 from ._session import Request
@@ -38,7 +39,10 @@ class AsyncBoard(
     LockCalls,
     DeliberationCalls,
 ):
-    """A board for asyncio. Any number of tasks and event loops may share one."""
+    """A board for asyncio. Any number of tasks and event loops may share one.
+
+    Make it with `raftboard.connect_async()`. `Board` explains how one from this constructor differs.
+    """
 
     async def __aenter__(self) -> Self:
         return self
@@ -86,4 +90,8 @@ class AsyncBoard(
             raise ValueError("method must be GET, POST, PUT or DELETE")
         wait = (query.get("wait_ms") or (body or {}).get("wait_ms") or 0) / 1000
         data = b"" if body is None else encode(dict(body))
-        return await self._send(Request(method, path, data, query, wait, key=idempotency_key or None))
+        answer = await self._send(Request(method, path, data, query, wait, key=idempotency_key or None))
+        is_problem = "outcome" in answer and isinstance(answer.get("status"), int)
+        if is_problem and self._raises:
+            raise refused(answer, answer.get("hint", ""))  # The node's hint names routes, as this caller does.
+        return answer

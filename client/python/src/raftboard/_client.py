@@ -1,6 +1,7 @@
 """The constructor and the plumbing that Board and AsyncBoard share."""
 
 from collections.abc import AsyncIterator, Sequence
+from copy import copy
 from dataclasses import replace
 from typing import Self
 
@@ -10,6 +11,7 @@ from ._disk import Attach
 from ._engine import Engine, Runner, engine
 from ._pin import cluster_of
 from ._records import Object, Result
+from ._refusals import checked
 from ._session import Request, Session
 from ._transfer import Progress, Transfer, references
 
@@ -17,6 +19,7 @@ from ._transfer import Progress, Transfer, references
 class Client:
     _run = Runner()
     _strict = False  # Only the constructor reads this. Other code reads `_config.strict`.
+    _returns_refusals = False
 
     def __init__(
         self,
@@ -87,11 +90,22 @@ class Client:
             self._sessions.setdefault(current, Session(self._config, incarnation))
         return self._sessions[current]
 
+    @property
+    def _lenient(self) -> Self:
+        """The same client, for code of this package that acts on the false result of a write itself."""
+        client = copy(self)
+        client._returns_refusals = True
+        return client
+
+    @property
+    def _raises(self) -> bool:
+        return self._config.strict and not self._returns_refusals
+
     async def _send(self, request: Request) -> Object:
         return await self._run(self._session.send(request))
 
-    async def _write(self, request: Request) -> Result:
-        return Result.parse(await self._send(request))
+    async def _write(self, request: Request, hint: str = "") -> Result:
+        return checked(await self._send(request), self._raises, hint)
 
     async def _attach(self, attach: Attach, progress: Progress | None) -> list[Object]:
         return references(await Transfer(self._session, self._run, progress).attach(attach))

@@ -99,7 +99,8 @@ class DeliberationCalls(Client):
         """Post the summary of a plan's messages. `pinned` lists those that must not be forgotten."""
         covered = {"from": plan.first, "through": plan.through, "hash": plan.hash}
         return await self._write(
-            post("transcript/digest", text=text, desk=plan.desk, thread=plan.thread, pinned=pinned, **covered)
+            post("transcript/digest", text=text, desk=plan.desk, thread=plan.thread, pinned=pinned, **covered),
+            "call board.plan_digest again, and summarize that plan if it is due",
         )
 
     async def standings(

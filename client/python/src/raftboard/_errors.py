@@ -1,10 +1,10 @@
-"""Refusals and failures. Conflicts and claims that were not granted are values instead."""
+"""Refusals and failures."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Self
 
-from ._records import Object
+from ._records import Object, Result
 
 # The causes of a loss that stop a worker's job.
 HALTS = {"cancelled": "{} was cancelled", "time_limit": "the attempt at {} exceeded its time limit"}
@@ -27,6 +27,23 @@ class Error(Exception):
 
     def __str__(self) -> str:
         return f"{self.code}: {self.message}" + (f" ({self.hint})" if self.hint else "")
+
+
+class Refused(Error):
+    """A strict board raises this for an outcome other than "ok", which is then the `code`."""
+
+    @property
+    def result(self) -> Result:
+        """The board's answer. After a conflict it has the current `version` and `value`."""
+        return Result.parse(self.json | {"outcome": self.code})
+
+
+class Conflict(Refused):
+    """The key exists, or has changed since the version that the write names."""
+
+
+class NotGranted(Refused):
+    """A claim or a lock was not granted, so its block did not run."""
 
 
 class NotFound(Error):

@@ -129,6 +129,17 @@ class Hold:
             return any(map(self.is_unfit, cause.exceptions))
         return cause is not None and (cause is self.unfit_files or cause in self.unfit_values)
 
+    def encode_result(self, completion: Object) -> bytes:
+        """Another attempt would pay for a result of the same kind, so on a strict board a failure parks the item."""
+        try:
+            return encode(completion)
+        except (TypeError, ValueError, RecursionError) as error:
+            if not self.session.config.strict:
+                raise
+            unfit = TypeError(f"the result of {self.name} cannot be stored as JSON: {error}")
+            self.unfit_values.append(unfit)
+            raise unfit from error
+
     def log_cause(self, cause: BaseException) -> None:
         """A key that serves as a lock gets no log unless its holder writes one."""
         if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
@@ -253,6 +264,8 @@ class Hold:
                 return await self.finish(plainer, how)
             if how == "done" and error.code == "too_large":
                 self.oversized = error
+            if how == "done" and error.code == "bad_encoding" and self.session.config.strict:
+                self.unfit_values.append(error)
             raise
         finally:
             self.ending = False

@@ -46,7 +46,8 @@ class JobAgent:
 @contextmanager
 def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
     session = claim.session
-    shared = session.config.agent or session.config.parent_agent or sum(session.slots.copy().values()) == 1
+    acts_as_client = not session.config.strict and sum(session.slots.copy().values()) == 1
+    shared = session.config.agent or session.config.parent_agent or acts_as_client
     agent = JobAgent(claim, session._rev)
     for hold in holds:
         hold.agent, hold.separate = agent, not shared

@@ -1,5 +1,6 @@
 """Reads and writes of keys."""
 
+import asyncio
 import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 from copy import deepcopy
@@ -10,11 +11,14 @@ from typing import Any, Literal
 
 from ._client import Client
 from ._disk import Attach
+from ._engine import backoff
 from ._errors import NotFound
 from ._holding import send_txn
 from ._records import Attachment, Entry, Object, Result, encode
+from ._refusals import checked
 from ._session import Request, get, post
 from ._transfer import Progress, Transfer
+from ._turns import taking_turns
 
 MUTATE_ATTEMPTS = 4
 
@@ -73,7 +77,7 @@ class KeyCalls(Client):
         for_claim: str | None = None,
         idempotency_key: str | None = None,
     ) -> Result:
-        """Create a key, or replace the version that you read. The result is false after a conflict.
+        """Create a key, or replace the version that you read. Anything else raises Conflict.
 
         With a handle in `lease`, the write happens only while you hold that lease. With one in
         `for_claim`, the next holder of that item is told of this partial work. `attach` has paths of
@@ -114,9 +118,11 @@ class KeyCalls(Client):
     async def delete(
         self, key: str, *, if_version: int | None = None, lease: str | None = None, idempotency_key: str | None = None
     ) -> Result:
-        """Delete a key. A shared key needs the version that you read. The result is false after a conflict."""
+        """Delete a key. A shared key needs the version that you read. Another one raises Conflict."""
         query = dict(if_version=if_version, lease=lease)
-        return await self._write(Request("DELETE", f"keys/{key}", query=query, key=idempotency_key or None))
+        answer = await self._send(Request("DELETE", f"keys/{key}", query=query, key=idempotency_key or None))
+        hint = f"pass if_version=board.get({key!r}).version" if answer["outcome"] == "conflict" else ""
+        return checked(answer, self._raises, hint)
 
     async def txn(
         self,
@@ -132,7 +138,7 @@ class KeyCalls(Client):
         """
         body = encode({"guards": guards, "ops": ops})
         request = Request("POST", "txn", body, {"lease": lease}, key=idempotency_key or None)
-        return Result.parse(await self._run(send_txn(self._session, request, ops)))
+        return checked(await self._run(send_txn(self._session, request, ops)), self._raises)
 
     async def invalidate(self, ref: str, reason: str = "") -> Result:
         """Mark a key, "KEY@VERSION" or "msg:17" as wrong. Its Entry shows that, as do those that cite it."""
@@ -141,19 +147,29 @@ class KeyCalls(Client):
     async def mutate(self, key: str, change: Callable[[Any], Any], *, default: Any = None) -> Result:
         """Replace a value by `change(value)`. For a missing key, `change` gets a copy of `default`.
 
-        After a conflict it reads again, up to three times. It reports the fourth conflict to the
-        orchestrator and returns it as a false result. A true result has the new `value`. The key keeps its files.
+        The callers of one process take turns on a key. After a conflict with another writer it pauses and reads
+        again, up to three times, so `change` may run four times. It reports the fourth conflict to the
+        orchestrator and raises Conflict. The result has the new `value`. The key keeps its files.
         """
-        for _ in range(MUTATE_ATTEMPTS):
-            entry, version = await self._read(key)
-            value = change(entry.value if entry else deepcopy(default))
-            if inspect.isawaitable(value):
-                value = await value
-            result = await self._set_keeping(key, value, version, entry.attachments if entry else ())
-            if result.outcome != "conflict":
-                return Result.parse(result.json | {"value": value}) if result else result
+        async with taking_turns(self._config.board, key, self._run):
+            for conflicts in range(MUTATE_ATTEMPTS):
+                if conflicts:
+                    await self._run(asyncio.sleep(backoff(conflicts - 1)))
+                entry, version = await self._read(key)
+                value = change(entry.value if entry else deepcopy(default))
+                if inspect.isawaitable(value):
+                    value = await value
+                result = await self._lenient._set_keeping(key, value, version, entry.attachments if entry else ())
+                if result:
+                    return Result.parse(result.json | {"value": value})
+                if result.outcome != "conflict":
+                    return checked(dict(result.json), self._raises)
         await self._send(post(f"report-conflict/{key}", version=result.version, attempts=MUTATE_ATTEMPTS))
-        return result
+        hint = (
+            f"mutate met {MUTATE_ATTEMPTS} conflicts in a row and changed nothing: "
+            f"call it again, or let every writer call it inside `with board.lock({key!r}):`"
+        )
+        return checked(dict(result.json), self._raises, hint)
 
     async def _set_keeping(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
         """Below feature level 5 the files of the replaced version need tickets, so they are uploaded again."""

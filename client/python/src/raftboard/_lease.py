@@ -19,13 +19,16 @@ from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
 from ._postponing import release_later
-from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, encode, gaps_in, given, millis
+from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given, millis
+from ._refusals import checked_grant
 from ._session import Request, post
 from ._steps import run_step
+from ._strict_locks import holding_strictly
 from ._transfer import Progress
+from ._unseen import Observed, answer_of, mark_seen
 
 
-class Grant:
+class Grant(Observed):
     """The answer to a claim or a lock. It is false if it was not granted, and `outcome` says why."""
 
     def __init__(self, answer: Object, hold: Hold | None) -> None:
@@ -38,6 +41,7 @@ class Grant:
         self.version: int = answer.get("version", 0)
 
     def __bool__(self) -> bool:
+        mark_seen(answer_of(self))
         return self._hold is not None
 
     def __repr__(self) -> str:
@@ -225,13 +229,16 @@ class AsyncLock(PathGrant, AsyncGrant):
 
 
 @lock_block
-async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[AsyncLock]:
-    async with claim.scope(run):
-        await run(claim.acquire(wait))
+async def hold_lock(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[AsyncLock]:
+    strict = claim.session.config.strict
+    async with holding_strictly(claim, wait, run) if strict else claim.scope(run):
+        if not strict:
+            await run(claim.acquire(wait or 0))
         hold = claim.holds[0] if claim.holds else None
         for warning in claim.answer.get("warnings", ()):
             warnings.warn(warning, stacklevel=1)
-        yield AsyncLock(claim.answer, hold, run)
+        with checked_grant(claim.answer, strict):
+            yield AsyncLock(claim.answer, hold, run)
 
 
 class AsyncLease(ItemGrant, AsyncGrant):
@@ -280,7 +287,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """
         completion = {"result": result} | given(results_key=results_key, cites=cites)
         files = await store_outputs(self._held, self._run, completion, attach, progress)
-        body = encode(completion | files)
+        body = self._held.encode_result(completion | files)
         return await self._finish(
             Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None), "done"
         )
@@ -333,7 +340,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         self.check()
         return Result.parse(await self._run(self._held.renew(extend)))
 
-    def lock(self, paths: Paths, *, wait: float = 0) -> AsyncBlock[AsyncLock]:
+    def lock(self, paths: Paths, *, wait: float | None = None) -> AsyncBlock[AsyncLock]:
         """Lock paths for this item, as `board.lock` does. The lock ends with the lease at the latest."""
         return hold_lock(ItemLockClaim(self._held.session, paths, self.handle, self._held), wait, self._run)
 

@@ -110,10 +110,13 @@ class ItemLockClaim(LockClaim):
         self._counted: set[tuple[str, str]] = set()
         self._may_be_granted = False  # A wait has ended without an answer.
 
-    async def acquire(self, wait: float = 0) -> None:
+    def find_item(self) -> None:
         self.item = self.item or next(
             (hold for hold in holds_of(self.session).values() if hold.grant.get("lease") == self.lease), None
         )
+
+    async def acquire(self, wait: float = 0) -> None:
+        self.find_item()
         async with self.session.unlocking:
             self._counted = {(self.lease, cleaned(path)) for path in self.paths}
             self.session.item_locks.update(self._counted)

@@ -7,7 +7,7 @@ from pathlib import PurePath
 from ._block import lock_block
 from ._client import Client
 from ._engine import log
-from ._errors import needs_new_node
+from ._errors import Refused, needs_new_node
 from ._lease import AsyncLock, hold_lock
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths, path_list
@@ -29,18 +29,20 @@ class Unlocked(Record):
 class LockCalls(Client):
     @lock_block
     async def lock(
-        self, paths: Paths, *, wait: float = 0, ttl: float | None = None, lease: str | None = None
+        self, paths: Paths, *, wait: float | None = None, ttl: float | None = None, lease: str | None = None
     ) -> AsyncIterator[AsyncLock]:
         """Hold one path or several, all or none, for the length of a `with` block.
 
-        Paths are relative to the repository's top, and a directory covers what is below it. The block
-        also runs if the lock was not granted, so test it with `if`. If the lock was lost meanwhile,
-        leaving the block raises LeaseLost. If the program runs in a Git work tree, a symbolic link
-        there is locked together with its target.
+        Paths are relative to the repository's top, and a directory covers what is below it. If the program
+        runs in a Git work tree, a symbolic link there is locked together with its target.
+
+        It waits until the paths are free, and logs for whom. After `wait` seconds it raises NotGranted. Inside
+        another lock's block, `wait` is 60 by default, which ends a deadlock. If the lock is lost during
+        the block, that is logged at once, and leaving the block raises LeaseLost.
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
         handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no
-        `ttl`, and does not exclude the item's other locks.
+        `ttl`, may be nested, and does not exclude other processes that work on the item.
         """
         claim: LockClaim
         if lease is None:
@@ -56,7 +58,7 @@ class LockCalls(Client):
         """End all locks that your name holds on and below these paths, in whichever process. "." covers all.
 
         A block unlocks its own paths, so this is for those of a program that has crashed. `force` also
-        ends the locks of others, and takes the role orchestrator or operator.
+        ends the locks of others, and takes the role orchestrator or operator. Without it, those raise Refused.
         """
         request, count = post("locks/release", paths=path_list(paths), force=force), 0
         while True:
@@ -66,6 +68,10 @@ class LockCalls(Client):
             if not answer.get("has_more"):
                 break
         others = [PathLock.parse(row) for row in answer.get("locks", ())]
+        if others and self._raises:
+            message = f"unlock has ended {count} locks, but {others[0].holder} still holds {others[0].path!r}"
+            hint = "name only your own paths, or pass force=True as an orchestrator or an operator"
+            raise Refused.make("held", message, hint, unlocked=count, locks=answer["locks"])
         if others:
             log.warning("unlock has left the locks of others, such as that of %s", others[0].holder)
         return Unlocked(json=answer, count=count, held_by_others=others)

@@ -11,7 +11,9 @@ from ._engine import now
 from ._holding import Hold
 from ._lease import AsyncGrant
 from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
+from ._refusals import checked, checked_grant, refused
 from ._session import Request, Session, get, post
+from ._unseen import answer_of
 from ._watch import POLL_TIME
 
 MAX_INPUTS = 64
@@ -56,14 +58,14 @@ class AsyncPhaseLock(AsyncGrant):
         result = await self._board._write(
             await self._request("write", patch=patch, version_read=version, delete_keys=delete_keys)
         )
-        if result:
+        if answer_of(result)["outcome"] == "ok":  # The caller has yet to look at it.
             self._version_read = result.version
         return result
 
     async def complete(self) -> Result:
-        """Complete the phase, which ends the lock. The result is false while expected keys are missing."""
+        """Complete the phase, which ends the lock. It raises Refused while expected keys are missing."""
         request = await self._request("complete")
-        return Result.parse(await self._run(self._held.finish(request, "done")))
+        return checked(await self._run(self._held.finish(request, "done")), self._board._raises)
 
     async def _request(self, verb: str, **body: Any) -> Request:
         generation = self._held.grant["generation"]
@@ -88,7 +90,7 @@ class PhaseCalls(Client):
             yield row
 
     async def read_phase(self, phase: str, *, wait: float = 0) -> Phase | None:
-        """Read a phase, or with `wait`, wait for its completion. It gives None if the phase is not ready.
+        """Read a phase, or with `wait`, wait for its completion. It raises Refused if the phase is not ready.
 
         Without `wait`, its owner and supervisors also get an unfinished phase.
         """
@@ -101,12 +103,14 @@ class PhaseCalls(Client):
                     self._session.phases_read[phase] = answer["version"]
                 return Phase.parse(answer)
             if now() >= deadline:
+                if self._raises:
+                    raise refused(answer, f"wait longer with board.read_phase({phase!r}, wait=SECONDS)")
                 return None
 
     async def write_phase(
         self, phase: str, patch: Object, *, version_read: int, delete_keys: Sequence[str] = (), complete: bool = False
     ) -> Result:
-        """Change top-level keys without holding the lock. The result is false if others changed or hold them."""
+        """Change top-level keys without holding the lock. It raises Refused if others changed or hold them."""
         inputs = await self._inputs(phase)
         return await self._write(
             post(
@@ -123,7 +127,7 @@ class PhaseCalls(Client):
         self, phase: str, strategy: Strategy, local: Object, *, version_read: int, version_seen: int
     ) -> Result:
         """Resolve a conflict. `version_seen` is the version that the conflict named."""
-        return await self._write(
+        answer = await self._send(
             post(
                 f"phases/{phase}/resolve",
                 strategy=strategy,
@@ -132,6 +136,8 @@ class PhaseCalls(Client):
                 version_seen=version_seen,
             )
         )
+        is_as_asked = strategy == "escalate" and answer["outcome"] == "escalated"
+        return Result.parse(answer) if is_as_asked else checked(answer, self._raises)
 
     async def detect_conflict(self, phase: str, *, version_read: int, keys: Sequence[str] = ()) -> ConflictCheck:
         """Check whether a write of `keys`, or of every key, would conflict. This changes nothing."""
@@ -160,11 +166,12 @@ class PhaseCalls(Client):
 
     @claim_block
     async def lock_phase(self, phase: str, *, ttl: float | None = None) -> AsyncIterator[AsyncPhaseLock]:
-        """Hold a phase's lock for the length of a `with` block. Test it with `if`, as with `claim`."""
+        """Hold a phase's lock for the length of a `with` block, or raise NotGranted."""
         claim = PhaseClaim(self._session, phase, ttl)
         async with claim.scope(self._run):
             await self._run(claim.acquire())
-            yield AsyncPhaseLock(self, claim)
+            with checked_grant(claim.answer, self._raises):
+                yield AsyncPhaseLock(self, claim)
 
     async def _inputs(self, phase: str) -> list[Object]:
         """Name the versions that this client has read, so that the board can tell when a phase is stale."""

@@ -13,17 +13,19 @@ from ._client import Client
 from ._config import setting
 from ._disk import Attach
 from ._engine import backoff, now
-from ._errors import Error, NotDone, NotFound, UnknownOutcome, needs_new_node
+from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, needs_new_node
 from ._holding import writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
 from ._records import Object, Result, Step, encode, millis
+from ._refusals import checked_grant, refused
 from ._room import check_backlog
 from ._rules import Counts
 from ._session import Request, get
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
+from ._unseen import NoLeases, warn_unless_seen
 from ._worker import Flag, Worker
 
 
@@ -44,10 +46,10 @@ class QueueCalls(Client):
         idempotency_key: str | None = None,
         accept_identical: bool = False,
     ) -> Result:
-        """Post one item. The result is false if the key exists. `Item` explains the options.
+        """Post one item, or raise Conflict if the key exists. `Item` explains the options.
 
         With a handle in `lease`, the item is posted only while you hold that lease. `upload` explains `progress`.
-        With `accept_identical`, the result is also true if the item exists with the same value, files and options.
+        With `accept_identical`, it is no conflict if the item exists with the same value, files and options.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         members = item_json(item) | ({"accept_identical": True} if accept_identical else {})
@@ -66,6 +68,7 @@ class QueueCalls(Client):
         fit. With `wait`, it instead posts as room appears, and gives up after so many seconds without
         progress. `lease` works as in `post`. The files of each batch are uploaded just before it.
 
+        If existing items have other values than those of the list, it raises Conflict after posting the rest.
         An error may leave earlier batches on the board. Post the same list again to add the rest.
         """
         if not wait >= 0:
@@ -104,6 +107,12 @@ class QueueCalls(Client):
             total.existing += answer["existing"]
             total.different += answer["different"]
             total.restored += answer.get("restored", 0)
+        if total.different:
+            message = f"{total.different} of the items exist with other values, which stay; {total.posted} were posted"
+            if self._raises:
+                hint = "give those items new keys, or change them with board.edit(key, value=...)"
+                raise Conflict.make("conflict", message, hint, **vars(total))
+            warn_unless_seen(total, f"nothing looked at `different` in the result of post_all: {message}")
         return total
 
     async def _post_batch(self, request: Request, wait: float) -> Object:
@@ -119,7 +128,7 @@ class QueueCalls(Client):
                 failures += 1
                 continue
             if answer["outcome"] != "ok":
-                raise Error(answer)
+                raise refused(answer) if self._raises else Error(answer)
             return answer
 
     @claim_block
@@ -136,7 +145,7 @@ class QueueCalls(Client):
     ) -> AsyncIterator[AsyncLease]:
         """Hold a key, or the next item of a pattern, for the length of a `with` block.
 
-        The block also runs if the claim was not granted, so test the lease with `if`. Leaving the
+        If nothing is granted within `wait` seconds, it raises NotGranted. Leaving the
         block releases an unfinished item, or fails it after an exception. If the lease was lost
         meanwhile, leaving raises LeaseLost. With `max_attempts`, which needs feature level 3, the board
         parks the item if that attempt or a later one ends without a result or a refund. The attempt fails
@@ -155,19 +164,19 @@ class QueueCalls(Client):
         )
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            with writes_under(claim.holds):
+            with checked_grant(claim.answer, self._raises), writes_under(claim.holds):
                 yield leases[0] if leases else AsyncLease(claim.answer, None, self._run)
 
     @claim_block
     async def claim_all(
         self, keys: Sequence[str], *, ttl: float | None = None, wait: float = 0
     ) -> AsyncIterator[list[AsyncLease]]:
-        """Like `claim`, for all of several keys or none. The list is empty if they were not granted."""
+        """Like `claim`, for all of several keys or none."""
         claim = Claim(self._session, keys=keys, ttl_ms=millis(ttl))
         async with claim.scope(self._run):
             leases = await self._acquire(claim, wait)
-            with writes_under(claim.holds):
-                yield leases
+            with checked_grant(claim.answer, self._raises), writes_under(claim.holds):
+                yield leases or NoLeases(claim.answer)
 
     @claim_block
     async def adopt(self, handle: str | None = None) -> AsyncIterator[AsyncLease]:

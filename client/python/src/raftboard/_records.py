@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, Self
 
+from ._unseen import Observed
 from ._values import to_json
 
 Object = dict[str, Any]
@@ -51,8 +52,8 @@ class Record:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Result(Record):
-    """The answer to a write. It is true if the outcome is "ok", and false after a conflict."""
+class Result(Record, Observed):
+    """The answer to a write. It is true if the outcome is "ok". A strict board raises Refused for other outcomes."""
 
     outcome: str
     key: str = ""
@@ -282,6 +283,16 @@ class ItemResult(Record):
     def input_gaps(self) -> InputGaps | None:
         """Set if the item ran on a part of its input, or on a result that was sent back."""
         return gaps_in(self.json)
+
+    @property
+    def repeated_step(self) -> str:
+        """The name of a step that the job used twice in one attempt, so that the result may be wrong, or ""."""
+        return str(self.json.get("repeated_step", ""))
+
+    @property
+    def result_warnings(self) -> list[str]:
+        """A sentence for each reason to doubt the result."""
+        return list(self.json.get("result_warnings", ()))
 
     @property
     def sums(self) -> dict[str, float]:

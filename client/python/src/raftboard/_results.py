@@ -114,7 +114,7 @@ class ResultCalls(Client):
                 log.warning("the results of %s lack items that purge or keep_done has removed: %s", pattern, removed)
                 warned = True
             for row in heapq.merge(page["results"], page.get("unfinished", ()), key=lambda row: row["key"]):
-                for warning in row.get("input_warnings", ()):
+                for warning in (*row.get("input_warnings", ()), *row.get("result_warnings", ())):
                     log.warning("%s: %s", row["key"], warning)
                 yield row
             if "next" not in page:

@@ -8,7 +8,7 @@ from ._backlog import key_list
 from ._client import Client
 from ._disk import Attach
 from ._engine import log
-from ._errors import Error, needs_new_node
+from ._errors import Error, Refused, needs_new_node
 from ._records import Object, Record, encode, given, millis
 from ._session import Request
 from ._transfer import Progress
@@ -58,7 +58,7 @@ class SteeringCalls(Client):
 
         `dependents` also cancels the items that need them. `status` selects only items with that status,
         and `dry_run` only counts. A single key that cannot be changed raises an Error. Otherwise such
-        items make the result false, and a warning is logged.
+        items raise Refused, after the others have been changed. Its `json` has the counts.
         """
         body = given(reason=reason or None, dependents=dependents or None)
         return await self._steer("cancel", items, status, dry_run, idempotency_key, body)
@@ -154,7 +154,7 @@ class SteeringCalls(Client):
         if not dry_run:
             selected = items if isinstance(items, str) else "the given keys"
             for why, count in left_alone.items():
-                if count:
+                if count and not self._raises:
                     log.warning("%s left %d of the items of %s as they are: %s", verb, count, selected, why)
             if steered.done:
                 again = 'they keep their results, so run them again with board.retry(status="done")'
@@ -164,4 +164,9 @@ class SteeringCalls(Client):
                 log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
             if steered and not (steered.changed or steered.dependents or steered.withdrawn):
                 log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
+            if not steered and self._raises:
+                message = f"{verb} changed {steered.changed} of the items of {selected}, and left {steered.left_alone}"
+                reasons = "; ".join(why for why, count in left_alone.items() if count)
+                hint = f"{reasons}; catch raftboard.Refused if a part is enough"
+                raise Refused(steered.json | {"outcome": "not_ready", "message": message, "hint": hint})
         return steered

@@ -35,7 +35,7 @@ from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._postponing import release_for
 from ._presence import Presence, Slot
-from ._records import Object, encode, given, millis
+from ._records import Object, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
@@ -372,7 +372,7 @@ class BaseWorker(ABC, Generic[C]):
             if key is None:  # A repeat under the same key needs the same body.
                 # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
                 chains = self._chains(claim) and not claim.session.window.has_line
-                body = encode({"result": result} | files | (given(**claim.body) if chains else {}))
+                body = lease._held.encode_result({"result": result} | files | (given(**claim.body) if chains else {}))
             try:
                 request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
                 await self.client._run(claim.complete(request))

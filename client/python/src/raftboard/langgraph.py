@@ -61,8 +61,8 @@ class RaftboardStore(BaseStore):
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str = "store", strict: bool = False) -> None:
-        self._blocking = AsyncBoard._sharing(board, BlockingRunner())
-        self._async = AsyncBoard._sharing(board, Runner())
+        self._blocking = AsyncBoard._sharing(board, BlockingRunner())._lenient
+        self._async = AsyncBoard._sharing(board, Runner())._lenient
         self._prefix, self._strict = checked_prefix(prefix), strict
         self._seen: dict[str, int] = {}
 

@@ -1,0 +1,136 @@
+"""How a strict board waits for a lock: it says for whom, and never waits for the caller itself."""
+
+import asyncio
+import math
+import threading
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from contextvars import ContextVar
+from itertools import product
+
+from ._engine import BlockingRunner, Runner, log, now
+from ._errors import NotGranted
+from ._holding import Hold
+from ._locking import ItemLockClaim, LockClaim
+from ._paths import cleaned
+from ._refusals import checked_grant, who_is_in_the_way
+
+QUIET_WAIT = 1.0
+TELL_EVERY = 60.0
+NESTED_WAIT = 60.0  # Two callers that each hold what the other wants would otherwise wait for ever.
+
+WAIT_LONGER = "leave wait out to wait until the lock is free, or catch raftboard.NotGranted"
+LOCK_TOGETHER = "take all paths in one call, as in lock([first, second]), instead of nesting the blocks"
+
+_enclosing: ContextVar[tuple["_Block", ...]] = ContextVar("raftboard_locks", default=())
+_item_blocks: set["_Block"] = set()  # Only the engine touches this and the next.
+_told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged lately.
+
+
+def _covers(directory: str, path: str) -> bool:
+    return directory in (".", path) or path.startswith(directory + "/")
+
+
+class _Block:
+    def __init__(self, claim: LockClaim, run: Runner) -> None:
+        self.claim = claim
+        self.owner = threading.current_thread() if isinstance(run, BlockingRunner) else asyncio.current_task()
+        self.paths = tuple(map(cleaned, claim.paths))
+        self.name = ", ".join(map(repr, self.paths[:3]))
+        self.ended = False
+        self._left = asyncio.Event()
+        self._watcher: asyncio.Task[None] | None = None
+
+    def overlaps(self, other: "_Block") -> bool:
+        ours, theirs = self.claim.session, other.claim.session
+        is_same_board = ours.config.board == theirs.config.board and ours.incarnation == theirs.incarnation
+        if not is_same_board or ours.engine is not theirs.engine:
+            return False
+        return any(_covers(a, b) or _covers(b, a) for a, b in product(self.paths, other.paths))
+
+    def shares_loop_with(self, other: "_Block") -> bool:
+        """The board grants a path to all blocks of one item, or of one batch, at once."""
+        ours, theirs = self.claim, other.claim
+        if not (isinstance(ours, ItemLockClaim) and isinstance(theirs, ItemLockClaim)):
+            return False
+        our_loop, their_loop = (claim.item.grant.get("loop") if claim.item else None for claim in (ours, theirs))
+        return ours.lease == theirs.lease or (our_loop is not None and our_loop == their_loop)
+
+    async def acquire(self, wait: float, hint: str) -> None:
+        deadline = now() + wait
+        if isinstance(self.claim, ItemLockClaim):
+            self.claim.find_item()
+            try:
+                async with asyncio.timeout(None if wait == math.inf else wait):
+                    await self._wait_for_siblings()
+            except TimeoutError:
+                raise NotGranted.make("held", f"another thread or task of this job holds {self.name}", hint) from None
+        await self.claim.acquire(max(deadline - now(), 0))
+        if self.claim.holds:
+            self._watcher = asyncio.create_task(self._tell_of_loss(self.claim.holds[0]))
+
+    async def _wait_for_siblings(self) -> None:
+        def is_in_the_way(other: _Block) -> bool:
+            return other.owner is not self.owner and self.shares_loop_with(other) and self.overlaps(other)
+
+        while sibling := next(filter(is_in_the_way, _item_blocks), None):
+            await sibling._left.wait()
+        if not self.ended:  # Its caller may have been cancelled meanwhile.
+            _item_blocks.add(self)
+
+    async def tell_of_wait(self) -> None:
+        await asyncio.sleep(QUIET_WAIT)
+        while True:
+            if self.paths not in _told and (cause := self._cause_of_wait()):
+                _told.add(self.paths)
+                asyncio.get_running_loop().call_later(TELL_EVERY, _told.discard, self.paths)
+                log.warning("waiting for the lock on %s, because %s", self.name, cause)
+            await asyncio.sleep(QUIET_WAIT)
+
+    def _cause_of_wait(self) -> str:
+        if isinstance(self.claim, ItemLockClaim) and self not in _item_blocks:
+            return "another thread or task of this job holds it"
+        was_refused = self.claim.answer.get("locks") and not self.claim.holds
+        return who_is_in_the_way(self.claim.answer) if was_refused else ""
+
+    async def _tell_of_loss(self, hold: Hold) -> None:
+        await hold.over.wait()
+        if loss := hold.loss():
+            log.warning("%s was lost while its block ran, so others may hold it now: %s", hold.name, loss.message)
+
+    def leave(self) -> None:
+        _item_blocks.discard(self)
+        self._left.set()
+
+
+@asynccontextmanager
+async def holding_strictly(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[None]:
+    block = _Block(claim, run)
+    enclosing = [outer for outer in _enclosing.get() if not outer.ended]
+    for outer in enclosing:
+        if outer.owner is block.owner and block.overlaps(outer) and not block.shares_loop_with(outer):
+            message = f"the lock on {block.name} would wait for the enclosing block, which holds {outer.name}"
+            raise NotGranted.make("held", message, LOCK_TOGETHER)
+    if wait is None:
+        wait = NESTED_WAIT if enclosing else math.inf
+    if not wait >= 0:
+        raise ValueError("wait must be 0 or more seconds")
+    hint = f"{LOCK_TOGETHER}, or pass a longer wait=SECONDS" if enclosing else WAIT_LONGER
+
+    async def acquire() -> None:
+        telling = asyncio.create_task(block.tell_of_wait())
+        try:
+            await block.acquire(wait, hint)
+        finally:
+            telling.cancel()
+
+    try:
+        async with claim.scope(run):
+            await run(acquire())
+            is_deadlock = claim.answer.get("field") == "deadlock"
+            with checked_grant(claim.answer, strict=True, hint=LOCK_TOGETHER if is_deadlock else hint):
+                _enclosing.set((*enclosing, block))
+                yield
+    finally:
+        block.ended = True
+        claim.session.engine.loop.call_soon_threadsafe(block.leave)

@@ -1,0 +1,82 @@
+"""Lets the callers of `mutate` in one process take turns on a key.
+
+Turns only save conflicts. The version that each write names is what keeps the value right.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from contextvars import ContextVar
+
+from ._engine import Engine, Runner, engine
+from ._errors import Unavailable
+
+MAX_STANDSTILL = 10.0  # When a line has not moved for so long, all who wait in it go ahead.
+
+Place = tuple[Engine, str, str]  # With the board and the key. A forked child has its own engine.
+
+_lines: dict[Place, "_Line"] = {}  # Only the engine touches these.
+_enclosing: ContextVar[tuple["_Turn", ...]] = ContextVar("raftboard_turns", default=())
+
+
+class _Line:
+    def __init__(self, place: Place) -> None:
+        self._place = place
+        self.turns: deque[_Turn] = deque()
+        self._timer = asyncio.get_running_loop().call_later(MAX_STANDSTILL, self.dissolve)
+
+    def note_progress(self) -> None:
+        self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_later(MAX_STANDSTILL, self.dissolve)
+
+    def dissolve(self) -> None:
+        self._timer.cancel()
+        del _lines[self._place]
+        for turn in self.turns:
+            turn.begun.set()
+
+
+class _Turn:
+    def __init__(self, place: Place) -> None:
+        self.place = place
+        self.begun = asyncio.Event()
+        self.ended = False
+
+    def join(self) -> None:
+        if self.place not in _lines:
+            _lines[self.place] = _Line(self.place)
+            self.begun.set()
+        _lines[self.place].turns.append(self)
+
+    def leave(self, answered: bool) -> None:
+        line = _lines.get(self.place)
+        if not line or self not in line.turns:
+            return
+        line.turns.remove(self)
+        if not line.turns:
+            return line.dissolve()
+        line.turns[0].begun.set()
+        if answered and self.begun.is_set():
+            line.note_progress()
+
+
+@asynccontextmanager
+async def taking_turns(board: str, key: str, run: Runner) -> AsyncIterator[None]:
+    turn, loop = _Turn((engine(), board, key)), engine().loop
+    enclosing = [outer for outer in _enclosing.get() if not outer.ended]
+    if any(outer.place == turn.place for outer in enclosing):  # It would wait for its own caller.
+        yield
+        return
+    _enclosing.set((*enclosing, turn))
+    answered = True
+    try:
+        loop.call_soon_threadsafe(turn.join)
+        await run(turn.begun.wait())
+        yield
+    except Unavailable:
+        answered = False  # In an outage, the callers must not use up their timeouts one after another.
+        raise
+    finally:
+        turn.ended = True
+        loop.call_soon_threadsafe(turn.leave, answered)
