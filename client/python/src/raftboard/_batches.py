@@ -16,6 +16,7 @@ from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._records import Object, Result, millis
 from ._refusals import checked, checked_grant, refused
+from ._step_ending import outcomes_after_steps
 from ._summary import WorkSummary
 from ._unseen import NoLeases
 from ._worker import Flag, some
@@ -65,6 +66,7 @@ class BatchCalls(QueueCalls):
         cannot be stored.
         """
         outcomes = one_for_each(results, len(leases))
+        outcomes = await outcomes_after_steps([lease._held for lease in leases], outcomes, self._run)
         endings: list[Ending] = []
         not_json: dict[str, Exception] = {}
         not_stored: dict[str, Exception] = {}
@@ -86,8 +88,9 @@ class BatchCalls(QueueCalls):
             except (Error, OSError, ValueError) as error:
                 not_stored[lease.key] = error
                 continue
+            park = lease._held.is_hopeless(outcome) if lease._held.is_strict else isinstance(outcome, Permanent)
             try:
-                endings.append(Ending.of(lease._held, outcome, park=isinstance(outcome, Permanent), files=files))
+                endings.append(Ending.of(lease._held, outcome, park=park, files=files))
             except (TypeError, ValueError, RecursionError) as error:
                 not_json[lease.key] = error
         rows = await self._run(finish_each(self._session, endings))

@@ -17,6 +17,7 @@ from ._jobagent import as_agent
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
 from ._records import Object
+from ._step_ending import finishing_steps, outcomes_after_steps
 from ._worker import BaseWorker, ends_worker, logging_cause, passes, some
 
 
@@ -149,7 +150,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
         try:
             warn_of_inputs(holds)
             with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds), as_agent(claim, holds):
-                outcomes = await self.function(leases)
+                async with finishing_steps(lambda: holds, self.client._run):
+                    outcomes = await outcomes_after_steps(holds, await self.function(leases), self.client._run)
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):
                     hold.journal.write_cause(outcome, f"{hold.name}: ")
@@ -158,7 +160,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
                 raise
-            outcomes, shared = [error] * len(leases), len(leases) > 1
+            outcomes, shared = [hold.steps.fatal or error for hold in holds], len(leases) > 1
             if isinstance(error, StopWork) or (ends_worker(error) and postponement(error) is None):
                 fatal = error
         keep_log_for_failures(holds, outcomes)

@@ -16,7 +16,7 @@ from ._jobs import JobThreads
 from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
-from ._steps import run_step
+from ._step_running import Args, run_step
 from ._summary import WorkSummary
 from ._unseen import NoLeases, answer_of
 from ._watch import AsyncWatch
@@ -106,11 +106,11 @@ class Lease(ItemGrant, _BlockingGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
     @overload
-    def step(self, name: str, function: Callable[[], object], *, returns: type[T]) -> T: ...
+    def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
     @overload
-    def step(self, name: str, function: Callable[[], object], *, returns: object = ...) -> Any: ...
-    def step(self, name: str, function: Callable[[], object], *, returns: object = Any) -> Any:
-        return drive(run_step(self._held, BlockingRunner(), name, function, returns))
+    def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: object = ...) -> Any: ...
+    def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: object = Any) -> Any:
+        return drive(run_step(self._held, BlockingRunner(), name, function, args, returns))
 
     step.__doc__ = AsyncLease.step.__doc__
     download = _call(AsyncLease.download)

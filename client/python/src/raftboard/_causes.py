@@ -6,6 +6,7 @@ import inspect
 import math
 import os
 import subprocess
+import sys
 import threading
 import time
 import traceback
@@ -91,6 +92,13 @@ def holds_up_files(cause: object) -> bool:
     if cause.code == "limit_board_bytes":
         return cause._of_upload
     return cause.code in ("store_unavailable", "limit_attachments")
+
+
+def is_recursion_limit(cause: object) -> bool:
+    """Whether a LangGraph graph has used up its steps. This does not import LangGraph."""
+    if isinstance(cause, BaseExceptionGroup):
+        return any(map(is_recursion_limit, cause.exceptions))
+    return isinstance(cause, getattr(sys.modules.get("langgraph.errors"), "GraphRecursionError", ()))
 
 
 def describe(cause: BaseException) -> str:

@@ -22,6 +22,7 @@ from ._postponing import release_for
 from ._presence import Slot
 from ._records import Object, millis
 from ._session import Request, Session, get, post
+from ._step_ending import ending_steps
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
@@ -67,7 +68,8 @@ class Claim:
         """Give back what is left when the block ends. This alone runs in the caller's thread."""
         cause: BaseException | None = None
         try:
-            yield
+            async with ending_steps(lambda: self.holds if self.delivered else (), run):
+                yield
         except BaseException as error:
             cause = error
             if self.delivered and self.session.engine is engine():
@@ -193,7 +195,8 @@ class Claim:
             return release_for(hold.journal, cause, delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
-        if self.delivered and cause is not None and hold.is_hopeless(cause) and is_posted(grant):
+        can_park = is_posted(grant) or (hold.adopted and hold.is_strict)  # A handle alone brings no input.
+        if self.delivered and cause is not None and hold.is_hopeless(cause) and can_park:
             return post(f"{path}/fail", reason=failure_reason(hold, cause), park=True)
         if self.delivered and cause is not None and not is_interruption(cause):
             return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
@@ -350,7 +353,8 @@ class BorrowedClaim(Claim):
 
     async def _settle(self, cause: BaseException | None) -> None:
         # The exception would otherwise only fail the attempt, by the exit status.
-        excused = postponement(cause) is not None or any(hold.is_unfit(cause) for hold in self.holds)
+        parks = any(hold.is_unfit(cause) or hold.is_runaway(cause) for hold in self.holds)
+        excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
             return await super()._settle(cause)
         for hold in self.holds:

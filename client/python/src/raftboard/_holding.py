@@ -9,7 +9,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
-from ._causes import Permanent, StopWork, describe, postponement
+from ._causes import Permanent, StopWork, describe, is_recursion_limit, postponement
+from ._config import setting
 from ._engine import log, now
 from ._errors import (
     HALTS,
@@ -25,6 +26,7 @@ from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, post
+from ._step_ledger import StepLedger
 from ._workspace import Workspace
 
 if TYPE_CHECKING:
@@ -43,6 +45,7 @@ Cause = TypeVar("Cause", bound=BaseException | None)
 def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
     if isinstance(cause, _RejectedReason):
         return REJECTED_REASON
+    cause = hold.steps.fatal or cause
     return hold.journal.line(cause if isinstance(cause, str) else describe(cause))
 
 
@@ -83,6 +86,7 @@ class Hold:
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
         self.unfit_values: list[BaseException] = []  # The same for its result and its steps.
+        self.steps = StepLedger()
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = self.adopted = False
@@ -111,6 +115,12 @@ class Hold:
         return is_posted(self.grant)
 
     @property
+    def is_strict(self) -> bool:
+        """Whether the client is strict, or the `raftboard work --strict` that lent it this lease."""
+        is_inherited = setting(None, "LEASE") == self.grant["lease"]
+        return self.session.config.strict or (is_inherited and setting(None, "STRICT") == "1")
+
+    @property
     def depth(self) -> int:
         return int(self.grant.get("depth", 0))
 
@@ -121,13 +131,25 @@ class Hold:
 
     def is_hopeless(self, cause: object, shared: bool = False) -> bool:
         """Whether this parks the item. A `shared` error has ended a whole batch, and may be that of another item."""
-        return (isinstance(cause, Permanent) and not shared) or self.is_unfit(cause)
+        is_final = isinstance(cause, Permanent) or self.is_runaway(cause)
+        return (is_final and not shared) or self.is_unfit(cause)
+
+    def is_runaway(self, cause: object) -> bool:
+        """Each attempt would grant a graph its whole recursion limit again."""
+        return is_recursion_limit(cause) and self.is_strict
 
     def is_unfit(self, cause: object) -> bool:
         """Whether the cause is that something which this attempt has made can never be stored."""
+        if self.steps.fatal and isinstance(cause, Exception):
+            return True
         if isinstance(cause, BaseExceptionGroup):
             return any(map(self.is_unfit, cause.exceptions))
-        return cause is not None and (cause is self.unfit_files or cause in self.unfit_values)
+        return isinstance(cause, BaseException) and (cause is self.unfit_files or cause in self.unfit_values)
+
+    def warn(self, notice: str) -> None:
+        """Write to the attempt's log and to the program's."""
+        self.journal.write(f"{notice}\n")
+        log.warning("%s: %s", self.name, notice)
 
     def encode_result(self, completion: Object) -> bytes:
         """Another attempt would pay for a result of the same kind, so on a strict board a failure parks the item."""

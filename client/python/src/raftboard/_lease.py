@@ -22,7 +22,8 @@ from ._postponing import release_later
 from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given, millis
 from ._refusals import checked_grant
 from ._session import Request, post
-from ._steps import run_step
+from ._step_ending import let_steps_finish
+from ._step_running import Args, run_step
 from ._strict_locks import holding_strictly
 from ._transfer import Progress
 from ._unseen import Observed, answer_of, mark_seen
@@ -245,19 +246,26 @@ class AsyncLease(ItemGrant, AsyncGrant):
     """A lease that is renewed in the background. It is false if the claim was not granted."""
 
     @overload
-    async def step(self, name: str, function: Callable[[], object], *, returns: type[T]) -> T: ...
+    async def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
     @overload
-    async def step(self, name: str, function: Callable[[], object], *, returns: object = ...) -> Any: ...
-    async def step(self, name: str, function: Callable[[], object], *, returns: object = Any) -> Any:
-        """Return what an attempt at this item has stored under `name`, or else call `function` and store its result.
+    async def step(
+        self, name: str, function: Callable[[*Args], object], *args: *Args, returns: object = ...
+    ) -> Any: ...
+    async def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: object = Any) -> Any:
+        """Return what an attempt at this item has stored under `name`, or else store what `function(*args)` returns.
 
-        Every attempt gets the value as it comes back from JSON, so a dataclass becomes a dict unless `returns`
-        names its type, as in `returns=Plan` or `returns=list[Plan]`. AsyncLease awaits an awaitable result.
+        Every attempt gets the value as it comes back from JSON. For anything but plain JSON, name its type, as in
+        `returns=ChatCompletion` or `returns=list[Plan]`. AsyncLease awaits an awaitable result.
+        Give each step its own name, as in `step(f"page-{n}", fetch, n)`.
+
+        Under `connect`, a result that would come back changed parks the item, and so does a name that has already
+        returned in this attempt, even if you catch the error. Other clients warn, and go on with the stored value.
+        If the job fails, its running steps get up to a minute to finish.
 
         An exception stores nothing. Storing waits through an outage, and for room on a full board. If a result
         is too large or is not JSON, and you do not catch that error, the item is parked.
         """
-        return await run_step(self._held, self._run, name, function, returns)
+        return await run_step(self._held, self._run, name, function, args, returns)
 
     async def download(self, directory: File | None = None, *, progress: Progress | None = None) -> Path:
         """Fetch the files of `input_dir`, or put them into a directory that stays. Return the directory."""
@@ -285,6 +293,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
         The result gets the files in `output_dir`, and those of `attach` as in `set`.
         Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
         """
+        if fatal := self._held.steps.fatal:
+            raise fatal
         completion = {"result": result} | given(results_key=results_key, cites=cites)
         files = await store_outputs(self._held, self._run, completion, attach, progress)
         body = self._held.encode_result(completion | files)
@@ -296,6 +306,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
         self, reason: str | BaseException, *, retry_after: float | str | None = None, park: bool = False
     ) -> Result:
         """Give the item back, or park it. By default its delay doubles with each attempt, from 1 s to 5 min."""
+        if self._held.steps.fatal and (self._held.is_item or self._held.adopted):
+            retry_after, park = None, True
         if retry_after is None and not park:
             retry_after = retry_delay(self.json)
         if isinstance(reason, BaseException):
@@ -318,6 +330,8 @@ class AsyncLease(ItemGrant, AsyncGrant):
         `retry_after` also refunds it, and delays the item for so many seconds, up to a day. `pause_worker` acts as
         PauseWorker does. Like the delay of `fail`, both may be the text of a header Retry-After.
         """
+        if fatal := self._held.steps.fatal:
+            return await self.fail(fatal)
         if retry_after is not None or pause_worker is not None:
             with needs_new_node():
                 request = release_later(self._held.journal, retry_after, pause_worker, reason)
@@ -353,7 +367,14 @@ class AsyncLease(ItemGrant, AsyncGrant):
         return self.handle
 
     async def _finish(self, request: Request, how: str) -> Result:
-        result = Result.parse(await self._run(self._held.finish(request, how)))
+        hold = self._held
+        was_closed = hold.steps.closed
+        try:
+            if how != "done":
+                await let_steps_finish([hold], self._run)
+            result = Result.parse(await self._run(hold.finish(request, how)))
+        finally:
+            hold.steps.closed = was_closed or bool(hold.ended)  # After a refusal the job may go on.
         if not result:  # A hook can answer with a conflict.
             raise Error(result.json)
         return result

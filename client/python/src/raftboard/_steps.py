@@ -1,19 +1,17 @@
 """Reads and stores the steps of an item. The coroutines run on the engine, so pass them to a Runner."""
 
 import asyncio
-import inspect
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 from ._causes import RetryAfter, StopWork
-from ._engine import PARTING_TIME, BlockingRunner, Runner, backoff, linger, log
+from ._engine import backoff, log
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._holding import Hold
-from ._records import Object, decode, encode
-from ._session import Request, get
-from ._values import from_json
+from ._records import Object, encode
+from ._session import Request, get, post
 
 GRAPH_PREFIX = "__langgraph__/"
 
@@ -49,6 +47,12 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
         raise Error(answer)
 
 
+async def report_repeat(hold: Hold, name: str) -> None:
+    """Tell the board that a step has got another step's result, so that the item's result carries a warning."""
+    with suppress(NoSteps):  # Below feature level 6, the worker's own warning is all.
+        await _send(hold, hold.final_loss, post(f"claims/{hold.grant['lease']}/steps", repeated=name))
+
+
 async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
     """Keep trying until the `loss`, because neither an outage nor a full board is a fault of the item."""
     worker, failures = hold.workspace.worker, 0
@@ -78,51 +82,3 @@ async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Reque
                 log.warning("a step of %s waits for the board: %s", hold.name, error)
         await asyncio.sleep(backoff(failures))
         failures += 1
-
-
-async def run_step(hold: Hold, run: Runner, name: str, function: Callable[[], Any], returns: Any) -> Any:
-    """This alone runs in the caller's thread, as the user's function must."""
-    if not (isinstance(name, str) and callable(function)):
-        raise TypeError(f"a step takes a text as its name, and a function: write step({str(name)!r}, lambda: ...)")
-    if name.startswith(GRAPH_PREFIX):
-        raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
-    if rows := await run(read(hold, [name])):
-        if rows[0]["generation"] == hold.grant["generation"]:
-            _warn(hold, name, "has already run in this attempt, and gives that result; give each step its own name")
-        else:
-            hold.journal.write(f"the step {name} has run before, so its stored result is used\n")
-        try:
-            return from_json(returns, rows[0]["value"])
-        except Exception as error:  # A class may refuse a value with any exception.
-            advice = "give the step a new name, or call board.retry with forget_steps=True"
-            hold.unfit_values.append(unfit := TypeError(f"the stored step {name!r} does not fit, so {advice}: {error}"))
-            raise unfit from error
-    files = hold.workspace.files_of_result()
-    if inspect.isawaitable(value := function()):
-        if isinstance(run, BlockingRunner):
-            raise StopWork("Lease.step needs a plain function: use AsyncBoard for an async one")
-        value = await value
-    try:
-        data = encode(value)
-    except (TypeError, ValueError, RecursionError) as error:
-        hold.unfit_values.append(unfit := TypeError(f"the step {name!r} must return a JSON value: {error}"))
-        raise unfit from error
-    value = from_json(returns, decode(data))  # A value of the wrong type is not stored, or every attempt would get it.
-    if hold.workspace.files_of_result() != files:  # An attempt that skipped the step would lack them.
-        _warn(hold, name, "is not stored, because the job's files changed while it ran")
-        return value
-    storing = hold.session.engine.clean_up(store(hold, {name: data}))
-    try:
-        await run(linger(storing, None))
-    except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
-        with suppress(Exception):  # The caller must get its own exception.
-            await run(linger(storing, PARTING_TIME))
-        raise
-    finally:
-        storing.cancel()
-    return value
-
-
-def _warn(hold: Hold, step: str, notice: str) -> None:
-    hold.journal.write(f"the step {step} {notice}\n")
-    log.warning("%s: the step %s %s", hold.name, step, notice)

@@ -2,6 +2,7 @@
 
 import inspect
 import json
+from collections import Counter, OrderedDict
 from collections.abc import Collection, Mapping, Set
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
@@ -56,7 +57,7 @@ def from_json(hint: Any, value: Any) -> Any:
             return value
         fits = []
         for member in members:
-            with suppress(TypeError, ValueError, ArithmeticError):
+            with suppress(Exception):  # A validator may raise anything at another class's fields.
                 fits.append(from_json(member, value))
         if len(fits) > 1 and isinstance(value, dict):  # A class may ignore fields, or fill them in.
             fits = [fit for fit in fits if set(_field_to_json(fit)) == set(value)] or fits
@@ -75,9 +76,8 @@ def from_json(hint: Any, value: Any) -> Any:
 
 
 def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
-    if validate := getattr(kind, "model_validate_json", None):
-        options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}  # Since 2.11.
-        return validate(json.dumps(value), **options)
+    if hasattr(kind, "model_validate_json"):
+        return _model(kind, value)
     if is_typeddict(kind) and isinstance(value, dict):
         return {name: from_json(get_type_hints(kind).get(name, Any), member) for name, member in value.items()}
     if hasattr(kind, "__dataclass_fields__") and isinstance(value, dict):
@@ -96,7 +96,8 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
         return timedelta(seconds=value)
     if issubclass(kind, Mapping) and isinstance(value, dict):
         keys, values = (*members, Any, Any)[:2]
-        return {_key_from_json(keys, key): from_json(values, member) for key, member in value.items()}
+        pairs = {_key_from_json(keys, key): from_json(values, member) for key, member in value.items()}
+        return kind(pairs) if kind in (Counter, OrderedDict) else pairs
     if issubclass(kind, Collection) and not issubclass(kind, str | Mapping) and isinstance(value, list):
         if hasattr(kind, "_fields"):
             members = tuple(get_type_hints(kind).get(name, Any) for name in kind._fields)
@@ -105,6 +106,12 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
         items = [from_json(*pair) for pair in zip(members, value, strict=True)]
         return items if inspect.isabstract(kind) else getattr(kind, "_make", kind)(items)
     return value if isinstance(value, int | float if kind is float else kind) else NotImplemented
+
+
+def _model(kind: Any, value: Any) -> Any:
+    validate = kind.model_validate_json
+    options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}  # Since 2.11.
+    return validate(json.dumps(value), **options)
 
 
 def _key_from_json(hint: Any, key: str) -> Any:

@@ -39,6 +39,7 @@ from ._records import Object, given, millis
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
+from ._step_ending import ending_steps
 from ._summary import Stuck, WorkSummary, counted_as, stuck_error
 from ._workspace import WorkerFiles
 
@@ -465,7 +466,8 @@ class Worker(BaseWorker[ChainedClaim]):
                 if lease._may_have_files:
                     await lease.download()
                 with as_agent(claim, [lease._held]):
-                    result = await self.function(lease)
+                    async with ending_steps(lambda: [lease._held], self.client._run):
+                        result = await self.function(lease)
             if lease._held.halt():  # What a stopped job returns is no result.
                 lease.check()
         except StopWork:

@@ -1,0 +1,64 @@
+"""What one attempt knows about its calls of `step`. Any thread may use it."""
+
+import asyncio
+import threading
+from concurrent.futures import Future
+from dataclasses import dataclass, field
+from typing import Any
+
+
+@dataclass
+class StepName:
+    text: str
+    under_way: int = 0
+    shared: bool = False  # Calls have used it side by side, so no stored result could belong to all of them.
+    returned: bool = False
+    stored_here: bool = False
+    forgotten: bool = False
+    writing: asyncio.Lock = field(default_factory=asyncio.Lock)  # Forgetting must not overtake storing.
+
+
+@dataclass(eq=False)
+class StepCall:
+    name: StepName
+    started: bool = False  # Its function has been called.
+    orphan: asyncio.Task[Any] | None = None  # It goes on in this task, although its caller was cancelled.
+    ended: Future[None] = field(default_factory=Future)
+
+
+class StepLedger:
+    def __init__(self) -> None:
+        self.fatal: Exception | None = None  # It parks the item, even if the job catches it.
+        self.closed = False  # The attempt has failed, so no step may start.
+        self.failures = 0
+        self._names: dict[str, StepName] = {}
+        self._calls: set[StepCall] = set()
+        self._topics: set[object] = set()
+        self._lock = threading.Lock()
+
+    def enter(self, text: str) -> StepCall:
+        with self._lock:
+            name = self._names.setdefault(text, StepName(text))
+            name.shared |= name.under_way > 0
+            name.under_way += 1
+            self._calls.add(call := StepCall(name))
+        call.ended.set_running_or_notify_cancel()  # No waiter can cancel it.
+        return call
+
+    def leave(self, call: StepCall, *, returned: bool) -> None:
+        with self._lock:
+            call.name.under_way -= 1
+            call.name.returned |= returned
+            self._calls.remove(call)
+        call.ended.set_result(None)
+
+    def running(self) -> list[StepCall]:
+        with self._lock:
+            return [call for call in self._calls if call.started]
+
+    def is_news(self, topic: object) -> bool:
+        """Return True only the first time for each topic, so that a loop does not repeat a warning."""
+        with self._lock:
+            is_new = topic not in self._topics
+            self._topics.add(topic)
+        return is_new

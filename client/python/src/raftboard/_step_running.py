@@ -1,0 +1,172 @@
+"""Runs or replays one step. This happens in the caller's thread, where the user's function must run."""
+
+import asyncio
+import inspect
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, TypeVarTuple
+
+from ._causes import StopWork
+from ._engine import PARTING_TIME, BlockingRunner, Runner, linger
+from ._errors import LeaseLost
+from ._holding import Hold
+from ._records import Object, decode, encode
+from ._step_ending import enclosing_calls
+from ._step_ledger import StepCall
+from ._step_tasks import in_own_task
+from ._step_values import loss_by_refusal, loss_in, place_without_json
+from ._steps import GRAPH_PREFIX, read, report_repeat, store
+from ._values import from_json
+
+Args = TypeVarTuple("Args")
+
+_NAME_ADVICE = "give each step its own name"
+
+
+async def run_step(
+    hold: Hold, run: Runner, name: str, function: Callable[..., Any], args: tuple[Any, ...], returns: Any
+) -> Any:
+    if not (isinstance(name, str) and callable(function)):
+        raise TypeError(f"a step takes a text as its name, and a function: write step({str(name)!r}, lambda: ...)")
+    if name.startswith(GRAPH_PREFIX):
+        raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
+    call, returned = hold.steps.enter(name), False
+    try:
+        step = _Step(hold, run, call, partial(function, *args), returns)
+        value = await (step.value() if isinstance(run, BlockingRunner) else in_own_task(step.value, hold.steps, call))
+        returned = True
+        return value
+    finally:
+        if call.orphan:
+            call.orphan.add_done_callback(lambda _: hold.steps.leave(call, returned=False))
+        else:
+            hold.steps.leave(call, returned=returned)
+
+
+@dataclass
+class _Step:
+    hold: Hold
+    run: Runner
+    call: StepCall
+    function: Callable[[], Any]
+    returns: Any
+
+    @property
+    def name(self) -> str:
+        return self.call.name.text
+
+    async def value(self) -> Any:
+        rows = await self.run(read(self.hold, [self.name]))
+        if self.call.name.shared:
+            self._warn(f"runs several times side by side, so it is not stored; {_NAME_ADVICE}")
+            await self.run(self._forget())
+            return await self._compute()
+        is_repeat = self.call.name.returned or any(map(self._is_from_another_client, rows))
+        if is_repeat and self.hold.is_strict:
+            raise self._unfit(ValueError(f"the step {self.name!r} has already run in this attempt: {_NAME_ADVICE}"))
+        if not rows:
+            return await self._compute()
+        if is_repeat:
+            self._warn(f"has already run in this attempt, and gives that result; {_NAME_ADVICE}")
+            if self.hold.steps.is_news(report_repeat):
+                await self.run(report_repeat(self.hold, self.name))
+        else:
+            self.hold.journal.write(f"the step {self.name} has run before, so its stored result is used\n")
+        return self._replay(rows[0])
+
+    def _is_from_another_client(self, row: Object) -> bool:
+        """Several programs can adopt the lease of one attempt."""
+        return row["generation"] == self.hold.grant["generation"] and not self.call.name.stored_here
+
+    def _replay(self, row: Object) -> Any:
+        try:
+            return from_json(self.returns, row["value"])
+        except Exception as error:  # A class may refuse a value with any exception.
+            advice = "give the step a new name, or call board.retry with forget_steps=True"
+            raise self._unfit(TypeError(f"the stored step {self.name!r} does not fit, so {advice}: {error}")) from error
+
+    async def _compute(self) -> Any:
+        files = self.hold.workspace.files_of_result()
+        given = await self._call_function()
+        try:
+            data = encode(given)
+        except (TypeError, ValueError, RecursionError) as error:
+            message = f"the step {self.name!r} must return a JSON value: {place_without_json(given)}: {error}"
+            raise self._unfit(TypeError(message)) from error
+        value = self._read_back(given, data)
+        if self.hold.workspace.files_of_result() != files:  # An attempt that skipped the step would lack them.
+            self._warn("is not stored, because the job's files changed while it ran")
+        else:
+            await self._hand_in(data)
+        return value
+
+    async def _call_function(self) -> Any:
+        self.call.started = True  # This comes first, so that a thread which closes the ledger now waits for the call.
+        if self.hold.steps.fatal:
+            raise self.hold.steps.fatal
+        if self.hold.steps.closed:
+            message = f"the attempt at {self.hold.name} is ending, so the step {self.name!r} does not start"
+            raise LeaseLost.make("no_lease", message, "stop the work")
+        outer = enclosing_calls.get()
+        enclosing_calls.set((*outer, self.call))
+        try:
+            if not inspect.isawaitable(value := self.function()):
+                return value
+            if isinstance(self.run, BlockingRunner):
+                raise StopWork("Lease.step needs a plain function: use AsyncBoard for an async one")
+            return await value
+        finally:
+            enclosing_calls.set(outer)
+
+    def _read_back(self, given: Any, data: bytes) -> Any:
+        """A value of the wrong type is not stored, or every attempt would get it."""
+        try:
+            value = from_json(self.returns, decode(data))
+        except Exception as error:
+            self._report_loss(loss_by_refusal(given, data, error))
+            raise
+        with suppress(RecursionError):  # The board refuses a value that is nested so deeply.
+            self._report_loss(loss_in(given, value, data))
+        return value
+
+    def _report_loss(self, loss: str) -> None:
+        if loss and self.hold.is_strict:
+            raise self._unfit(TypeError(f"the step {self.name!r} does not survive as JSON: {loss}"))
+        if loss and self.hold.steps.is_news(loss):
+            self._warn(f"does not survive as JSON: {loss}")
+
+    async def _hand_in(self, data: bytes) -> None:
+        storing = self.hold.session.engine.clean_up(self._store(data))
+        try:
+            await self.run(linger(storing, None))
+        except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
+            with suppress(Exception):  # The caller must get its own exception.
+                await self.run(linger(storing, PARTING_TIME))
+            raise
+        finally:
+            storing.cancel()
+
+    async def _store(self, data: bytes) -> None:
+        async with self.call.name.writing:
+            if not self.call.name.shared:
+                self.call.name.stored_here = True
+                await store(self.hold, {self.name: data})
+
+    async def _forget(self) -> None:
+        async with self.call.name.writing:
+            if not self.call.name.forgotten:
+                await store(self.hold, {}, [self.name])
+                self.call.name.forgotten = True
+
+    def _unfit(self, error: Exception) -> Exception:
+        """Every attempt would meet this error, so it parks the item. Catching it helps only without strictness."""
+        self.hold.unfit_values.append(error)
+        if self.hold.is_strict:
+            self.hold.steps.fatal = self.hold.steps.fatal or error
+        return error
+
+    def _warn(self, notice: str) -> None:
+        if self.hold.steps.is_news((self.name, notice)):
+            self.hold.warn(f"the step {self.name} {notice}")

@@ -1,0 +1,59 @@
+"""Lets an async step outlive a TaskGroup that fails. Any other cancellation, such as a timeout, reaches the step."""
+
+import asyncio
+import inspect
+import sys
+import traceback
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from ._step_ledger import StepCall, StepLedger
+
+
+class _Waiter(asyncio.Future[None]):
+    """Asyncio does not say why it cancels a task. But it calls this `cancel` while the canceller is on the stack."""
+
+    def __init__(self, task: asyncio.Task[Any], ledger: StepLedger, call: StepCall) -> None:
+        super().__init__()
+        self._task, self._ledger, self._call = task, ledger, call
+        self._earlier_failures = ledger.failures
+        task.add_done_callback(self._wake)
+
+    def _wake(self, _: object) -> None:
+        if not self.done():
+            self.set_result(None)
+
+    def cancel(self, msg: Any = None) -> bool:
+        if self.done():
+            return False
+        if self._call.started and self._has_sibling_failed():
+            return super().cancel(msg)
+        return self._task.cancel(msg)
+
+    def _has_sibling_failed(self) -> bool:
+        if isinstance(sys.exception(), asyncio.CancelledError):  # It is passed on, for example by an inner group.
+            return self._ledger.failures > self._earlier_failures
+        modules = (frame.f_globals.get("__name__") for frame, _ in traceback.walk_stack(inspect.currentframe()))
+        return asyncio.TaskGroup.__module__ in modules
+
+
+async def in_own_task(work: Callable[[], Awaitable[Any]], ledger: StepLedger, call: StepCall) -> Any:
+    """Await the work. If it goes on without its caller, its task becomes the call's `orphan`."""
+
+    async def outcome() -> tuple[Any, BaseException | None]:
+        try:
+            return await work(), None
+        except (Exception, SystemExit, KeyboardInterrupt) as error:  # The last two would end the event loop.
+            ledger.failures += 1
+            return None, error
+
+    task = asyncio.create_task(outcome())
+    try:
+        await _Waiter(task, ledger, call)
+    finally:
+        if not task.done():
+            call.orphan = task
+    value, error = task.result()
+    if error is not None:
+        raise error
+    return value

@@ -1,0 +1,94 @@
+"""Says what a step's result loses as JSON, and how to keep it."""
+
+import operator
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from functools import reduce
+from types import GenericAlias, NoneType, UnionType
+from typing import Any, get_args, get_origin
+
+from ._differences import class_of, differences, fields_of
+from ._records import decode, encode
+from ._values import from_json
+
+DEEPEST_PLACE = 8  # A value may hold itself.
+LONGEST_FIXED_TUPLE = 4  # A longer one is suggested as tuple[X, ...].
+_PLAIN_ADVICE = "return only the plain data that you need, or name the exact class in `returns` and in each field"
+
+
+def place_without_json(value: Any, path: str = "result", depth: int = DEEPEST_PLACE) -> str:
+    """Find the innermost part that keeps a value from being encoded."""
+    parts: Iterable[tuple[str, Any]] = ()
+    if isinstance(value, dict):
+        parts = ((f"{path}[{key!r:.40}]", member) for key, member in value.items())
+    elif isinstance(value, list | tuple):
+        parts = ((f"{path}[{index}]", member) for index, member in enumerate(value))
+    for place, member in parts if depth else ():
+        try:
+            encode(member)
+        except (TypeError, ValueError, RecursionError):
+            return place_without_json(member, place, depth - 1)
+    return path
+
+
+def loss_in(given: Any, back: Any, data: bytes) -> str:
+    """Describe the first difference between a result and what came back from its JSON, or return ""."""
+    found = next(differences(given, back, "result"), None)
+    return f"{found}: {found.advice or _advice(given, data)}" if found else ""
+
+
+def loss_by_refusal(given: Any, data: bytes, refusal: Exception) -> str:
+    """Describe why `returns` refused the JSON of a result. Plain data loses nothing, and may fit the next time."""
+    if not any(differences(given, decode(data), "result")):
+        return ""
+    problem = str(refusal)
+    if hasattr(refusal, "error_count") and hasattr(refusal, "errors"):  # Pydantic's own text takes many lines.
+        first = refusal.errors()[0]
+        problem = f"{'.'.join(map(str, (getattr(refusal, 'title', 'result'), *first['loc'])))}: {first['msg']}"
+    return f"it cannot be read back ({problem:.200}): {_advice(given, data)}"
+
+
+def _advice(given: Any, data: bytes) -> str:
+    """Suggest a type only after it has brought this very result back."""
+    with suppress(Exception):  # A class may refuse a value with any exception.
+        hint = _hint_for(given)
+        found = next(differences(given, from_json(hint, decode(data)), "result"), None)
+        if not found:
+            return f"pass returns={_spelled(hint)}{_home_of(given)}"
+        if found.advice:
+            return f"{found}: {found.advice}"
+    return _PLAIN_ADVICE
+
+
+def _hint_for(value: Any) -> Any:
+    kind: Any = type(value)
+    if fields_of(value) is not None:
+        return kind
+    if kind is Counter and value:
+        return GenericAlias(Counter, _hint_for_all(value))
+    if isinstance(value, Mapping) and value:
+        return GenericAlias(kind, (_hint_for_all(value), _hint_for_all(value.values())))
+    if kind is tuple and value:
+        is_short = len(value) <= LONGEST_FIXED_TUPLE
+        return GenericAlias(tuple, tuple(map(_hint_for, value)) if is_short else (_hint_for_all(value), ...))
+    if kind is list and value:
+        return GenericAlias(list, _hint_for_all(value))
+    return kind
+
+
+def _hint_for_all(values: Iterable[Any]) -> Any:
+    return reduce(operator.or_, dict.fromkeys(map(_hint_for, values)))
+
+
+def _spelled(hint: Any) -> str:
+    if isinstance(hint, UnionType):
+        return " | ".join(map(_spelled, get_args(hint)))
+    if origin := get_origin(hint):
+        return f"{origin.__name__}[{', '.join(map(_spelled, get_args(hint)))}]"
+    return {NoneType: "None", ...: "..."}.get(hint) or str(hint.__name__)
+
+
+def _home_of(value: Any) -> str:
+    module = class_of(value).__module__
+    return "" if module in ("builtins", "__main__") else f" (from {module})"

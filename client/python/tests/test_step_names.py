@@ -1,0 +1,241 @@
+"""Steps that share a name, and steps whose sibling fails."""
+
+import asyncio
+import logging
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+
+import pytest
+from cluster import Cluster
+from test_steps import THRICE, in_a_group, never, stored
+
+import raftboard
+
+WAYS = ["work", "batch", "batch of outcomes", "claim", "fail", "finish_batch", "adopt"]
+
+
+@pytest.fixture(autouse=True)
+def item(board):
+    board.post("claims/a", 1)
+
+
+async def attempt(board, way, job):
+    """Run a job once, in one of the ways to hold an item."""
+
+    def each(leases):
+        return asyncio.gather(*map(job, leases), return_exceptions=way != "batch")
+
+    def last(function):
+        return lambda leases: stop.set() or function(leases)
+
+    stop = asyncio.Event()
+    with suppress(ValueError, ExceptionGroup):
+        if way == "work":
+            await board.work("claims/*", last(job), stop=stop)
+        elif way.startswith("batch"):
+            await board.work_batch("claims/*", last(each), size=2, stop=stop)
+        elif way == "finish_batch":
+            async with board.claim_batch("claims/*", 2) as leases:
+                await board.finish_batch(leases, await each(leases))
+        else:
+            async with board.claim("claims/a") as lease:
+                if way == "claim":
+                    await lease.complete(await job(lease))
+                elif way == "fail":
+                    await each([lease])
+                    await lease.fail("no")
+                else:
+                    async with board.adopt(await lease.detach()) as adopted:
+                        await job(adopted)
+
+
+@contextmanager
+def once_the_attempt_waits(action):
+    def hear(record):
+        if "once its running steps have finished" in record.getMessage():
+            action()
+        return True
+
+    logging.getLogger("raftboard").addFilter(hear)
+    try:
+        yield
+    finally:
+        logging.getLogger("raftboard").removeFilter(hear)
+
+
+def loop_with_one_name(lease):
+    return [lease.step("page", letter.upper) for letter in "abc"]
+
+
+def assert_parked_for_its_name(board):
+    [row] = board.claims(state="parked")
+    assert row["attempts"] == 1 and "'page'" in row["reason"] and "its own name" in row["reason"]
+
+
+def test_a_step_passes_its_arguments_on(strict, options):
+    async def job(lease):
+        return await asyncio.gather(*[lease.step(letter, str.upper, letter) for letter in "abc"])
+
+    with strict.claim("claims/a") as lease:
+        assert lease.step("power", pow, 2, 3) == 8
+    asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
+    assert strict.get("claims/a").value == ["A", "B", "C"]
+
+
+@pytest.mark.parametrize("resumed", [False, True])
+def test_a_repeated_name_puts_a_warning_on_the_result(board, caplog, resumed):
+    if resumed:
+        with board.claim("claims/a") as lease:
+            lease.step("page", "a".upper)
+    board.work("claims/*", loop_with_one_name, **THRICE)
+    [row] = board.results("claims/*")
+    assert row.result == ["A"] * 3 and row.json["repeated_step"] == "page"
+    assert caplog.text.count("has already run in this attempt") == 1
+
+
+def test_below_level_6_a_repeated_name_only_warns(binary, tmp_path, caplog):
+    with (
+        Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=5",)) as node,
+        raftboard.Board(url=node.urls[0], timeout=60) as board,
+    ):
+        board.post("claims/a", 1)
+        assert board.work("claims/*", loop_with_one_name, **THRICE).done == 1
+    assert "its own name" in caplog.text
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_strict_client_parks_a_repeated_name_even_if_the_job_catches_the_error(board, options, way):
+    async def job(lease):
+        await lease.step("page", list)
+        for name in "page", "another":
+            with suppress(ValueError):
+                await lease.step(name, never)
+
+    asyncio.run(attempt(raftboard.connect_async(**options), way, job))
+    assert_parked_for_its_name(board)
+
+
+def test_a_repeated_name_spares_the_other_items_of_a_batch(strict):
+    def job(leases):
+        return [loop_with_one_name(lease) if lease.input else lease.step("page", list) for lease in leases]
+
+    strict.post("claims/b", 0)
+    with pytest.raises(raftboard.Stuck):
+        strict.work_batch("claims/*", job, size=2, **THRICE)
+    assert_parked_for_its_name(strict)
+    assert strict.get("claims/b").value == []
+
+
+def test_the_job_of_a_strict_command_is_strict_across_its_blocks(board, node, options, python_environment):
+    script = """import os, raftboard
+os.environ["RAFTBOARD_STRICT"] = "1"
+for letter in "ab":
+    with raftboard.Board() as board, board.adopt() as lease:
+        print(lease.step("page", letter.upper))"""
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty"
+    command = node.binary, "work", "claims/*", *flags, "--", sys.executable, "-c", script
+    subprocess.run(command, env=python_environment, check=False, capture_output=True, timeout=120)
+    assert_parked_for_its_name(board)
+
+
+@pytest.mark.parametrize("client", [raftboard.AsyncBoard, raftboard.connect_async])
+def test_tasks_that_share_a_name_get_their_own_values(board, options, caplog, client):
+    async def job(lease):
+        values = await asyncio.gather(*(lease.step("page", letter.upper) for letter in "abc"))
+        return [*values, await lease.step("page", "d".upper), stored(board)]
+
+    with board.claim("claims/a") as lease:
+        lease.step("page", lambda: "from an earlier attempt")
+    asyncio.run(attempt(client(**options), "work", job))
+    assert board.get("claims/a").value == [*"ABCD", {}] and caplog.text.count("side by side") == 1
+
+
+def test_threads_that_share_a_name_store_nothing(strict):
+    def ask(letter):
+        together.wait(60)
+        return letter
+
+    together = threading.Barrier(3)
+    with strict.claim("claims/a") as lease, ThreadPoolExecutor(3) as pool:
+        assert list(pool.map(lambda letter: lease.step("page", lambda: ask(letter)), "abc")) == [*"abc"]
+    assert stored(strict) == {}
+
+
+def in_nested_groups(*steps):
+    return in_a_group(*map(in_a_group, steps))
+
+
+@pytest.mark.parametrize(
+    ("way", "join", "fails_in_a_step"),
+    [
+        *((way, join, False) for way in WAYS for join in (asyncio.gather, in_a_group)),
+        *(("work", join, True) for join in (asyncio.gather, in_a_group, in_nested_groups)),
+    ],
+)
+def test_running_steps_finish_when_a_sibling_fails(board, options, way, join, fails_in_a_step):
+    async def slow():
+        await together.wait()
+        await waiting.wait()
+
+    async def bad():
+        await together.wait()
+        raise ValueError("no")
+
+    async def branch(lease, name):
+        await lease.step(name, slow)
+        await lease.step(f"after {name}", lambda: late.append(name))
+
+    async def job(lease):
+        await join(*(branch(lease, name) for name in "abcd"), lease.step("e", bad) if fails_in_a_step else bad())
+
+    async def main():
+        loop = asyncio.get_running_loop()
+        with once_the_attempt_waits(lambda: loop.call_soon_threadsafe(waiting.set)):
+            await attempt(raftboard.AsyncBoard(**options), way, job)
+
+    together, waiting, late = asyncio.Barrier(5), asyncio.Event(), []
+    asyncio.run(main())
+    assert list(stored(board)) == [*"abcd"] and not late
+
+
+@pytest.mark.parametrize("hangs", [False, True])
+def test_a_failed_job_waits_for_a_step_in_a_thread_but_not_for_ever(board, monkeypatch, caplog, hangs):
+    def job(lease):
+        pool.submit(lease.step, "slow", lambda: started.set() or release.wait(60))
+        started.wait(60)
+        raise ValueError("no")
+
+    if hangs:
+        monkeypatch.setattr("raftboard._step_ending.FINISHING_TIME", 0)
+    started, release = threading.Event(), threading.Event()
+    with ThreadPoolExecutor() as pool, once_the_attempt_waits(list if hangs else release.set):
+        board.work("claims/*", job, stop=started)
+        release.set()
+    assert stored(board) == ({} if hangs else {"slow": True})
+    assert ("runs them again: slow" in caplog.text) == hangs
+
+
+@pytest.mark.parametrize("join", [lambda step: step, asyncio.gather, in_a_group])
+def test_a_timeout_cancels_a_step_whose_name_can_then_be_tried_again(board, options, join):
+    async def job(lease):
+        async def hang():
+            limit.reschedule(0)
+            await answer
+
+        answer = asyncio.Future()
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None) as limit:
+                await join(lease.step("ask", hang))
+        return [answer.cancelled(), await lease.step("ask", lambda: 2), stored(board)]
+
+    asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
+    assert board.get("claims/a").value == [True, 2, {"ask": 2}]
+
+
+def test_a_step_that_fails_its_own_lease_does_not_wait_for_itself(board, caplog):
+    with board.claim("claims/a") as lease, pytest.raises(raftboard.LeaseLost):
+        lease.step("a", lambda: lease.fail("no").outcome)
+    assert "running steps" not in caplog.text
