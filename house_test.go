@@ -161,6 +161,8 @@ func mayImport() map[string][]string {
 		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
+		"deploy/internal/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},
+
 		"client/typed/boardtest": {"client", "transport"},
 		"client/examples":        {"client", "fsm/pb", "transport/pb", "deploy/localcluster"},
 		"deploy/localcluster":    {"client", "fsm/pb", "transport/pb", "transport/certs"}, // it starts the binary, and knows no other room of it

@@ -243,7 +243,7 @@ func (n *Node) duty(ctx context.Context, servers []raft.Server) (did bool, err e
 		case rec == nil && want != nil:
 			return true, n.putNode(ctx, want)
 		case rec != nil && string(s.ID) == n.cfg.ID && !sameNode(rec, want):
-			want.Nonvoter = rec.Nonvoter
+			want.Nonvoter, want.HttpUrl = rec.Nonvoter, rec.HttpUrl
 			return true, n.putNode(ctx, want)
 		case s.Suffrage == raft.Nonvoter && rec != nil && !rec.Nonvoter && n.caughtUp(s.ID) && n.mayPromote(servers):
 			n.log.Info("a node has caught up and becomes a voter", "node", rec.Name, "id", rec.Id)

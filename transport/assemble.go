@@ -37,7 +37,7 @@ func (s *Server) assembleMember() {
 	cfg.warnOfLocalRaftPort()
 	s.wire.Named(self.GrpcAddr, self.RaftAddr)
 	book := peer.OpenAddressBook(filepath.Join(cfg.DataDir, node.AddressBookFile), cfg.Logger.Named("addresses"))
-	s.member = &member.Local{Self: self, Book: book,
+	s.member = &member.Local{Self: self, URL: s.advertisedURL(self.GrpcAddr), Book: book,
 		Identity: func() (string, string) { i := s.dir.Identity(); return i.ClusterID, i.ClusterName },
 		Leaving:  make(chan struct{}), Draining: make(chan struct{}), Finished: make(chan struct{})}
 	s.enlist = peer.NewEnlistment(peer.Config{Join: cfg.Join, BootstrapExpect: cfg.BootstrapExpect, Nonvoter: cfg.Nonvoter,

@@ -3,6 +3,9 @@ package transport
 import (
 	"net"
 	"net/url"
+
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/wire"
 )
 
 // httpURL is where clients find the HTTP port, or "" if there is none. It has the host as it was configured,
@@ -20,6 +23,22 @@ func (s *Server) httpURL() string {
 	at := url.URL{Scheme: "http", Host: net.JoinHostPort(host, port)}
 	if s.wire.Files != nil {
 		at.Scheme = "https"
+	}
+	return at.String()
+}
+
+// advertisedURL is httpURL for clients that have not reached this node yet, so it always has a host. It is "" if none is known.
+func (s *Server) advertisedURL(advertisedGRPC string) string {
+	at, err := url.Parse(s.httpURL())
+	if err != nil || at.Port() == "" {
+		return ""
+	}
+	if wire.Wildcard(at.Host) {
+		host, _, _ := net.SplitHostPort(advertisedGRPC)
+		at.Host = net.JoinHostPort(host, at.Port())
+	}
+	if wire.Wildcard(at.Host) || len(at.String()) > state.MaxNodeText {
+		return ""
 	}
 	return at.String()
 }

@@ -194,6 +194,7 @@ func (s *Server) belong() error {
 	}
 	n := s.member.Node.Load()
 	s.running.Go(func() { s.enlist.FollowRecord(s.ctx, n) })
+	s.running.Go(func() { s.enlist.KeepURLRecorded(s.ctx, n) })
 	s.running.Go(func() { s.followLeader(n) })
 	s.running.Go(func() { s.service.RunReceipts(s.ctx) })
 	s.running.Go(func() { s.service.Indexes.Run(s.ctx, n.View) })

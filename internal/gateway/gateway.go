@@ -35,7 +35,8 @@ func New(node inprocess.Node) inprocess.Gateway {
 func (g *gateway) Close() { g.clients.close() }
 
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	w = deadlineWriter{w}
+	paced := deadlineWriter{w}
+	w = paced
 	w.Header().Set("X-Content-Type-Options", "nosniff") // no browser may take an agent's text for a page
 	r = downloadFromForm(r)
 	if refused := g.checkOrigin(r); refused != nil {
@@ -53,6 +54,10 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.serveAuthorities(w)
 		return
 	}
+	if isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; isRead && r.URL.Path == httpapi.ClusterIDPath && r.ContentLength == 0 {
+		g.api.ServeHTTP(w, r.WithContext(caller.With(r.Context(), &caller.Caller{Host: g.node})))
+		return
+	}
 	if text := r.Header.Get(inprocess.LeaderWaitHeader); text != "" {
 		ms, err := strconv.ParseUint(text, 10, 32)
 		if err != nil {
@@ -64,6 +69,13 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	who, refused := g.authenticate(r)
 	if refused != nil {
+		refuseUnread(w, r, refused)
+		return
+	}
+	if known := r.Header.Get(inprocess.KnownMembersHeader); known != "" {
+		w = &membersWriter{deadlineWriter: paced, node: g.node, known: known}
+	}
+	if refused := g.checkRemoved(r); refused != nil {
 		refuseUnread(w, r, refused)
 		return
 	}
@@ -91,7 +103,7 @@ func (g *gateway) authenticate(r *http.Request) (*caller.Caller, *boardpb.Result
 	conn, actor, refused := g.node.Authenticate(r, cmp.Or(agent, "guest"))
 	switch {
 	case refused == nil:
-		return &caller.Caller{Actor: actor, Agent: agent, Node: conn}, nil
+		return &caller.Caller{Actor: actor, Agent: agent, Node: conn, Host: g.node}, nil
 	case refused.Code == boardpb.Code_CODE_UNAUTHENTICATED && strings.Contains(r.Header.Get("Authorization"), "rblogin_"):
 		refused.Message = "this is a login string, not a token"
 		refused.Hint = "give it to `raftboard login`, and send the token from the file that `raftboard profile show` names; " +

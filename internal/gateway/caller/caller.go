@@ -18,6 +18,7 @@ type Caller struct {
 	Actor  *boardpb.Actor
 	Agent  string // the header Raftboard-Agent
 	Node   inprocess.Conn
+	Host   inprocess.Node // the node without a credential, which is all that a request for the cluster's id has
 
 	failedRead atomic.Pointer[wirepb.ReadResponse]
 }

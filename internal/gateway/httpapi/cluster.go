@@ -15,6 +15,10 @@ func clusterRoutes() group {
 			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
 				level:int level_held_by:[string] memory?:MemoryBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]
 				recent_elections:int no_majority?:bool unapplied_entries?:int admits_nodes?:bool attachment_grace_ms?:int notes?:[string]`},
+		{method: "GET", path: ClusterIDPath, id: "getClusterID", summary: "Tell which cluster this is, before you send it a token",
+			handler: handle(getClusterID), answer: "cluster_id", public: true},
+		{method: "GET", path: MembersPath, id: "getClusterMembers", summary: "List the URLs of the nodes, or wait until they change",
+			handler: handle(getClusterMembers), answer: "cluster_id version applied:int url urls:[string]"},
 		{method: "POST", path: "/v1/cluster/step-down", id: "stepDown", summary: "Make the leader hand over to another node (operator)",
 			handler: handle(stepDown), answer: "outcome"},
 		{method: "PUT", path: "/v1/cluster/memory-budget", id: "setMemoryBudget", summary: "Set how much memory all boards together may take (operator)",

@@ -63,7 +63,8 @@ func components(named shapes) object {
 		headerLeanGrants:     "With true, a large grant has value_is_input instead of a value that repeats its input, and the answer begins with renew.",
 		headerAgent:          "The agent's name. Its requests share one loop on all nodes.",
 
-		inprocess.AttachmentsHeader: "With true, you also get items that have files. Otherwise they count as assigned to others.",
+		inprocess.KnownMembersHeader: "The version of the list of nodes that you know, or none. If it is out of date, the answer has Raftboard-Members.",
+		inprocess.AttachmentsHeader:  "With true, you also get items that have files. Otherwise they count as assigned to others.",
 	} {
 		parameters[name] = parameter("header", name, false, typeSchema("string"), doc)
 	}
@@ -77,6 +78,8 @@ func components(named shapes) object {
 			headerForgetLane:  object{"schema": typeSchema("bool"), "description": "The board holds many idempotency keys. Free this lane with POST /lanes/forget when you stop using it."},
 			headerStale:       object{"schema": typeSchema("bool"), "description": "The answer comes from this node's copy, which may be behind."},
 			"ETag":            object{"schema": typeSchema("string"), "description": "The board's incarnation and the key's version."},
+
+			inprocess.MembersHeader: object{"schema": typeSchema("string"), "description": "The answer of GET /v1/cluster/members, if Raftboard-Known-Members is out of date."},
 		},
 		"responses": object{"Problem": object{
 			"description": "A refusal with its `code`, or an `outcome` other than ok (RFC 9457).",
@@ -145,6 +148,9 @@ func (r *route) parameters() []object {
 	add("path", r.handler.input.path)
 	add("query", r.handler.input.query)
 	add("header", r.handler.input.header)
+	if !r.public {
+		list = append(list, reference("parameters", inprocess.KnownMembersHeader))
+	}
 	return list
 }
 
@@ -155,6 +161,8 @@ func (r *route) responses(named shapes) object {
 	}
 	headers := object{}
 	for name, sent := range map[string]bool{
+		inprocess.MembersHeader: !r.public,
+
 		headerRev:         strings.HasPrefix(r.path, onBoard),
 		headerIncarnation: strings.HasPrefix(r.path, onBoard),
 		headerReplayed:    r.method != http.MethodGet,

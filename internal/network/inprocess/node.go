@@ -26,6 +26,12 @@ type Node interface {
 	ProxyHosts() []string
 	// Authorities returns the certificates of the trusted authorities as PEM, or nil without TLS.
 	Authorities() []byte
+	// ClusterID refuses while the node belongs to no cluster.
+	ClusterID() (string, *boardpb.Result)
+	// Members is cheap enough for every request. It is nil while the node starts.
+	Members() *Members
+	// Stopping is closed when the node takes no more requests.
+	Stopping() <-chan struct{}
 	// Authenticate checks the credential of a request that came to the node's HTTP port.
 	// With authentication off, a caller that states no name is called defaultName.
 	Authenticate(r *http.Request, defaultName string) (Conn, *boardpb.Actor, *boardpb.Result)

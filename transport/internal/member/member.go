@@ -18,6 +18,7 @@ type addresses interface{ Node(id string) *boardpb.Node }
 // Local is this process as a member of its cluster.
 type Local struct {
 	Self     *boardpb.Node
+	URL      string // where clients reach the HTTP port, or ""
 	Book     addresses
 	Identity func() (clusterID, clusterName string)
 	Waiting  func() string // what a fresh node waits for

@@ -1,10 +1,14 @@
 package member
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -12,6 +16,7 @@ import (
 // clients, because a client that only waits would otherwise know no address once its nodes have been replaced.
 type Roster struct {
 	List     *wirepb.MembersResponse // shared by all streams; nil until this node belongs to a cluster
+	HTTP     *inprocess.Members      // the same for clients of the HTTP port
 	Outdated chan struct{}           // closed when there is a newer roster
 
 	nodes []*boardpb.Node // the records that List was made from
@@ -28,8 +33,8 @@ func (m *Local) Roster() *Roster {
 // UpdateRoster replaces the roster if a node has joined, left or moved. Only one goroutine may call it.
 func (m *Local) UpdateRoster(view *state.View) {
 	old, nodes := m.Roster(), view.Cluster().Nodes
-	if slices.EqualFunc(old.nodes, nodes, func(a, b *boardpb.Node) bool {
-		return a == b || a.Id == b.Id && a.GrpcAddr == b.GrpcAddr && a.Removed == b.Removed
+	if old.HTTP != nil && slices.EqualFunc(old.nodes, nodes, func(a, b *boardpb.Node) bool {
+		return a == b || a.Id == b.Id && a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl && a.Removed == b.Removed
 	}) {
 		return
 	}
@@ -37,9 +42,28 @@ func (m *Local) UpdateRoster(view *state.View) {
 	list.ClusterId, _ = m.Identity()
 	for _, n := range nodes {
 		if !n.Removed {
-			list.Members = append(list.Members, &boardpb.Node{Id: n.Id, GrpcAddr: n.GrpcAddr})
+			list.Members = append(list.Members, &boardpb.Node{Id: n.Id, GrpcAddr: n.GrpcAddr, HttpUrl: n.HttpUrl})
 		}
 	}
-	m.roster.Store(&Roster{List: list, Outdated: make(chan struct{}), nodes: nodes})
+	next := &Roster{List: list, Outdated: make(chan struct{}), nodes: nodes}
+	next.HTTP = m.httpMembers(next)
+	m.roster.Store(next)
 	close(old.Outdated)
+}
+
+func (m *Local) httpMembers(r *Roster) *inprocess.Members {
+	members := &inprocess.Members{ClusterID: r.List.ClusterId, Applied: r.List.Applied, URL: m.URL, URLs: []string{}, Outdated: r.Outdated}
+	for _, n := range r.nodes {
+		if n.Id == m.Self.Id {
+			members.Removed = n.Removed
+		}
+		if !n.Removed && n.HttpUrl != "" {
+			members.URLs = append(members.URLs, n.HttpUrl)
+		}
+	}
+	slices.Sort(members.URLs)
+	members.URLs = slices.Compact(members.URLs)
+	sum := sha256.Sum256([]byte(members.ClusterID + " " + strings.Join(members.URLs, " ")))
+	members.Version = hex.EncodeToString(sum[:8])
+	return members
 }

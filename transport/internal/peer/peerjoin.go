@@ -280,7 +280,7 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 			if a.hello.ClusterId != e.ClusterID() || n.IsLeader() { // a leader sees to its own record
 				continue
 			}
-			err := e.updateRecord(ctx, a)
+			err := e.updateRecord(ctx, n, a)
 			if err == nil {
 				break
 			}
@@ -298,14 +298,14 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 	}
 }
 
-func (e *Enlistment) updateRecord(ctx context.Context, via helloAnswer) error {
+func (e *Enlistment) updateRecord(ctx context.Context, n *node.Node, via helloAnswer) error {
 	peer, err := e.peer(via.addr)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	_, err = peer.Join(ctx, &wirepb.JoinRequest{ClusterId: e.ClusterID(), Node: e.self, Timing: timingOf(e.cfg.Timing)})
+	_, err = peer.Join(ctx, &wirepb.JoinRequest{ClusterId: e.ClusterID(), Node: e.ownRecord(n), Timing: timingOf(e.cfg.Timing)})
 	return err
 }
 

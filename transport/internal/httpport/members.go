@@ -1,0 +1,18 @@
+package httpport
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/network/inprocess"
+)
+
+func (p *Port) ClusterID() (string, *boardpb.Result) {
+	id, _ := p.Member.Identity()
+	if id == "" {
+		return "", p.Member.NoMember()
+	}
+	return id, nil
+}
+
+func (p *Port) Members() *inprocess.Members { return p.Member.Roster().HTTP }
+
+func (p *Port) Stopping() <-chan struct{} { return p.Member.Draining }
