@@ -6,7 +6,10 @@ api_tools() {
   # If a newer apidiff cannot read the stored files, run tools/compat.sh store api for each release.
   go_tool apidiff 0.0.0-20261014143641-f0251eb4aa3e golang.org/x/exp/cmd/apidiff
   python_tools
+  npm_tools typescript client/typescript
 }
+
+typescript_api() { NODE_MODULES=$node_modules python -B "$compat/stored/typescript_api.py" "$@"; }
 
 # describe_commands TREE adds a file to the tree's own main package, because no help shows the hidden commands and flags.
 describe_commands() {
@@ -33,8 +36,9 @@ store_logs() {
 # A worker tells the board its host's name, so the release runs under a name that belongs to no machine.
 store_data() {
   once "$binary" build
+  python_tools
   unshare --map-root-user --uts sh -ec 'hostname fixture; exec "$@"' sh \
-    env -i PATH="$PATH" "$compat/stored/make.sh" "$binary" "$(old_level)" "$fixtures"
+    env -i PATH="$PATH" PYTHONPATH="$old/client/python/src" "$compat/stored/make.sh" "$binary" "$(old_level)" "$fixtures"
 }
 
 store_api() {
@@ -45,6 +49,7 @@ store_api() {
   describe_commands "$old" | gzip -9n >"$fixtures/commands.txt.gz"
   has_faces || return 0
   python -B "$compat/stored/python_api.py" describe "$old/client/python/src" | gzip -9n >"$fixtures/python.json.gz"
+  ! has_typescript || typescript_api describe "$old/client/typescript" | gzip -9n >"$fixtures/typescript.json.gz"
   once "$binary" build
   (RAFTBOARD_BIN=$binary && store_routes_and_tools)
 }
@@ -64,6 +69,7 @@ store_routes_and_tools() {
 require_fixtures() {
   local name names=(logs-{short,long}.gob.zst {wal,boltdb,backup}.tar.gz go.zip protocol.binpb.gz commands.txt.gz)
   ! has_faces || names+=({python,openapi,tools}.json.gz)
+  ! has_typescript || names+=(typescript.json.gz)
   for name in "${names[@]}"; do
     [ -s "$fixtures/$name" ] || fail "release $number lacks the fixture $name: run RELEASE=$number tools/compat.sh store, and commit the files"
   done
@@ -76,6 +82,8 @@ check_api() {
   buf build -o "$scratch/new.binpb"
   describe_commands . >"$scratch/commands.txt"
   python -B "$compat/stored/python_api.py" describe client/python/src >"$scratch/python.json"
+  typescript_api describe client/typescript >"$scratch/typescript.json"
+  gunzip <"$testdata/releases/0.5.0/typescript.json.gz" | typescript_api prove
   each_release compare_api
 }
 
@@ -92,6 +100,7 @@ compare_api() {
   gunzip <"$fixtures/commands.txt.gz" | sed -f "$testdata/commands/widened.sed" | LC_ALL=C sort |
     LC_ALL=C comm -23 - "$scratch/commands.txt" | sed 's/^/This is no longer true: /' >>"$changes"
   ! has_faces || gunzip <"$fixtures/python.json.gz" | python -B "$compat/stored/python_api.py" compare "$scratch/python.json" >>"$changes"
+  ! has_typescript || gunzip <"$fixtures/typescript.json.gz" | typescript_api compare "$scratch/typescript.json" >>"$changes"
   cat "$changes" >&2
   # FILE is the strictest set of rules. Unlike WIRE_JSON it also notices a deleted RPC or message.
   if ! buf breaking "$scratch/new.binpb" --against "$fixtures/protocol.binpb.gz" --config '{"version":"v2","breaking":{"use":["FILE"]}}' || [ -s "$changes" ]; then

@@ -35,11 +35,16 @@ func (c *cluster) newOperations() (errs []error) {
 	c.t.Helper()
 	loop, err := c.board().OpenLoop(c.t.Context(), client.LoopOptions{TTL: time.Hour})
 	must(c.t, err)
+	held := "claims/z-held-by-" + loop.ID()
+	must(c.t, succeeded(loop.Do(c.t.Context(), &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: held, Value: []byte("1")}}})))
+	grant, err := loop.Do(c.t.Context(), &boardpb.Command{Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: held}}})
+	must(c.t, succeeded(grant, err))
 	commands := map[uint32]*boardpb.Command{
 		2: {Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{{Key: "claims/z-enqueued", Value: []byte("1"), DelayMs: 1}}}}},
 		3: {Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/z-limited", MaxAttempts: 2}}},
 		4: {Op: &boardpb.Command_TriggerAdd{TriggerAdd: &boardpb.TriggerAdd{Name: "z", On: "claims/z-*", Post: "claims/zz-", Existing: true}}},
 		5: {Op: &boardpb.Command_TriggerAdd{TriggerAdd: &boardpb.TriggerAdd{Name: "z-stalled", On: "claims/z-*", Post: "claims/zs-", Event: boardpb.TriggerEvent_TRIGGER_EVENT_STALLED}}},
+		6: {Op: &boardpb.Command_StoreSteps{StoreSteps: &boardpb.StoreSteps{Key: held, Generation: grant.Generation, Repeated: "twice"}}},
 	}
 	for level := oldLevel() + 1; level <= fsm.MaxLevel; level++ {
 		command, listed := commands[level]

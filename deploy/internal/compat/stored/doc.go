@@ -12,7 +12,9 @@
 //	protocol.binpb.gz          the protobuf descriptors
 //	commands.txt.gz            the commands, flags and exit codes; ../testdata/commands/widened.sed excuses a wider type
 //	python.json.gz             the Python names and parameters
+//	typescript.json.gz         the TypeScript declarations
 //
 // make.sh writes the three archives. Each has transcripts: shell lines, with what they printed under the release.
 // From 0.4.0 on, each also has the attached files and the Git repository on which items have landed.
+// From 0.5.0 on, each has steps, a half-spent budget, and LangGraph checkpoints, which its copy of resumable.py resumes.
 package stored

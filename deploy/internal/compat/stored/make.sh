@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Usage: make.sh BINARY LEVEL DIR. Has a released binary of that feature level write two data directories and a backup,
 # and puts them into DIR with what the binary then reads from them. Run it through tools/compat.sh store data.
+# $PYTHONPATH holds the release's Python package.
 set -euo pipefail
-level=$2 fixtures=$3 work=$(mktemp -d) node=
+level=$2 fixtures=$3 here=$(realpath "$(dirname "$0")") work=$(mktemp -d) node=
 trap 'kill_node; rm -rf "$work"' EXIT
 ln -s "$1" "$work/raftboard"
 export PATH=$work:$PATH HOME=$work TMPDIR=$work TZ=UTC GIT_CONFIG_NOSYSTEM=1 RAFTBOARD_AS=w1 RAFTBOARD_TIMEOUT=1m
@@ -11,7 +12,7 @@ start_node() {
   local ports deadline=$((SECONDS + 90))
   read -ra ports < <(python3 -c 'import socket; print(*(s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]))')
   ((level < 2)) || set -- "$@" --http-addr "127.0.0.1:${ports[2]}"
-  export RAFTBOARD_ENDPOINTS=127.0.0.1:${ports[0]}
+  export RAFTBOARD_ENDPOINTS=127.0.0.1:${ports[0]} RAFTBOARD_URL=http://127.0.0.1:${ports[2]}
   raftboard serve --node-name n0 --data-dir data --bootstrap-expect 1 --auth off --admin-addr= --trailing-logs 1 \
     --grpc-addr "$RAFTBOARD_ENDPOINTS" --raft-addr "127.0.0.1:${ports[1]}" "$@" 2>"$work/node.log" &
   node=$!
@@ -67,7 +68,18 @@ fill() {
     git -C repo -c user.name=Ann -c user.email=ann@example.com commit -q --allow-empty -m Start
   fi
   sh -ec "$(land "$1")"
+  ((level >= 5)) || return 0
+  raftboard post "claims/steps-$1" 1
+  raftboard run --claim "claims/steps-$1" --max-attempts 1 -- sh -ec 'raftboard step plan -- echo stored; exit 9' || [ $? = 9 ]
+  raftboard queue limit "claims/paid-$1/**" --budget usd=2 --fair
+  printf '%s\n' a/1 a/2 b/1 | xargs -I ITEM raftboard post "claims/paid-$1/ITEM" 1
+  sh -ec "$(spend "$1")"
+  raftboard board settings 'threads/**:mode=shared'
+  cp "$here/resumable.py" .
+  python -B resumable.py begin "$1"
 }
+
+spend() { echo "raftboard run --next 'claims/paid-$1/**' -- sh -ec 'raftboard progress --count usd=1 >&2; echo \$RAFTBOARD_KEY'"; }
 
 land() { echo "cd repo; raftboard post claims/$1-code 1 >&2; raftboard work claims/$1-code --git agents --until-empty -q -- touch $1 >&2"; }
 
@@ -79,15 +91,24 @@ reads() {
     ((level < 4)) || printf '%s\n' "raftboard logs claims/$tag-paper" "raftboard results claims/$tag-code -o jsonl" \
       "raftboard get claims/$tag-paper@1 --download in >&2; cat in/claims/$tag-paper/in.txt" \
       "raftboard results claims/$tag-paper --download out >&2; cat out/claims/$tag-paper/out.txt"
+    ((level < 5)) || echo "raftboard steps claims/steps-$tag -o jsonl"
   done
   ((level < 4)) || printf '%s\n' 'raftboard trigger list -o jsonl' 'raftboard attachments check --verify >&2'
 }
 
 writes() {
+  local tag
   echo "raftboard claim --next 'claims/first-*' -o template={{.key}}"
   echo 'raftboard set results/w1/first 3 --if-version 2 -o template={{.version}}'
   ((level < 4)) || printf '%s\n' "raftboard append findings/first 3 >&2; raftboard list 'claims/verify-first/*' -o name | grep -c ." \
     "$(land third); git ls-tree --name-only agents"
+  ((level >= 5)) || return 0
+  for tag in first second; do
+    echo "raftboard retry claims/steps-$tag >&2; raftboard run --claim claims/steps-$tag -- raftboard step plan -- echo ran again"
+    # The budget has room for one of the two items that are left.
+    printf '%s\n' "$(spend "$tag")" "$(spend "$tag") || echo exit \$?"
+  done
+  echo 'python -B resumable.py resume first second'
 }
 
 # transcribe runs each line of its input, and prints it with its output.
@@ -131,6 +152,7 @@ make_backup() {
   raftboard board snapshot default --to "$work/backup/board.jsonl" >/dev/null
   kill_node
   ((level < 4)) || cp -R repo data/attachments "$work/backup"
+  ((level < 5)) || cp resumable.py "$work/backup"
   restore snapshot 'raftboard snapshot restore all.snap --new-cluster --yes'
   restore board 'raftboard board import board.jsonl --yes'
 }
@@ -152,7 +174,7 @@ make_data wal
 make_data boltdb
 make_backup
 for name in wal boltdb backup; do
-  if grep -rlF -e "$work" -e "$1" "$work/$name" >&2; then
+  if grep -rlF -e "$work" -e "$1" -e "$PYTHONPATH" "$work/$name" >&2; then
     echo "these files hold a path of this machine: change fill in $0, so that the release stores none" >&2
     exit 1
   fi

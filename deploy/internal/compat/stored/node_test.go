@@ -77,15 +77,18 @@ func (n *node) start(level string, flags ...string) {
 	}
 }
 
-// shell runs a line with the variables that make.sh gave it.
+// shell runs a line with the variables that make.sh gave it, but with the Python package of this tree.
 func (n *node) shell(line string) (string, error) {
 	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
 	defer cancel()
+	pythonPath, err := filepath.Abs("../../../../client/python/src")
+	must(n.t, err)
 	var stderr strings.Builder
 	sh := exec.CommandContext(ctx, "sh", "-ec", line)
 	sh.Dir, sh.Stderr, sh.WaitDelay = n.dir, &stderr, patience
 	sh.Env = []string{"PATH=" + n.dir + ":" + os.Getenv("PATH"), "HOME=" + n.dir, "TMPDIR=" + n.dir, "TZ=UTC", "GIT_CONFIG_NOSYSTEM=1",
-		"RAFTBOARD_AS=w1", "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_ENDPOINTS=" + n.addrs[0], "GOGC=400"}
+		"RAFTBOARD_AS=w1", "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_ENDPOINTS=" + n.addrs[0], "GOGC=400",
+		"RAFTBOARD_URL=http://" + n.addrs[2], "PYTHONPATH=" + pythonPath}
 	out, err := sh.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", line, err, &stderr)
