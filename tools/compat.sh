@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks this tree against each release in tools/common.sh (docs/testing.md). These commands read the stored fixtures:
 #   tools/compat.sh fixtures        data, backups, every API and the long logs; go test ./... replays the short ones
-#   tools/compat.sh api             only the Go API, the protocol, the command line and the names of the Python package
+#   tools/compat.sh api             only the Go API, the protocol, the command line and the names in Python and TypeScript
 # The others build the releases from git history. FLAGS go to go test, unless a line says otherwise.
 #   tools/compat.sh                 every check
 #   tools/compat.sh upgrade [FLAGS] a rolling upgrade from the newest release
@@ -9,6 +9,9 @@
 #   tools/compat.sh test [FLAGS]    data, backups, the upgrade, the command line and the Go client
 #   tools/compat.sh faces [FLAGS]   HTTP and MCP
 #   tools/compat.sh python [FLAGS]  the released Python client's own tests; FLAGS go to pytest
+#   tools/compat.sh typescript [PATTERN]          the released TypeScript client's own tests
+#   tools/compat.sh python-library [FLAGS]        the released Python tests, on the package of this tree
+#   tools/compat.sh typescript-library [PATTERN]  the released TypeScript tests, on the package of this tree
 #   tools/compat.sh store [PARTS]   makes the fixtures of $RELEASE, or only these parts of them: logs, data, api
 #   tools/compat.sh speed [FLAGS]   measures raftboard bench of both versions in turn, or at once with TOGETHER=1, $ROUNDS times; FLAGS go to bench
 #   tools/compat.sh binary          prints the path of each released binary, oldest first
@@ -17,6 +20,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
 . tools/fixtures.sh
+. tools/released-suites.sh
 
 compat=deploy/internal/compat
 testdata=$compat/testdata
@@ -75,10 +79,8 @@ unpack() {
     edit "$other/scripts.sed" "$1"/cmd/raftboard/testdata/script*/*.txtar
     edit "$other/go.sed" "$1"/cmd/raftboard/*_test.go
     edit "$other/python.sed" "$1"/client/python/tests/*.py
+    edit "$other/typescript.sed" "$1"/client/typescript/test/*.ts
   done
-  # CI runs the Python tests of all releases at once. They reserve no ports, so each release gets a range of its own.
-  local cluster=$1/client/examples/faces/cluster.py first=$((10000 + 1000 * index))
-  [ ! -e "$cluster" ] || sed -i.orig "s/randrange(20_000, 32_000)/randrange($first, $first + 1000)/" "$cluster"
 }
 
 edit() {
@@ -131,19 +133,12 @@ check_upgrade() {
 # The first release has neither an HTTP port nor a Python client.
 has_faces() { [ "$number" != "${release_numbers[0]}" ]; }
 
+has_typescript() { git cat-file -e "$release:client/typescript" 2>/dev/null; }
+
 check_faces() {
   has_faces || return 0
   build_both
   go test -vet=off -tags compat -count 1 "./$compat/faces" "$@"
-}
-
-check_python() {
-  has_faces || return 0
-  python_tools
-  build_both
-  # Installing the released package tests nothing of this tree.
-  (cd "$old/client/python" && RAFTBOARD_BIN=$COMPAT_NEW_BINARY python -m pytest -q -p no:cacheprovider --disable-plugin-autoload \
-    -k 'not test_it_installs' "$@")
 }
 
 # Each version runs its own client and nodes, and every other round begins with the new one. With TOGETHER=1 both run at once,
@@ -201,7 +196,8 @@ with_tree() {
 }
 
 usage() {
-  echo "usage: [RELEASE=NUMBER] tools/compat.sh [fixtures | api | binary | store [PARTS] | upgrade|logs|test|faces|python|speed [FLAGS]]" >&2
+  echo "usage: [RELEASE=NUMBER] tools/compat.sh [fixtures | api | binary | store [PARTS] | upgrade|logs|test|faces|speed [FLAGS]]" >&2
+  echo "       [RELEASE=NUMBER] tools/compat.sh python[-library] [FLAGS] | typescript[-library] [PATTERN]" >&2
   echo "The releases are ${release_numbers[*]}." >&2
   exit 2
 }
@@ -211,14 +207,20 @@ case ${1:-all} in
   fixtures) check_fixtures ;;
   api) check_api ;;
   upgrade) RELEASE=${RELEASE:-${release_numbers[-1]}} each_release with_tree check_upgrade "${@:2}" ;;
-  logs | faces | python) each_release with_tree "check_$1" "${@:2}" ;;
+  logs | faces) each_release with_tree "check_$1" "${@:2}" ;;
+  python | typescript) each_release "check_$1" released "${@:2}" ;;
+  python-library | typescript-library) each_release "check_${1%-library}" current "${@:2}" ;;
   test) each_release with_tree check_behaviour "${@:2}" ;;
   store) each_release with_tree store_fixtures "${@:2}" ;;
   speed) each_release with_tree compare_speed "${@:2}" ;;
   binary) each_release with_tree print_binary ;;
   all)
     check_fixtures
-    for check in logs behaviour faces python; do each_release with_tree "check_$check"; done
+    for check in logs behaviour faces; do each_release with_tree "check_$check"; done
+    for library in released current; do
+      each_release check_python "$library"
+      each_release check_typescript "$library"
+    done
     ;;
   *) usage ;;
 esac
