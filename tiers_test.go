@@ -29,12 +29,31 @@ func stepsOfTiers(t *testing.T) map[string]string {
 	return reached
 }
 
-func TestEveryStepBelongsToATier(t *testing.T) {
+func TestEveryStepBelongsToAPart(t *testing.T) {
 	reached := stepsOfTiers(t)
 	for _, name := range captures(`(?m)^step_(\S+)\(\)`, readPage(t, ".ci/run")) {
 		if reached[name] == "" && name != "quick" {
-			t.Errorf("no tier runs the step %s: add it to step_gate or step_full in .ci/run", name)
+			t.Errorf("no part runs the step %s: add it to the gate or to another part of full in .ci/run", name)
 		}
+	}
+}
+
+func TestFullIsMadeOfPartsThatRunEachNight(t *testing.T) {
+	steps, manual := stepsOfTiers(t), readPage(t, "docs/testing.md")
+	parts := slices.DeleteFunc(strings.Fields(steps["full"]), func(word string) bool { return word == "run" })
+	for _, part := range parts {
+		if part != "gate" && !strings.HasPrefix(part, "full-") {
+			t.Errorf("step_full has %q, which is no part: move it into one", part)
+		}
+		if !strings.Contains(manual, "\n| `"+part+"` |") {
+			t.Errorf("add the part %s to the table in docs/testing.md", part)
+		}
+		if strings.LastIndex(steps[part], "start_beside") > strings.LastIndex(steps[part], "report_beside all") {
+			t.Errorf("the part %s would pass before its background steps end: add report_beside all", part)
+		}
+	}
+	if jobs := captures(`(?m)^ +- ([a-z0-9-]+)$`, readPage(t, ".github/workflows/nightly.yml")); !slices.Equal(jobs, parts) {
+		t.Errorf("the nightly workflow runs %v, but the parts of full are %v", jobs, parts)
 	}
 }
 
@@ -42,7 +61,8 @@ func TestEveryStepBelongsToATier(t *testing.T) {
 func TestTheTiersCallEachSuiteWithoutAFilter(t *testing.T) {
 	steps := strings.Join(slices.Collect(maps.Values(stepsOfTiers(t))), "")
 	for _, call := range []string{"-tags medium ./cmd/raftboard", "python.sh test", "ui.sh test", "deploy.sh test", "hosts.sh test",
-		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh faces", "compat.sh python"} {
+		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh faces", "compat.sh python",
+		"compat.sh python-library", "compat.sh typescript", "compat.sh typescript-library"} {
 		if !regexp.MustCompile(regexp.QuoteMeta(call) + `( -vet=off)?(['"\n]| #)`).MatchString(steps) {
 			t.Errorf("no step of .ci/run has %q without a filter", call)
 		}

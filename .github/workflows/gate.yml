@@ -6,7 +6,7 @@ on:
   pull_request:
   workflow_call:
     inputs:
-      tier:
+      part:
         description: The argument of .ci/run.
         type: string
         default: gate
@@ -17,7 +17,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.tier == 'full' && 300 || 60 }}
+    timeout-minutes: 60
     container:
       image: golang:1.26-bookworm
       # The tests make network namespaces, and need a first process that reaps the orphans of killed workers.
@@ -37,15 +37,16 @@ jobs:
           path: |
             ~/.cache
             /go/pkg/mod
-          key: ${{ inputs.tier || 'gate' }}-${{ github.sha }}
-          restore-keys: ${{ inputs.tier || 'gate' }}-
-      - run: .ci/run "$TIER"
+          # All parts start from the gate's cache. One for each would push it out of the repository's allowance.
+          key: gate-${{ github.sha }}
+          restore-keys: gate-
+      - run: .ci/run "$PART"
         env:
-          TIER: ${{ inputs.tier || 'gate' }}
+          PART: ${{ inputs.part || 'gate' }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: failing-inputs
+          name: failing-inputs-${{ inputs.part || 'gate' }}
           path: |
             **/testdata/fuzz
             **/testdata/rapid

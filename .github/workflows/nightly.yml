@@ -10,9 +10,27 @@ permissions:
 
 jobs:
   full:
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - gate
+          - full-clients
+          - full-libraries
+          - full-logs
+          - full-newer-releases
+          - full-older-releases
+          - full-faults
+          - full-planted
+          - full-long
+          - full-deploy
+          - full-race
+          - full-race-virtual
+          - full-seeds
+          - full-fuzz
     uses: ./.github/workflows/gate.yml
     with:
-      tier: full
+      part: ${{ matrix.part }}
 
   govulncheck:
     runs-on: ubuntu-24.04
