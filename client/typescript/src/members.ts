@@ -1,3 +1,10 @@
+  /** Returns each URL with the ID that its server must show. */
+  #spares(): [string, string][] {
+    const spares = new Map(this.#announced.map((origin) => [origin, this.#clusterId]));
+    for (const { clusterId, urls } of this.#files.read()) {
+      if (this.#clusterId && clusterId !== this.#clusterId) continue;
+      for (const origin of usableOrigins(this.access, urls, false)) spares.set(origin, clusterId);
+    }
 // Follows the cluster while its nodes are replaced.
 import { setTimeout } from "node:timers/promises";
 import { type Access, isLoopback } from "./access.js";
@@ -28,7 +35,8 @@ export class Members {
   /** The first is in use. */
   readonly endpoints: Endpoint[];
   readonly #files: NodeFiles;
-  #clusterId: string | undefined;
+  /** As the first node has told it. */
+  #clusterId = "";
   #applied = 0;
   #announced: string[] = [];
   #checks: Promise<unknown> | undefined;
@@ -43,7 +51,6 @@ export class Members {
   ) {
     this.endpoints = access.urls.map((url) => new Endpoint(url, access));
     this.#files = new NodeFiles(access, warn);
-    this.#clusterId = this.#files.clusterId;
   }
 
   /** Takes the list of members that a node adds to an answer if the client does not know it yet. */
@@ -53,7 +60,7 @@ export class Members {
     } catch {
       // A damaged list must not cost the call its answer.
     }
-    if (this.#watch || !this.#announced.length) return;
+    if (this.#watch || !this.#clusterId) return;
     this.#watch = new AbortController();
     void this.#watchForChanges(this.#watch.signal);
   }
@@ -78,7 +85,7 @@ export class Members {
 
   /** All URLs, with the announced spares. One that has a `clusterId` may get the token only after it has shown that. */
   known(): { url: string; clusterId?: string }[] {
-    const learned = (url: string) => ({ url, clusterId: this.#clusterId ?? "" });
+    const learned = (url: string) => ({ url, clusterId: this.#clusterId });
     const inUse = this.endpoints.map(({ url, isLearned }) => (isLearned ? learned(url.origin) : { url: url.href.replace(/\/+$/, "") }));
     const spares = this.#announced.filter((origin) => inUse.every(({ url }) => url !== origin));
     return [...inUse, ...spares.map(learned)];
@@ -95,8 +102,8 @@ export class Members {
   async checkSpares(): Promise<void> {
     if (!this.#checks && now() >= this.#nextCheckAt) {
       this.#nextCheckAt = now() + RECHECK_MS;
-      const checks = this.#spares().map(async (origin) => {
-        const endpoint = new Endpoint(new URL(origin), this.access, this.#clusterId);
+      const checks = this.#spares().map(async ([origin, clusterId]) => {
+        const endpoint = new Endpoint(new URL(origin), this.access, clusterId);
         await endpoint.verify({ patienceMs: CONNECT_MS });
         this.endpoints.splice(1, 0, endpoint);
       });
@@ -112,7 +119,7 @@ export class Members {
       if (clusterId === this.#clusterId) origins.push(...usableOrigins(this.access, urls, false));
     }
     const inUse = this.endpoints.flatMap((endpoint) => [endpoint.url.origin, endpoint.ownOrigin]);
-    return [...new Set(origins)].filter((origin) => !inUse.includes(origin));
+    return [...spares].filter(([origin]) => !inUse.includes(origin));
   }
 
   /** Without this, a client that makes no call while all nodes are replaced would lose the cluster. It keeps no process alive. */

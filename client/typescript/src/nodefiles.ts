@@ -7,10 +7,10 @@ import type { Answer } from "./types.js";
 
 /** A file counts only if the client got its URLs from the same source. Other URLs may lead to another cluster. */
 export class NodeFiles {
-  /** That of the saved login, if the client uses one. */
-  readonly clusterId: string | undefined;
+  /** The cluster's ID in the saved login. A recovery gives the cluster another, and keeps its logins. */
+  readonly #loginId: string | undefined;
   readonly #configured: string[];
-  readonly #paths: string[] = [];
+  readonly #ofWorker: string | undefined;
   readonly #learned: string | undefined;
 
   constructor(
@@ -20,28 +20,34 @@ export class NodeFiles {
     this.#configured = access.urls.map((url) => url.href);
     const ofWorker = setting("NODES_FILE"); // `raftboard work` keeps it current for its jobs.
     const areConfigured = (urls: string) => urls.split(",").every(this.#isConfigured);
-    if (ofWorker && texts(read(ofWorker).inherited_urls).some(areConfigured)) this.#paths.push(ofWorker);
+    if (ofWorker && texts(read(ofWorker).inherited_urls).some(areConfigured)) this.#ofWorker = ofWorker;
 
     if (!access.tokenFile) return;
     const profile = join(dirname(access.tokenFile), "profile.json");
     const saved = read(profile);
     if (!texts(saved.urls).some(this.#isConfigured)) return;
-    this.clusterId = saved.cluster_id;
+    this.#loginId = saved.cluster_id;
     this.#learned = join(dirname(profile), "learned-urls.json");
-    this.#paths.push(profile, this.#learned);
   }
 
   readonly #isConfigured = (url: string) => URL.canParse(url) && this.#configured.includes(new URL(url).href);
 
   /** Returns what each file has now. */
   read(): { clusterId: string; urls: string[] }[] {
-    return this.#paths.map(read).flatMap((saved) => (saved.cluster_id ? { clusterId: saved.cluster_id, urls: texts(saved.urls) } : []));
+    const files = this.#ofWorker ? [read(this.#ofWorker)] : [];
+    if (this.#learned) {
+      // A later login may have given the profile's name to another cluster.
+      const [profile, learned] = [read(join(dirname(this.#learned), "profile.json")), read(this.#learned)];
+      if (profile.cluster_id === this.#loginId) files.push(profile);
+      if (learned.login_cluster_id === this.#loginId) files.push(learned);
+    }
+    return files.flatMap((saved) => (saved.cluster_id ? { clusterId: saved.cluster_id, urls: texts(saved.urls) } : []));
   }
 
   /** Keeps new URLs beside the saved login, so that a restarted program finds the cluster. */
   save(clusterId: string, urls: string[]): void {
     if (!this.#learned || urls.every(this.#isConfigured)) return;
-    const content = JSON.stringify({ cluster_id: clusterId, urls });
+    const content = JSON.stringify({ cluster_id: clusterId, login_cluster_id: this.#loginId, urls });
     if (JSON.stringify(read(this.#learned)) === content) return;
     const draft = `${this.#learned}.${randomUUID()}`;
     try {

@@ -31,7 +31,7 @@ class Members:
         self._credentials = weakref.WeakMethod(credentials)  # The watch must end with a client that nobody closes.
         self._files = NodeFiles(config)
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
-        self._cluster_id = config.token_cluster or ""
+        self._cluster_id = ""  # As the first node has told it.
         self._applied = 0
         self._announced: list[SplitResult] = []
         self._checks: dict[SplitResult, asyncio.Task[None]] = {}
@@ -43,7 +43,7 @@ class Members:
             with suppress(ValueError, LookupError, TypeError):  # A damaged list must not cost the call its answer.
                 self._learn(source, announcement)
         is_watching = self._watch and not self._watch.done()
-        if self._announced and not is_watching:
+        if self._cluster_id and not is_watching:
             # The caller's context may hold its job, and thereby the client.
             self._watch = asyncio.create_task(self._watch_for_changes(), context=contextvars.Context())
 
@@ -76,18 +76,17 @@ class Members:
         self._check_spares()
 
     def _check_spares(self) -> None:
-        urls = self._announced.copy()
+        spares = dict.fromkeys(self._announced, self._cluster_id)
         for cluster_id, saved in self._files.read():
-            self._cluster_id = self._cluster_id or cluster_id
-            if cluster_id == self._cluster_id:
-                urls += usable_urls(self._config, saved, from_afar=False)
-        for url in urls:
+            if self._cluster_id in ("", cluster_id):
+                spares |= dict.fromkeys(usable_urls(self._config, saved, from_afar=False), cluster_id)
+        for url, cluster_id in spares.items():
             is_in_use = any(url in (node.url, node.own_url) for node in self.nodes)
             if not is_in_use and url not in self._checks:
-                self._checks[url] = asyncio.create_task(self._check(url))
+                self._checks[url] = asyncio.create_task(self._check(url, cluster_id))
 
-    async def _check(self, url: SplitResult) -> None:
-        node = Node(url, self._config, self._cluster_id)
+    async def _check(self, url: SplitResult, cluster_id: str) -> None:
+        node = Node(url, self._config, cluster_id)
         try:
             async with asyncio.timeout(CONNECT_TIME):
                 node.keep_idle(await node.connect())

@@ -17,17 +17,17 @@ class NodeFiles:
 
     def __init__(self, config: Config) -> None:
         self._configured = {url.geturl() for url in config.urls}
-        self._paths: list[Path] = []
+        self._login_id = config.token_cluster
+        self._of_worker: Path | None = None
         self._learned: Path | None = None
 
         of_worker = setting(None, "NODES_FILE")  # `raftboard work` keeps it current for its jobs.
         if of_worker and any(map(self._are_configured, _texts(_read(Path(of_worker)), "inherited_urls"))):
-            self._paths.append(Path(of_worker))
+            self._of_worker = Path(of_worker)
         if config.token_cluster:
             profile = Path(config.token_file).with_name("profile.json")
             if self._configured.intersection(_texts(_read(profile), "urls")):
                 self._learned = profile.with_name("learned-urls.json")
-                self._paths += [profile, self._learned]
 
     def _are_configured(self, urls: str) -> bool:
         try:
@@ -37,7 +37,13 @@ class NodeFiles:
 
     def read(self) -> Iterator[tuple[str, list[str]]]:
         """Yield the cluster's ID and the URLs that each file has now."""
-        for saved in map(_read, self._paths):
+        files = [_read(self._of_worker)] if self._of_worker else []
+        if self._learned:  # A later login may have given the profile's name to another cluster.
+            if (profile := _read(self._learned.with_name("profile.json"))).get("cluster_id") == self._login_id:
+                files.append(profile)
+            if (learned := _read(self._learned)).get("login_cluster_id") == self._login_id:
+                files.append(learned)
+        for saved in files:
             if saved.get("cluster_id"):
                 yield saved["cluster_id"], _texts(saved, "urls")
 
@@ -45,7 +51,8 @@ class NodeFiles:
         """Keep new URLs beside the saved login, so that a restarted program finds the cluster."""
         if not self._learned or self._configured.issuperset(urls):
             return
-        content = {"cluster_id": cluster_id, "urls": urls}
+        # The two IDs differ after a recovery, which gives the cluster a new ID and keeps its logins.
+        content = {"cluster_id": cluster_id, "login_cluster_id": self._login_id, "urls": urls}
         if _read(self._learned) == content:
             return
         draft = self._learned.with_suffix(f".{secrets.token_hex(4)}")
