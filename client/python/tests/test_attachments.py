@@ -341,10 +341,32 @@ def test_a_worker_runs_one_job_until_the_cluster_has_a_store(binary, tmp_path):
         board.post_all(Item(f"claims/{n}", n) for n in range(3))
         stop = threading.Event()
         assert board.work("claims/*", job, stop=stop) == raftboard.WorkSummary(postponed=1)
-        with pytest.raises(raftboard.Error, match="store_unavailable"):
-            board.work("claims/*", job, until_empty=True)
-        assert len(list(_kept.root().glob("*/files/out"))) == 2
+        assert len(list(_kept.root().glob("*/files/out"))) == 1
         assert [row["attempts"] for row in board.claims(state="free")] == [0, 0, 0]
+
+
+def test_until_empty_finishes_the_other_items_on_a_cluster_without_a_store(binary, tmp_path):
+    def job(lease):
+        runs.append(lease.key)
+        if lease.input == 0:
+            (lease.output_dir / "out").write_bytes(b"new")
+
+    runs = []
+    with Cluster(binary, tmp_path, secure=False, flags=("--attachments=",)) as cluster, cluster.operator() as board:
+        workers = {
+            "single": lambda: board.work("claims/single-*", job, until_empty=True),
+            "batch": lambda: board.work_batch("claims/batch-*", lambda some: map(job, some), size=2, until_empty=True),
+        }
+        for name, work in workers.items():
+            board.post_all(Item(f"claims/{name}-{n}", n) for n in range(5))
+            board.post(f"claims/{name}-last", 5, needs=[f"claims/{name}-0"])
+            with pytest.raises(raftboard.NotDone, match="store_unavailable") as ended:
+                work()
+            assert isinstance(ended.value, raftboard.Stuck)
+            assert ended.value.summary.done == 4
+        assert len(runs) == 10
+        assert len(list(_kept.root().glob("*/files/out"))) == 2
+        assert [row["attempts"] for row in board.claims(state="free")] == [0] * 4
 
 
 @pytest.mark.parametrize(("size", "store"), [(1, "other"), (3, "")], ids=["wrong_store", "not_shared"])

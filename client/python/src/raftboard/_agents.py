@@ -28,7 +28,7 @@ class AgentCalls(SearchCalls):
         """Return what others wrote, as fenced text that fits a budget of tokens.
 
         With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
-        With a `lease`, in a concurrent job and under `raftboard work`, the other jobs of your name count as others.
+        With a `lease`, in a worker's job and under `raftboard work`, the other jobs of your name count as others.
         """
 
         async def read(whose: Object) -> str:
@@ -132,8 +132,8 @@ class AgentCalls(SearchCalls):
     async def call_tool(self, name: str, arguments: Mapping[str, Any], *, lease: ItemGrant | None = None) -> str:
         """Run a model's tool call, and return the text for the model as `memory` does.
 
-        With the `lease` of a worker's running job, the call is that job's own, as it is by default in a concurrent
-        job. Pass it in a thread that the job starts, or to bind a serial worker's model to its item.
+        With the `lease` of a worker's running job, the call is that job's own, as it is by default in any
+        job. Pass it in a thread that the job starts.
         """
         waits = name in ("mem_wait", "swarm_wait") or arguments.get("command") == "wait" or arguments.get("wait")
         searches = name == "bb_search" or arguments.get("about")

@@ -124,6 +124,7 @@ class BatchCalls(QueueCalls):
         max_attempts: int | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
+        drain_timeout: float | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
         ride_out: float | None = None,
@@ -146,10 +147,12 @@ class BatchCalls(QueueCalls):
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(leases)
             if not inspect.isawaitable(results):
-                raise StopWork("AsyncBoard.work_batch needs an async function: use Board for a plain one")
+                raise StopWork(
+                    "AsyncBoard.work_batch needs an async function: use Board, from connect(), for a plain one"
+                )
             with leases[0]._held.journal.capturing(capture_output):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self, pattern, *options, call, size)
+        worker = BatchWorker(self, pattern, *options, drain_timeout, call, size)
         return await worker.run(concurrency)

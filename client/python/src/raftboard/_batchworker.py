@@ -110,7 +110,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 if ready := await self._fetch_inputs(claim, leases):
                     async with self._storing_failed(holds):
                         await self._attempt(claim, ready)
-            claim.holds = [hold for hold in claim.holds if hold not in holds]
+            claim.holds = [hold for hold in claim.holds if hold not in holds or hold.given_up]
             # Items that were claimed along with the results would use up their time while a result waits for room.
             if not claim.holds and self._chains(claim) and not self._turn.locked():
                 await self.client._run(claim.again())
@@ -191,7 +191,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             hold = lease._held
             if holds_up_files(outcome) or (hold.workspace.outputs and not isinstance(outcome, BaseException)):
                 continue  # Its files must not hold up the other results.
-            if not (hold.ended or hold.halt() or (lease.lost and isinstance(outcome, BaseException))):
+            if not (hold.ended or hold.is_stopped or (lease.lost and isinstance(outcome, BaseException))):
                 with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                     park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
                     endings.append(Ending.of(hold, outcome, retry_after=self.retry_after, park=park))
@@ -254,7 +254,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             self._log_failure(lease, error)
 
     async def _finish_alone(self, lease: AsyncLease, outcome: Any, shared: bool) -> None:
-        if lease._held.halt():  # What a stopped job returns is no result.
+        if lease._held.is_stopped:
             lease.check()
         if not isinstance(outcome, BaseException):
             alone = ChainedClaim(lease._held.session, max_attempts=None)

@@ -6,16 +6,26 @@ from contextlib import asynccontextmanager
 from functools import wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
+from ._engine import log
+
 P = ParamSpec("P")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 
 class AsyncBlock(Generic[T]):
+    _unused = False  # Wrong arguments end the constructor early.
+
     def __init__(self, steps: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
         self._manager, self._name, self._strict = asynccontextmanager(steps)(), name, strict
+        self._unused = True
+
+    def __del__(self) -> None:
+        if self._unused:
+            log.warning("%s(...) took nothing, because it was never entered: use it in a `with` statement", self._name)
 
     async def __aenter__(self) -> T:
+        self._unused = False
         return await self._manager.__aenter__()
 
     async def __aexit__(self, *exception: Any) -> bool | None:
@@ -23,12 +33,14 @@ class AsyncBlock(Generic[T]):
 
     def __call__(self, function: F) -> F:
         """Decorate a coroutine function, as the managers of contextlib do."""
+        self._unused = False
         return self._manager(function)
 
     def __bool__(self) -> bool:
         return self.truth("async with")
 
     def truth(self, statement: str) -> bool:
+        self._unused = False
         call = f"{self._name}(...)"
         message = f"{call} takes nothing until it is entered: write `{statement} ….{call} as held:`, and test `held`"
         if self._strict:

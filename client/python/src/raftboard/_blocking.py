@@ -97,13 +97,13 @@ class _BlockingGrant(Grant):
 
 
 class Lock(PathGrant, _BlockingGrant):
-    """A lock on paths, which is renewed in the background. It is false if it was not granted."""
+    """A lock on paths, which is renewed in the background. On a strict board it is always true."""
 
     heartbeat = _call(AsyncLock.heartbeat)
 
 
 class Lease(ItemGrant, _BlockingGrant):
-    """A lease that is renewed in the background. It is false if the claim was not granted."""
+    """A lease that is renewed in the background. On a strict board it is always true."""
 
     @overload
     def step(self, name: str, function: Callable[[*Args], object], *args: *Args, returns: type[T]) -> T: ...
@@ -123,7 +123,7 @@ class Lease(ItemGrant, _BlockingGrant):
 
 
 class PhaseLock(_BlockingGrant):
-    """The lock of a phase, which is renewed in the background. It is false if it was not granted."""
+    """The lock of a phase, which is renewed in the background. On a strict board it is always true."""
 
     write = _call(AsyncPhaseLock.write)
     complete = _call(AsyncPhaseLock.complete)
@@ -256,6 +256,7 @@ class Board(Client):
         max_attempts: int | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
+        drain_timeout: float | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
         ride_out: float | None = None,
@@ -265,18 +266,20 @@ class Board(Client):
     ) -> WorkSummary:
         threads = JobThreads(interrupt)
         # A job that runs alone may use what belongs to the caller's thread, such as signals or an SQLite connection.
-        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt
+        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt or drain_timeout is not None
 
         async def call(lease: AsyncLease) -> Any:
             job = lease._held.journal.capturing(capture_output)(partial(function, Lease(lease)))
             result = threads.run(job, lease._held) if in_own_thread else job()
             if inspect.iscoroutine(result):
                 result.close()
-                raise StopWork("Board.work needs a plain function: use AsyncBoard for an async one")
+                raise StopWork(
+                    "Board.work needs a plain function: use AsyncBoard, from connect_async(), for an async one"
+                )
             return result
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self._async, pattern, *options, call)
+        worker = Worker(self._async, pattern, *options, drain_timeout, call)
         with closing(threads):
             return drive(worker.run(concurrency))
 
@@ -294,6 +297,7 @@ class Board(Client):
         max_attempts: int | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
+        drain_timeout: float | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
         ride_out: float | None = None,
@@ -302,13 +306,15 @@ class Board(Client):
         interrupt: bool = False,
     ) -> WorkSummary:
         threads = JobThreads(interrupt)
-        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt
+        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt or drain_timeout is not None
 
         def job(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(tuple(map(Lease, leases)))
             if inspect.iscoroutine(results):
                 results.close()
-                raise StopWork("Board.work_batch needs a plain function: use AsyncBoard for an async one")
+                raise StopWork(
+                    "Board.work_batch needs a plain function: use AsyncBoard, from connect_async(), for an async one"
+                )
             return returned_for(leases, results)  # A generator does its work only now.
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
@@ -316,7 +322,7 @@ class Board(Client):
             return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self._async, pattern, *options, call, size)
+        worker = BatchWorker(self._async, pattern, *options, drain_timeout, call, size)
         with closing(threads):
             return drive(worker.run(concurrency))
 

@@ -199,6 +199,11 @@ class Hold:
         """Return "cancelled" or "time_limit" if that has ended the attempt."""
         return loss.cause if (loss := self.loss()) and loss.cause in HALTS else ""
 
+    @property
+    def is_stopped(self) -> bool:
+        """Whether the job was told to stop, so that what it returns is no result."""
+        return bool(self.halt()) or (self.given_up and not self.ended)
+
     def time_left(self) -> float | None:
         return None if self.limit_at == math.inf else max(self.limit_at - now(), 0.001)
 
@@ -242,6 +247,11 @@ class Hold:
         self.given_up |= not self.loss()
         message = f"the worker was interrupted, and gave {self.grant['key']} back"
         await self.refused(LeaseLost.make("no_lease", message, "stop the work"))
+
+    async def stop_job(self) -> None:
+        await self.give_up()
+        if not self.halted.done():
+            self.halted.set_result(None)
 
     async def _keep(self) -> None:
         while not self.loss():

@@ -130,7 +130,7 @@ class InboxCalls(Client):
     ) -> Sent:
         """Send a message to names, to the keys of items, or to "all". "human" reaches a person. It is not private.
 
-        With `lease`, in a concurrent job and under `raftboard work`, replies also reach the item's later attempts.
+        With `lease`, in a worker's job and under `raftboard work`, replies also reach the item's later attempts.
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
         request = replace(request, query={"item": _job(self._session, lease).get("item")})
@@ -183,7 +183,7 @@ class InboxCalls(Client):
         `peek` marks nothing. Nor does `after`, which begins behind that message whether it was read or
         not, or `of`, which reads the inbox of another name.
 
-        With `lease`, in a concurrent job and under `raftboard work`, the inbox has all messages to that item, and
+        With `lease`, in a worker's job and under `raftboard work`, the inbox has all messages to that item, and
         those to your name or to all since the attempt began. `mark_read` and `news` take the same argument.
         """
         whose = _job(self._session, lease) if of is None else {"name": of}

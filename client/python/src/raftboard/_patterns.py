@@ -33,3 +33,15 @@ class KeyFinder:
 
     def matches(self, pattern: str) -> list[str]:
         return list(filter(compile_pattern(pattern).fullmatch, self.candidates(pattern)))
+
+
+def may_overlap(first: str, second: str) -> bool:
+    """Whether a key may match both patterns, as in internal/worker/workerlimit. It is exact if one is a key."""
+    for ours, theirs in zip(first.split("/"), second.split("/"), strict=False):
+        if "**" in (ours, theirs):
+            return True
+        are_both_wild = "*" in ours and "*" in theirs
+        one_covers = compile_pattern(ours).fullmatch(theirs) or compile_pattern(theirs).fullmatch(ours)
+        if not (are_both_wild or one_covers):
+            return False
+    return first.count("/") == second.count("/")

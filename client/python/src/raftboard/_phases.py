@@ -45,7 +45,7 @@ class PhaseClaim(Claim):
 
 
 class AsyncPhaseLock(AsyncGrant):
-    """The lock of a phase, which is renewed in the background. It is false if it was not granted."""
+    """The lock of a phase, which is renewed in the background. On a strict board it is always true."""
 
     def __init__(self, board: "PhaseCalls", claim: PhaseClaim) -> None:
         super().__init__(claim.answer, claim.holds[0] if claim.holds else None, board._run)

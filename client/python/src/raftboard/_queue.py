@@ -218,6 +218,7 @@ class QueueCalls(Client):
         max_attempts: int | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
+        drain_timeout: float | None = None,
         time_limit: float | None = None,
         back_off_alone: bool = False,
         ride_out: float | None = None,
@@ -228,19 +229,20 @@ class QueueCalls(Client):
 
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
-        fails on attempt `max_attempts` is parked, as is one whose result is too large. Without that
-        limit or one in the namespace, an item that always fails is tried for ever. RetryAfter
+        fails on attempt `max_attempts` is parked, as is one whose result is too large or is not JSON. The default
+        is the limit of the namespace, or else 3, and 0 leaves only that of the namespace. RetryAfter
         delays the item without using an attempt, PauseWorker leaves it to other workers, and Permanent parks it.
 
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
-        its result. While the store is down or full, such items are delayed without using attempts.
+        its result. While the store is down or full, such items are delayed without using attempts. If the cluster
+        has no store, `until_empty` finishes the other items, and raises an error that is both Stuck and NotDone.
 
-        Jobs that run side by side are separate agents, each bound to its item, unless the client has an `agent`
+        Jobs are separate agents, each bound to its item, unless the client has an `agent`
         or a `parent_agent`. Each has its own inbox, its own views of shared files, and locks that end with it.
 
         A job is stopped when its item is cancelled, or after `time_limit` seconds, which fails the attempt.
         An async job is cancelled. A blocking job finds its lease lost, and if it does not return within
-        a second, the worker leaves its thread behind. Only with a concurrency of 1 and no time limit
+        a second, the worker leaves its thread behind. Only with one slot, no time limit and no `drain_timeout`
         does a blocking job run in the caller's thread, and the worker then waits for it. With `interrupt`, which
         only Board has, a job runs in its own thread and gets Interrupted as soon as its current call returns.
         That needs CPython, and like Ctrl-C it may leave shared data half changed. A cancelled async job
@@ -256,24 +258,26 @@ class QueueCalls(Client):
         If the function calls `sys.exit(2)`, or awaits a task that was cancelled, the attempt fails and the worker
         goes on. After `sys.exit(0)` or another BaseException, the attempt fails and `work` raises that exception.
 
-        On Ctrl-C, or if a signal handler calls `sys.exit`, the worker interrupts one job and gives its item back.
-        It names its other items and finishes them. A second Ctrl-C gives those back too, without using attempts.
-        AsyncBoard gives all items back when it is cancelled.
+        SIGTERM and Ctrl-C act like `stop`, and set `interrupted` in the summary. The program's own handler is called
+        too. A second signal gives the items back and has its usual effect. Signals need a worker in the main
+        thread, and wait for native code that runs there. Jobs that still run `drain_timeout` seconds after the stop
+        began are stopped, their items are given back, and `work` returns. An async worker gives all items back
+        when it is cancelled. An item that is given back uses no attempt.
 
-        On SIGTERM, unless the program has its own handler, the worker gives its items back without using
-        attempts. The signal then ends the process, within 6 s. This needs a worker in the main thread,
-        and waits for native code that runs there.
+        A worker of `Board()` or `AsyncBoard()` has no default for `max_attempts`, retries a result that is not
+        JSON, and runs a lone job as the client's own agent. On Ctrl-C it interrupts one job, finishes the others
+        and raises. On SIGTERM, unless the program has a handler, it gives its items back and ends the process.
         """
 
         async def checked(lease: AsyncLease) -> Any:
             result = function(lease)
             if not inspect.isawaitable(result):
-                raise StopWork("AsyncBoard.work needs an async function: use Board for a plain one")
+                raise StopWork("AsyncBoard.work needs an async function: use Board, from connect(), for a plain one")
             with lease._held.journal.capturing(capture_output):
                 return await run_until_halted(result, lease._held)
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self, pattern, *options, checked)
+        worker = Worker(self, pattern, *options, drain_timeout, checked)
         return await worker.run(concurrency)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:

@@ -18,6 +18,7 @@ from ._endings import Endings
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
 from ._grants import announced_leases, restore_values
+from ._hints import python_hint
 from ._http import ClientRefused, Node
 from ._journal import Journal
 from ._lanes import Lane
@@ -159,6 +160,8 @@ class Session:
         if answer.get("code") == "unauthenticated":
             answer["hint"] = self.config.credential_hint(answer.get("hint", ""))
         if "code" in answer:
+            if self.config.strict:
+                answer["hint"] = python_hint(answer, self.config.board, request.path)
             raise refusal(answer)
         return answer
 

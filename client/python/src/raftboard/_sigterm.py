@@ -24,19 +24,19 @@ def before_sigterm(engine: Engine, parting: Parting) -> Iterator[None]:
     if is_main := threading.current_thread() is threading.main_thread():
         _in_main_thread.add(worker)
         if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
-            signal.signal(signal.SIGTERM, _handle)
+            signal.signal(signal.SIGTERM, handle)
     try:
         yield
     finally:
         _in_main_thread.discard(worker)
         if is_main and not _in_main_thread:
-            _restore()
+            restore()
         _workers.pop(worker, None)
         if _ending:  # The program must not go on as if its work were done.
             _ending[0].result()
 
 
-def _handle(*_: object) -> None:
+def handle(*_: object) -> None:
     """This must not wait, because the code that it interrupts may hold a lock which the engine needs."""
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if workers := list(_workers.values()):
@@ -57,8 +57,8 @@ def _die() -> None:
     os._exit(128 + signal.SIGTERM)  # The first process of a container ignores a signal that has no handler.
 
 
-def _restore() -> None:
-    if signal.getsignal(signal.SIGTERM) is _handle:
+def restore() -> None:
+    if signal.getsignal(signal.SIGTERM) is handle:
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
@@ -66,7 +66,7 @@ def _after_fork() -> None:
     """A job's child, such as one of a process pool, must not give back the items of its parent."""
     for inherited in _workers, _in_main_thread, _ending:
         inherited.clear()
-    _restore()
+    restore()
 
 
 if hasattr(os, "register_at_fork"):

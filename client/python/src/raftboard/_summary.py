@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from ._errors import Error
+from ._errors import Error, NotDone
 from ._holding import Hold
 from ._rules import Queue
 
@@ -13,11 +13,16 @@ class Stuck(Error):
     summary: "WorkSummary"  # What `work` would have returned.
 
 
+class StuckWithoutStore(Stuck, NotDone):
+    """Programs for 0.4.0 expect Stuck for a cluster without a store, and those for 0.5.0 expect NotDone."""
+
+
 @dataclass(frozen=True)
 class WorkSummary:
     """The attempts of one call of `work`, by how they ended. `failed` includes parked items and overdue jobs.
 
-    With `until_empty`, the last two count what the queue had at the end, whoever had worked on it.
+    With `until_empty`, `cancelled_in_queue` and `for_others` count what the queue had at the end.
+    `interrupted` says that SIGTERM or Ctrl-C has stopped the worker, so items may be left.
     """
 
     done: int = 0
@@ -29,6 +34,7 @@ class WorkSummary:
     postponed: int = 0
     cancelled_in_queue: int = field(default=0, compare=False)
     for_others: int = field(default=0, compare=False)
+    interrupted: bool = field(default=False, compare=False, repr=False)
 
 
 def counted_as(hold: Hold) -> str:
@@ -36,7 +42,9 @@ def counted_as(hold: Hold) -> str:
     return (
         hold.ended
         or hold.ended_elsewhere
-        or {"cancelled": "cancelled", "time_limit": "failed"}.get(hold.halt(), "lost")
+        or {"cancelled": "cancelled", "time_limit": "failed"}.get(
+            hold.halt(), "given_back" if hold.given_up else "lost"
+        )
     )
 
 

@@ -6,7 +6,7 @@ import threading
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from itertools import chain, count
 from typing import Any, Generic, Protocol, TypeVar
@@ -24,6 +24,7 @@ from ._causes import (
 )
 from ._claiming import MAX_WAIT, ChainedClaim, Claim
 from ._client import Client
+from ._draining import draining_on_signals
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._feeders import TriggerWait
@@ -31,8 +32,10 @@ from ._filecache import FileCache
 from ._holding import Hold, warn_of_inputs, with_reason, writes_under
 from ._jobagent import as_agent
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
+from ._jobs import GRACE
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
+from ._patterns import may_overlap
 from ._postponing import release_for
 from ._presence import Presence, Slot
 from ._records import Object, given, millis
@@ -40,13 +43,15 @@ from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
 from ._step_ending import ending_steps
-from ._summary import Stuck, WorkSummary, counted_as, stuck_error
+from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stuck_error
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
 MAX_RIDE_OUT = 86_400
 MAX_SLOTS = 65_536  # That the board tells apart.
 WARN_AT_ATTEMPT = 3
+DEFAULT_ATTEMPTS = 3
+WITHOUT_STORE_DELAY = 10.0  # It lets the other items pass, and hardly holds up a new run that has a store.
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 C = TypeVar("C", bound=Claim)
@@ -102,6 +107,7 @@ class BaseWorker(ABC, Generic[C]):
     back_off_alone: bool
     ride_out: float | None
     keep_failed: bool
+    drain_timeout: float | None
 
     def __post_init__(self) -> None:
         self._session = self.client._session
@@ -111,6 +117,8 @@ class BaseWorker(ABC, Generic[C]):
         self._stopped = False
         self._error: BaseException | None = None
         self._interrupted = self._warned = self._looked_below = False
+        self.signal_name = ""  # Of the signal that began the stop.
+        self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
         self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
@@ -119,6 +127,7 @@ class BaseWorker(ABC, Generic[C]):
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
+        self._choosing_limit = asyncio.Lock()
         self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
 
     @property
@@ -134,11 +143,14 @@ class BaseWorker(ABC, Generic[C]):
             raise ValueError("concurrency must be 1 or more")
         if not 0 <= (self.ride_out or 0) <= MAX_RIDE_OUT:
             raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
+        if not (self.drain_timeout or 0) >= 0:
+            raise ValueError("drain_timeout must be 0 or more seconds")
         self._presence.policy = given(
             slots=min(concurrency, MAX_SLOTS), ride_out_ms=millis(self.ride_out), until_empty=bool(self.until_empty)
         )
         _kept.sweep()
-        with before_sigterm(self._session.engine, self._terminate):
+        signals = draining_on_signals(self) if self._session.config.strict else nullcontext()
+        with before_sigterm(self._session.engine, self._terminate), signals, self._keeping_drain_timeout():
             try:
                 self._session.slots[self._presence] = concurrency
                 await self.client._run.parallel(concurrency, self._slot, self._interrupt)
@@ -151,7 +163,7 @@ class BaseWorker(ABC, Generic[C]):
                 if not isinstance(self._error, GeneratorExit):
                     await self.client._run(linger(leaving, PARTING_TIME if self._interrupted else None))
         self._files.cache.clear()
-        summary = WorkSummary(**self._counts, **self._at_end)
+        summary = WorkSummary(**self._counts, **self._at_end, interrupted=bool(self.signal_name))
         if isinstance(self._error, Stuck):
             self._error.summary = summary
         if self._error:
@@ -161,6 +173,47 @@ class BaseWorker(ABC, Generic[C]):
     async def _leave(self) -> None:
         await asyncio.gather(self._session.reporter.flush(self._session.config.timeout), self._presence.close())
         await self._session.reporter.flush_counts()
+
+    def drain(self, signal_name: str) -> None:
+        self._stopped, self.signal_name = True, signal_name
+        self._session.engine.loop.call_soon_threadsafe(self._tell_of_draining)
+
+    def _tell_of_draining(self) -> None:
+        keys = some(chain(*self._working.copy().values()))
+        when = f" once it has finished {keys}: a second signal gives that work back" if keys else ""
+        log.warning("the worker got %s, and stops%s", self.signal_name, when)
+
+    def cut_short(self) -> None:
+        self._interrupted = True
+        self._session.clean_up(self._stop_jobs("a second signal has come"))
+
+    @contextmanager
+    def _keeping_drain_timeout(self) -> Iterator[None]:
+        async def keep(timeout: float | None) -> None:
+            if timeout is None:
+                return
+            while not self._stopping:
+                await asyncio.sleep(STOP_POLL)
+            await asyncio.sleep(timeout)
+            await self._stop_jobs(f"the drain_timeout of {timeout:g} s is over")
+
+        keeper = asyncio.run_coroutine_threadsafe(keep(self.drain_timeout), self._session.engine.loop)
+        try:
+            yield
+        finally:
+            keeper.cancel()
+
+    async def _stop_jobs(self, why: str) -> None:
+        """A slot gives its items back when its job has stopped. This does it for the jobs that do not stop."""
+        if not (working := self._working.copy()):
+            return
+        self._interrupted = True
+        log.warning("%s, so the worker stops its jobs and gives back %s", why, some(chain(*working.values())))
+        for hold in [hold for claim in working for hold in claim.holds]:
+            await hold.stop_job()
+        await asyncio.sleep(GRACE)
+        for claim in self._working.copy():
+            self._session.clean_up(claim.abandon(StopWork(why)))
 
     def _terminate(self) -> Coro[None]:
         self._stopped = True
@@ -203,7 +256,8 @@ class BaseWorker(ABC, Generic[C]):
                         continue
                     if not (passes(error) or isinstance(error, LeaseLost)):
                         raise
-                    await self._pause(error, failures)
+                    if not self._interrupted:
+                        await self._pause(error, failures)
                     failures += 1
         except BaseException as error:
             self._stopped, self._error = True, self._error or error
@@ -214,8 +268,18 @@ class BaseWorker(ABC, Generic[C]):
         log.warning("the worker continues after an error: %s", error)
         await self.client._run(asyncio.sleep(backoff(failures)))
 
+    async def _choose_attempt_limit(self) -> None:
+        """The default is never below the limit of a namespace, so that such a limit decides wherever there is one."""
+        async with self._choosing_limit:
+            if self.max_attempts is None and not self._stopping:
+                namespaces = (await self._session.send(get("schema")))["namespaces"]
+                reached = (space for space in namespaces if may_overlap(self.pattern, space["pattern"]))
+                self.max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
+
     async def _series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
+        if self.max_attempts is None and self._session.config.strict:
+            await self.client._run(self._choose_attempt_limit())
         limit = self.max_attempts if self._offers_limit else None
         claim = self._new_claim(
             {
@@ -261,6 +325,8 @@ class BaseWorker(ABC, Generic[C]):
             del self._working[claim]
             for hold in holds:
                 hold.close_journal()
+                if hold.ended != "postponed":
+                    self._lacking_store.pop(hold.name, None)
                 if hold.workspace.close():
                     if hold.workspace.unstored and _kept.sweep():
                         full = f"{_kept.root()} is full of output that could not be stored: remove what you do not need"
@@ -304,6 +370,7 @@ class BaseWorker(ABC, Generic[C]):
     async def _stop_if_empty(self) -> None:
         queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
         if queue.left > queue.for_others or queue.open:
+            self._stop_if_rest_lacks_store(queue)
             return self._triggers.explain(queue)
         self._triggers.note_feeders(await self._triggers.count(self._session.send))
         self._stopped = True
@@ -311,11 +378,22 @@ class BaseWorker(ABC, Generic[C]):
         if queue.counts["parked"] or queue.stuck:
             self._error = self._error or stuck_error(self.pattern, queue)
 
+    def _stop_if_rest_lacks_store(self, queue: Queue) -> None:
+        set_aside = self._lacking_store.copy()
+        unblocked = sum(queue.counts[status] for status in ("ready", "delayed", "held")) - queue.for_others
+        if set_aside and unblocked <= len(set_aside) and not queue.open:
+            problem = set_aside[min(set_aside)]
+            message = f"the files of {some(set_aside)} wait for a store: {problem['message']}"
+            self._stopped = True
+            self._error = self._error or StuckWithoutStore(queue.json | problem | {"message": message})
+
     async def _deliver_kept(self, lease: AsyncLease) -> bool:
         """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
         hold, space = lease._held, lease._held.workspace
         if not (found := await find_kept(hold, self.client._run)):
-            return False
+            if problem := self._lacking_store.get(lease.key):  # The job would be paid for again, to the same end.
+                await self._postpone(lease, WITHOUT_STORE_DELAY, Error(problem))
+            return problem is not None
         place, completion = found
         space.outputs = place.files
         try:
@@ -389,8 +467,10 @@ class BaseWorker(ABC, Generic[C]):
     async def _postpone(self, lease: AsyncLease, delay: float, cause: BaseException) -> None:
         if isinstance(cause, NoRoomOnDisk):
             self._files.cache.clear()
-        if lacks_store(cause) and self.until_empty:
-            self._stopped, self._error, delay = True, self._error or cause, 0
+        if isinstance(cause, Error) and lacks_store(cause) and self.until_empty:
+            if not self._lacking_store:
+                log.warning("the worker sets items with files aside, and finishes the others: %s", cause)
+            self._lacking_store[lease.key], delay = cause.json, WITHOUT_STORE_DELAY
         elif holds_up_files(cause):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
@@ -468,7 +548,7 @@ class Worker(BaseWorker[ChainedClaim]):
                 with as_agent(claim, [lease._held]):
                     async with ending_steps(lambda: [lease._held], self.client._run):
                         result = await self.function(lease)
-            if lease._held.halt():  # What a stopped job returns is no result.
+            if lease._held.is_stopped:
                 lease.check()
         except StopWork:
             self._stopped = True

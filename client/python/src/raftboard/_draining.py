@@ -1,0 +1,104 @@
+"""Makes SIGTERM and Ctrl-C drain the workers of strict boards. A second signal has its usual effect."""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from types import FrameType
+from typing import Protocol
+
+from . import _sigterm
+from ._engine import engine, log
+
+LINGER_TIME = 5.0
+
+
+class Draining(Protocol):
+    """A worker. Its methods run in a signal handler, so they must neither wait nor log."""
+
+    signal_name: str
+
+    def drain(self, signal_name: str) -> None: ...
+
+    def cut_short(self) -> None: ...
+
+
+_workers: dict[object, Draining] = {}
+_in_main_thread: set[object] = set()
+
+
+class _Handler:
+    def __init__(self, previous: Callable[[int, FrameType | None], object]) -> None:
+        self.previous = previous
+
+    def __call__(self, number: int, frame: FrameType | None) -> None:
+        workers = list(_workers.values())
+        is_first = any(not worker.signal_name for worker in workers)
+        for worker in workers:
+            if not worker.signal_name:
+                worker.drain(signal.Signals(number).name)
+            elif self.previous is not _sigterm.handle:  # That one gives the items back itself.
+                worker.cut_short()
+        if not is_first or _is_programs_own(self.previous):
+            self.previous(number, frame)
+
+
+def _is_programs_own(handler: object) -> bool:
+    """Such a handler hears every signal, so that a server beside the worker stops too."""
+    is_of_asyncio_run = isinstance(handler, partial) and getattr(handler.func, "__module__", "") == "asyncio.runners"
+    return not is_of_asyncio_run and handler not in (signal.default_int_handler, _sigterm.handle)
+
+
+@contextmanager
+def draining_on_signals(worker: Draining) -> Iterator[None]:
+    """Use this inside `before_sigterm`. As there, the main thread's handlers serve the workers of all threads."""
+    _workers[token := object()] = worker
+    if is_main := threading.current_thread() is threading.main_thread():
+        if not _in_main_thread:
+            _install()
+        _in_main_thread.add(token)
+    try:
+        yield
+    finally:
+        _in_main_thread.discard(token)
+        if is_main and not _in_main_thread:
+            _restore()
+        _workers.pop(token, None)
+        if worker.signal_name and not _workers:
+            loop = engine().loop
+            loop.call_soon_threadsafe(loop.call_later, LINGER_TIME, _warn_of_lingering, worker.signal_name)
+
+
+def _warn_of_lingering(signal_name: str) -> None:
+    log.warning(
+        "the worker has stopped after %s, but this process still runs: "
+        "when `work` returns with `interrupted` set, end your loop, servers and threads",
+        signal_name,
+    )
+
+
+def _install() -> None:
+    for number in signal.SIGTERM, signal.SIGINT:
+        previous = signal.getsignal(number)
+        if callable(previous) and not isinstance(previous, _Handler):  # An ignored signal stays ignored.
+            signal.signal(number, _Handler(previous))
+
+
+def _restore() -> None:
+    for number in signal.SIGTERM, signal.SIGINT:
+        if isinstance(handler := signal.getsignal(number), _Handler):
+            signal.signal(number, handler.previous)
+
+
+def _after_fork() -> None:
+    """A job's child must end on its first signal."""
+    _workers.clear()
+    _in_main_thread.clear()
+    _restore()
+    _sigterm.restore()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)

@@ -1,0 +1,163 @@
+"""The defaults and endings of a strict board's workers, and the deadline for draining."""
+
+import asyncio
+import signal
+import threading
+
+import pytest
+
+import raftboard
+from raftboard import Item, Stuck, WorkSummary
+
+
+@pytest.fixture(params=["work", "work_batch"])
+def work(request, strict):
+    def work_batch(pattern, job, **options):
+        return strict.work_batch(pattern, lambda leases: list(map(job, leases)), size=2, **options)
+
+    return strict.work if request.param == "work" else work_batch
+
+
+def only_item(board):
+    (row,) = board.results("claims/*", unfinished=True)
+    return row
+
+
+@pytest.mark.parametrize(("of_namespace", "attempts"), [(0, 3), (2, 2), (4, 4)])
+def test_an_item_is_parked_after_three_attempts_or_those_of_its_namespace(board, work, of_namespace, attempts):
+    def job(lease):
+        raise raftboard.StopWork if lease.attempt > attempts else RuntimeError
+
+    settings = board.request("GET", "settings")
+    limits = {"claims/*": of_namespace, "claims/*/**": 9}
+    for namespace in settings["namespaces"]:
+        namespace["max_attempts"] = limits.get(namespace["pattern"], 0)
+    board.request("PUT", "settings", settings)
+    board.post("claims/a", 1)
+    with pytest.raises(Stuck):
+        work("claims/*", job, until_empty=True, retry_after=0)
+    assert only_item(board).attempts == attempts
+
+
+def test_a_result_that_is_not_json_parks_its_item_after_one_run(board, work):
+    values = [object(), float("nan"), "\ud800"]
+    board.post_all(Item(f"claims/{n}", n) for n in range(3))
+    with pytest.raises(Stuck):
+        work("claims/*", lambda lease: values[lease.input], until_empty=True, max_attempts=2)
+    board.post("claims/itself", 0)
+    with pytest.raises(Stuck):
+        work("claims/*", lambda lease: lease.complete(object()), until_empty=True, max_attempts=2)
+    rows = board.results("claims/*", unfinished=True)
+    assert [(row.attempts, "JSON" in row.reason) for row in rows] == [(1, True)] * 4
+
+
+@pytest.mark.parametrize("slots", [1, 2])
+def test_a_job_sees_the_findings_of_the_one_before_with_any_number_of_slots(strict, slots):
+    def job(lease):
+        strict.append("findings/db", f"found by the {lease.input}")
+        return strict.view("findings/*")
+
+    strict.post_all([Item("claims/a", "first"), Item("claims/b", "second", needs=["claims/a"])])
+    strict.work("claims/*", job, concurrency=slots, until_empty=True)
+    assert "found by the first" in strict.get("claims/b").value
+
+
+def test_results_warn_of_a_repeated_step(board, caplog):
+    board.post("claims/a", 1)
+    with board.claim("claims/a") as lease:
+        board.request("POST", f"claims/{lease.handle}/steps", {"repeated": "ask"})
+        lease.complete(1)
+    row = only_item(board)
+    assert row.repeated_step == "ask"
+    assert caplog.messages == [f"claims/a: {row.result_warnings[0]}"]
+
+
+# The job ends once the key `draft` is written.
+JOBS = """
+import asyncio, signal, threading
+signal.signal(signal.SIGINT, signal.default_int_handler)
+board, async_board = raftboard.connect(**options), raftboard.connect_async(**options)
+
+def job(lease):
+    print("started", flush=True)
+    return next(board.watch("draft", after_rev=0)).value
+
+async def async_job(lease):
+    print("started", flush=True)
+    return (await anext(async_board.watch("draft", after_rev=0))).value
+"""
+WORKERS = {
+    "blocking": "board.work('claims/*', job)",
+    "batch": "board.work_batch('claims/*', lambda leases: [job(leases[0])], size=1, concurrency=2)",
+    "async": "asyncio.run(async_board.work('claims/*', async_job))",
+}
+
+
+@pytest.fixture
+def start_draining(board, start_script):
+    def start(script, number=signal.SIGTERM):
+        board.post("claims/a", 1)
+        program = start_script(JOBS + script)
+        assert program.stdout.readline() == "started\n"
+        program.send_signal(number)
+        assert "once it has finished claims/a" in program.stderr.readline()
+        return program
+
+    return start
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize("kind", WORKERS)
+def test_a_signal_lets_the_job_finish_and_work_return(board, start_draining, kind, number):
+    script = f"print({WORKERS[kind]}.interrupted, signal.getsignal(signal.SIGTERM).name)"
+    program = start_draining(script, number)
+    board.set("draft", "finished")
+    assert (program.communicate(timeout=60)[0], program.returncode) == ("True SIG_DFL\n", 0)
+    assert only_item(board).result == "finished"
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize("kind", WORKERS)
+def test_a_second_signal_gives_the_item_back_and_ends_the_program(board, start_draining, kind, number):
+    program = start_draining(WORKERS[kind], number)
+    program.send_signal(number)
+    assert program.wait(60) == -number
+    assert (only_item(board).status, only_item(board).attempts) == ("ready", 0)
+
+
+def test_the_programs_own_handler_hears_the_signal_and_a_lingering_process_is_named(start_draining):
+    program = start_draining("""
+raftboard._draining.LINGER_TIME = 0
+signal.signal(signal.SIGTERM, lambda *_: print("heard", flush=True))
+board.work("claims/*", job, drain_timeout=0)
+threading.Event().wait(60)
+""")
+    assert program.stdout.readline() == "heard\n"
+    assert any("this process still runs" in line for line in program.stderr)
+
+
+@pytest.mark.parametrize("job_notices", [True, False])
+def test_after_the_drain_timeout_the_item_is_given_back_without_an_attempt(board, work, caplog, job_notices):
+    def job(lease):
+        stop.set()
+        wait = lease.wait_lost if job_notices else test_ended.wait
+        wait(60)
+        return "half of the work"
+
+    stop, test_ended = threading.Event(), threading.Event()
+    board.post("claims/a", 1)
+    summary = work("claims/*", job, stop=stop, drain_timeout=0.01, max_attempts=1)
+    test_ended.set()
+    assert (summary, only_item(board).status, only_item(board).attempts) == (WorkSummary(given_back=1), "ready", 0)
+    assert "drain_timeout" in caplog.text
+
+
+def test_after_the_drain_timeout_an_async_job_is_cancelled(board, options):
+    async def job(lease):
+        stop.set()
+        await asyncio.Future()
+
+    stop = threading.Event()
+    board.post("claims/a", 1)
+    summary = asyncio.run(raftboard.AsyncBoard(**options).work("claims/*", job, stop=stop, drain_timeout=0))
+    assert (summary, only_item(board).status, only_item(board).attempts) == (WorkSummary(given_back=1), "ready", 0)
