@@ -143,6 +143,7 @@ def test_a_write_without_its_version_names_the_argument(strict):
 
 
 def test_a_write_of_the_wrong_kind_names_the_right_call(strict):
+    strict.post("claims/a", 1)
     for key, call in ("facts/a", "board.append"), ("claims/a", "board.post"):
         with pytest.raises(raftboard.Error, match=call):
             strict.set(key, 1)

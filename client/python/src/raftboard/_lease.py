@@ -24,7 +24,7 @@ from ._refusals import checked_grant
 from ._session import Request, post
 from ._step_ending import let_steps_finish
 from ._step_running import Args, run_step
-from ._strict_locks import holding_strictly
+from ._strict_locks import LEFT_OUT, holding_strictly
 from ._transfer import Progress
 from ._unseen import Observed, answer_of, mark_seen
 
@@ -230,11 +230,11 @@ class AsyncLock(PathGrant, AsyncGrant):
 
 
 @lock_block
-async def hold_lock(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[AsyncLock]:
+async def hold_lock(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[AsyncLock]:
     strict = claim.session.config.strict
     async with holding_strictly(claim, wait, run) if strict else claim.scope(run):
         if not strict:
-            await run(claim.acquire(wait or 0))
+            await run(claim.acquire(wait))
         hold = claim.holds[0] if claim.holds else None
         for warning in claim.answer.get("warnings", ()):
             warnings.warn(warning, stacklevel=1)
@@ -354,7 +354,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         self.check()
         return Result.parse(await self._run(self._held.renew(extend)))
 
-    def lock(self, paths: Paths, *, wait: float | None = None) -> AsyncBlock[AsyncLock]:
+    def lock(self, paths: Paths, *, wait: float = LEFT_OUT) -> AsyncBlock[AsyncLock]:
         """Lock paths for this item, as `board.lock` does. The lock ends with the lease at the latest."""
         return hold_lock(ItemLockClaim(self._held.session, paths, self.handle, self._held), wait, self._run)
 

@@ -13,6 +13,7 @@ from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths, path_list
 from ._records import PathLock, Record, millis
 from ._session import get, post
+from ._strict_locks import LEFT_OUT
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -29,16 +30,16 @@ class Unlocked(Record):
 class LockCalls(Client):
     @lock_block
     async def lock(
-        self, paths: Paths, *, wait: float | None = None, ttl: float | None = None, lease: str | None = None
+        self, paths: Paths, *, wait: float = LEFT_OUT, ttl: float | None = None, lease: str | None = None
     ) -> AsyncIterator[AsyncLock]:
         """Hold one path or several, all or none, for the length of a `with` block.
 
         Paths are relative to the repository's top, and a directory covers what is below it. If the program
         runs in a Git work tree, a symbolic link there is locked together with its target.
 
-        It waits until the paths are free, and logs for whom. After `wait` seconds it raises NotGranted. Inside
-        another lock's block, `wait` is 60 by default, which ends a deadlock. If the lock is lost during
-        the block, that is logged at once, and leaving the block raises LeaseLost.
+        If you leave `wait` out, it waits until the paths are free, and logs for whom. With `wait`, even 0,
+        it raises NotGranted after so many seconds. Inside another lock's block the default is 60, which ends a
+        deadlock. A lock that is lost during the block is logged at once, and leaving the block raises LeaseLost.
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
         handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no

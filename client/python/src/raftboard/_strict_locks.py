@@ -27,6 +27,13 @@ _item_blocks: set["_Block"] = set()  # Only the engine touches this and the next
 _told: set[tuple[str, ...]] = set()  # The paths of the waits that were logged lately.
 
 
+class _LeftOut(int):
+    """The released default of `wait` is 0, which a strict board must tell from a caller's own 0."""
+
+
+LEFT_OUT = _LeftOut()
+
+
 def _covers(directory: str, path: str) -> bool:
     return directory in (".", path) or path.startswith(directory + "/")
 
@@ -104,14 +111,14 @@ class _Block:
 
 
 @asynccontextmanager
-async def holding_strictly(claim: LockClaim, wait: float | None, run: Runner) -> AsyncIterator[None]:
+async def holding_strictly(claim: LockClaim, wait: float, run: Runner) -> AsyncIterator[None]:
     block = _Block(claim, run)
     enclosing = [outer for outer in _enclosing.get() if not outer.ended]
     for outer in enclosing:
         if outer.owner is block.owner and block.overlaps(outer) and not block.shares_loop_with(outer):
             message = f"the lock on {block.name} would wait for the enclosing block, which holds {outer.name}"
             raise NotGranted.make("held", message, LOCK_TOGETHER)
-    if wait is None:
+    if wait is LEFT_OUT:
         wait = NESTED_WAIT if enclosing else math.inf
     if not wait >= 0:
         raise ValueError("wait must be 0 or more seconds")
