@@ -26,8 +26,8 @@ async def python_worker(urls: list[str], token: str, cacert: Path, pace: Callabl
         await pace()
         return str(lease.input).upper()
 
-    async with raftboard.AsyncBoard(urls, token=token, cacert=cacert) as board:
-        await board.work("claims/*", shout, ttl=300, until_empty=True, max_attempts=3)
+    async with raftboard.connect_async(urls, token=token, cacert=cacert) as board:
+        await board.work("claims/*", shout, ttl=300, until_empty=True)
 
 
 async def curl_worker(urls: list[str], token: str, cacert: Path, pace: Callable[[], Awaitable[None]]) -> None:
@@ -115,7 +115,7 @@ def main() -> None:
     with (
         tempfile.TemporaryDirectory() as folder,
         Cluster(program(Path(folder)), Path(folder)) as cluster,
-        cluster.operator() as board,
+        cluster.operator(strict=True) as board,
     ):
         posted = board.post_all(raftboard.Item(key, text) for key, text in ITEMS.items()).posted
         print(f"Started three nodes with TLS and tokens, and posted {posted} items.")

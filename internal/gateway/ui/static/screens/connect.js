@@ -41,7 +41,7 @@ function snippets(session, secret) {
     uses: {
       "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge   # or codex, gemini, opencode, cursor`,
       "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
-      Python: 'import raftboard\n\nraftboard.Board().append("facts/hello", "world")',
+      Python: 'import raftboard\n\nraftboard.connect().append("facts/hello", "world")',
     },
   };
 }
