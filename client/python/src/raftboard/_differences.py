@@ -45,8 +45,12 @@ def fields_of(value: Any) -> dict[str, Any] | None:
     return None
 
 
-def differences(given: Any, back: Any, path: str) -> Iterator[Difference]:
+def differences(given: Any, back: Any, path: str, within: tuple[int, ...] = ()) -> Iterator[Difference]:
     """Compare a value with its copy. Plain JSON may become a richer type, since only a declared type does that."""
+    is_cycle = id(given) in within and type(given) is type(back)  # A private field may point to its parent.
+    if given is back or is_cycle:
+        return
+    within = (*within, id(given))
     if is_secret(type(given)):
         if given != back:
             yield Difference(path, "is a secret, which is not stored", SECRET_ADVICE)
@@ -59,14 +63,14 @@ def differences(given: Any, back: Any, path: str) -> Iterator[Difference]:
         if not is_tuple_as_list:
             return
     if (fields_back := fields_of(back)) is not None:
-        yield from _in_fields(given, fields_back, path)
+        yield from _in_fields(given, fields_back, path, within)
     elif isinstance(given, Mapping) and isinstance(back, Mapping):
-        yield from _in_mapping(dict(given), back, path)
+        yield from _in_mapping(dict(given), back, path, within)
     elif isinstance(given, list | tuple | deque) and isinstance(back, list | tuple | deque):
         if len(given) != len(back):
             yield Difference(path, "would change its length")
         for index, (member, member_back) in enumerate(zip(list(given), back, strict=False)):
-            yield from differences(member, member_back, f"{path}[{index}]")
+            yield from differences(member, member_back, f"{path}[{index}]", within)
     elif not (is_converted or _is_equal(given, back)):
         yield Difference(path, "would come back with another value")
 
@@ -81,11 +85,18 @@ def _may_become(given: Any, back: Any) -> bool:
 def _is_equal(given: Any, back: Any) -> bool:
     if hasattr(given, "tobytes"):  # A comparison of arrays gives an array.
         return bool(given.tobytes() == back.tobytes())
-    both_are_nan = given != given and back != back
-    return bool(both_are_nan or given == back)
+    if hasattr(given, "equals"):  # The same holds for data frames.
+        return bool(given.equals(back))
+    try:
+        both_are_nan = given != given and back != back
+        return bool(both_are_nan or given == back)
+    except Exception:  # A value that cannot be compared is not known to have survived.
+        return False
 
 
-def _in_mapping(given: dict[Any, Any], back: Mapping[Any, Any], path: str) -> Iterator[Difference]:
+def _in_mapping(
+    given: dict[Any, Any], back: Mapping[Any, Any], path: str, within: tuple[int, ...]
+) -> Iterator[Difference]:
     if len(given) != len(back):
         yield Difference(path, "would change its number of keys")
         return
@@ -93,16 +104,16 @@ def _in_mapping(given: dict[Any, Any], back: Mapping[Any, Any], path: str) -> It
     for key, key_at_position in zip(given, back, strict=True):
         key_back = keys_back.get(key, key_at_position)
         yield from differences(key, key_back, f"a key of {path}")
-        yield from differences(given[key], back[key_back], f"{path}[{key!r:.40}]")
+        yield from differences(given[key], back[key_back], f"{path}[{key!r:.40}]", within)
 
 
-def _in_fields(given: Any, back: dict[str, Any], path: str) -> Iterator[Difference]:
+def _in_fields(given: Any, back: dict[str, Any], path: str, within: tuple[int, ...]) -> Iterator[Difference]:
     held = fields_of(given)
     if held is None:  # The class has parsed plain data by its own rules, so only the objects in that data count.
         parsed = given.items() if isinstance(given, dict) else ()
         held = {name: member for name, member in parsed if name in back and _holds_object(member)}
     for name, member in held.items():
-        for found in differences(member, back.get(name), f"{path}.{name}"):
+        for found in differences(member, back.get(name), f"{path}.{name}", within):
             yield _explained(found, type(given), name, f"{path}.{name}")
 
 

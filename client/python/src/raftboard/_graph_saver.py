@@ -2,18 +2,22 @@
 
 import copy
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
-from functools import wraps
-from typing import Any, Concatenate, ParamSpec
+from contextlib import contextmanager, suppress
+from functools import partial, wraps
+from typing import Any, Concatenate, ParamSpec, Self
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import WRITES_IDX_MAP, BaseCheckpointSaver, CheckpointTuple, get_checkpoint_metadata
+from langgraph.constants import START
+from langgraph.errors import GraphRecursionError
 from langgraph.types import Command
 
 from . import AsyncBoard, Board
-from ._engine import BlockingRunner, Coro, Runner, T, drive
+from ._engine import BlockingRunner, Coro, Runner, T, drive, log
+from ._graph_inputs import fingerprint
 from ._graph_records import Memory, digest, retried
+from ._graph_schemas import classes_for
 from ._graph_storage import Changed, Keys, Row, Steps, checked_prefix
 from ._graph_threads import Thread, checkpoints, position, position_of
 from ._graph_values import Values
@@ -30,6 +34,10 @@ _holds: WeakValueDictionary[int, Hold] = WeakValueDictionary()
 # The threads that an attempt has asked about, with the job's files at that time, or None once those have changed.
 _known_threads: WeakKeyDictionary[Hold, dict[str, object]] = WeakKeyDictionary()
 _BREAKPOINTS = "interrupt_before", "interrupt_after"
+_INPUT = "__raftboard_input"  # It takes the fingerprint of a run's input to each of its checkpoints.
+# These writes say what happened to a task, and are not its output. The last leads a resume to the node's error_handler.
+_CONTROL_WRITES = {*WRITES_IDX_MAP, "__error_source_node__"}
+_STATE_ADVICE = "use plain data, or name the exact class in its field and in the state's schema"
 _NO_TASK = "00000000-0000-0000-0000-000000000000"
 
 
@@ -43,24 +51,33 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
     """Keeps checkpoints as steps of the job that calls the graph, or with a `prefix` as keys below that.
 
     Concurrent jobs may share one saver and one graph. Start the graph with `run`, so that a later attempt resumes it.
-    `types` lists your own classes that a state may hold. Messages, dates and the like need no entry.
+    `types` lists the classes that a state may hold beside those of the graph's schema, messages, dates and the like.
     """
 
     def __init__(self, board: Board | AsyncBoard, *, prefix: str | None = None, types: Iterable[type] = ()) -> None:
         self._board, self._prefix = board, None if prefix is None else checked_prefix(prefix)
-        self._values, self._memory, self._run = Values(types), Memory(), Runner()
+        self._strict = board._session.config.strict
+        self._values = Values(types, partial(classes_for, self), self._strict)
+        self._memory, self._run, self._warned_of = Memory(), Runner(), set[tuple[str, str]]()
         super().__init__(serde=self._values.serde)
+
+    def with_allowlist(self, extra_allowlist: object) -> Self:
+        """Make no copy, because the saver finds the classes of a schema through the graphs that refer to it."""
+        return self
 
     def run(self, thread_id: str, graph: Any, input: Any, config: RunnableConfig | None = None, **options: Any) -> Any:
         """Invoke a graph, or resume it if the thread has begun. Each checkpoint is stored before the next node runs.
 
         Like a step, a finished thread gives its result again. A Command is always passed on, to answer an interrupt.
+        Another input needs another thread: under `connect` it raises ValueError, and other clients warn.
         """
-        return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
+        with self._explaining_recursion_limit():
+            return graph.invoke(**self.prepare(thread_id, graph, input, config, **options))
 
     async def arun(self, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Any:
         """Like `run`, for asyncio."""
-        return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
+        with self._explaining_recursion_limit():
+            return await graph.ainvoke(**await self.aprepare(thread_id, graph, input, config, **options))
 
     async def aprepare(self, /, thread_id: str, graph: Any, input: Any, config: Any = None, **options: Any) -> Object:
         """Return the arguments that `run` gives to `invoke`, for use with `stream`."""
@@ -80,10 +97,20 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                     raise ValueError("this attempt lacks the files that the graph wrote: first run it with its input")
                 await self._run(thread.prune())
                 await self._run(place.commit({wrote.name: None}, {}))
-        resumes = not isinstance(input, Command) and await self._newest(thread.folder_of("", None), 1)
+        newest = await self._newest(thread.folder_of("", None), 1)
+        resumes = bool(newest) and not isinstance(input, Command)
+        given = None if input is None or isinstance(input, Command) else self._fingerprint(input)
+        began_with = (await self._run(thread.load(newest[0][0], "about"))).get("input") if newest else given
+        if resumes and given:
+            began_with = began_with or await self._last_input(thread_id)
+            if began_with != given:
+                self._report_other_input(thread_id, is_known=bool(began_with), is_new_attempt=is_first_run)
         if resumes and is_first_run and isinstance(place, Steps):
             place.hold.journal.write(f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n")
-        config = {**config, "configurable": config.get("configurable", {}) | {"thread_id": thread_id}}
+        config = {
+            **config,
+            "configurable": config.get("configurable", {}) | {"thread_id": thread_id, _INPUT: began_with},
+        }
         return {"input": None if resumes else input, "config": config, "durability": "sync"} | options
 
     async def aput(self, config: RunnableConfig, checkpoint: Any, metadata: Any, new_versions: Any) -> RunnableConfig:
@@ -92,6 +119,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         about |= {"metadata": self._dump(metadata, self._place()), "run": str(metadata.get("run_id", "")) or None}
         snapshots = [name for name, v in checkpoint["channel_values"].items() if type(v).__name__ == "_DeltaSnapshot"]
         about["deltas"] = [*snapshots, *(metadata.get("counters_since_delta_snapshot") or ())]
+        about["input"] = config["configurable"].get(_INPUT)
+        self._check(checkpoint["channel_values"].items(), self._place(), is_state=True)
         await self._run(self._thread(about["thread"]).put(about, self._dump(checkpoint, self._place())))
         return _config(about, "id")
 
@@ -103,7 +132,8 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         if task_id == _NO_TASK:  # The task that takes an answer stores it. This copy would answer the next question.
             writes = [write for write in writes if write[0] != "__resume__"]
         if isinstance(dict(writes).get("__error__"), BaseException):  # With any output, the task would pass for done.
-            writes = [write for write in writes if write[0] in WRITES_IDX_MAP]
+            writes = [write for write in writes if write[0] in _CONTROL_WRITES]
+        self._check([write for write in writes if write[0] != "__error__"], place, is_state=False)
         data = {str(WRITES_IDX_MAP.get(write[0], n)): self._dump([*write], place) for n, write in enumerate(writes)}
         if isinstance(place, Steps):
             await self._note_changed_files(place, digest(about["thread"]))
@@ -196,11 +226,69 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         return CheckpointTuple(_config(about, "id"), checkpoint, metadata, parent, writes)
 
     def _dump(self, value: Any, place: Keys | Steps) -> Any:
-        try:
+        with self._parking(place):
             return self._values.dump(value)
-        except TypeError as error:
-            if isinstance(place, Steps):  # Every attempt would fail here, so the item is parked.
+
+    def _check(self, values: Iterable[tuple[str, Any]], place: Keys | Steps, *, is_state: bool) -> None:
+        """Refuse values that a resumed graph would get changed, or warn of them."""
+        with self._parking(place):
+            for channel, value in list(values):
+                for loss in self._values.losses(value, f"state[{channel!r}]"):
+                    is_update = not is_state or channel.startswith("__")
+                    if loss.is_tuple_as_list and is_update:  # A reducer takes ("user", "hi") as a list too.
+                        continue
+                    advice = "use a list" if loss.is_tuple_as_list else loss.advice or _STATE_ADVICE
+                    message = f"a checkpoint does not survive as JSON: {loss}: {advice}"
+                    if self._strict and not loss.is_tuple_as_list:
+                        raise TypeError(message)
+                    if (channel, loss.problem) not in self._warned_of:
+                        self._warned_of.add((channel, loss.problem))
+                        _warn(place, message)
+
+    def _fingerprint(self, input: Any) -> str:
+        with self._parking(self._place()):
+            return fingerprint(self._values.dump_as_langgraph(input))
+
+    async def _last_input(self, thread_id: str) -> str | None:
+        """Search the history of a thread that has no fingerprint, because `invoke` or release 0.5.0 ran it."""
+        thread = self._thread(thread_id)
+        for rows in await self._newest(thread.folder_of("", None), None):
+            if found := await self._load(thread, rows, {"source": "input"}):
+                values = found.checkpoint["channel_values"]
+                return self._fingerprint(values[START]) if START in values else None
+        return None
+
+    def _report_other_input(self, thread_id: str, *, is_known: bool, is_new_attempt: bool) -> None:
+        """A new attempt may resume, because its item is the same even if its prompt holds the time."""
+        earlier = "another input" if is_known else "an input that is no longer known"
+        message = (
+            f"the thread {thread_id!r} began with {earlier}, so this input is not used: give each input its own "
+            "thread id, pass None to resume the thread, or call graph.invoke to add a turn to it"
+        )
+        if self._strict and is_known and not is_new_attempt:
+            with self._parking(self._place()):
+                raise ValueError(message)
+        _warn(self._place(), message)
+
+    @contextmanager
+    def _parking(self, place: Keys | Steps) -> Iterator[None]:
+        """Every attempt would meet the error of this block, so it parks the item."""
+        try:
+            yield
+        except (TypeError, ValueError) as error:
+            if isinstance(place, Steps):
                 place.hold.unfit_values.append(error)
+            elif self._strict and (hold := current_hold(place.session.config.board, place.session.incarnation)):
+                hold.unfit_values.append(error)
+            raise
+
+    @contextmanager
+    def _explaining_recursion_limit(self) -> Iterator[None]:
+        try:
+            yield
+        except GraphRecursionError:
+            if isinstance(place := self._place(), Steps) and not place.hold.is_strict:
+                place.hold.warn("each attempt renews the recursion limit: use raftboard.connect() to park such an item")
             raise
 
     def _place(self, hold: Hold | None = None) -> Keys | Steps:
@@ -240,6 +328,13 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         with suppress(StopAsyncIteration):
             while True:
                 yield drive(anext(found))
+
+
+def _warn(place: Keys | Steps, message: str) -> None:
+    if isinstance(place, Steps):
+        place.hold.warn(message)
+    else:
+        log.warning("%s", message)
 
 
 def _about(config: RunnableConfig) -> Object:

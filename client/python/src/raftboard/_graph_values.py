@@ -1,13 +1,20 @@
 """Spells LangGraph's msgpack as JSON, so that hooks can read it and nothing in it escapes the list of types."""
 
 import math
-from collections.abc import Iterable
+import sys
+import threading
+from collections import deque
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeGuard, get_args
 
 import ormsgpack
 from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 
+from ._answers import is_answer_class
+from ._differences import SECRET_ADVICE, Difference, differences, fields_of, is_secret
+
+_ONE_ARGUMENT, _MODEL = 0, 5
 _METHOD_CALL, _NUMPY_ARRAY, _DELTA_SNAPSHOT = 3, 6, 7  # LangGraph's other extension types call a class by name.
 
 
@@ -21,20 +28,82 @@ _unpack = partial(ormsgpack.unpackb, ext_hook=_Extension, option=ormsgpack.OPT_N
 
 
 class Values:
-    def __init__(self, types: Iterable[type]) -> None:
+    def __init__(self, types: Iterable[type], schema_classes: Callable[[], Iterable[type]], strict: bool) -> None:
         try:  # The store works with older versions too.
             from langgraph.checkpoint.serde._msgpack import SAFE_MSGPACK_METHODS, SAFE_MSGPACK_TYPES
         except ImportError as error:
             raise ImportError("RaftboardSaver needs langgraph-checkpoint 4.0.1 or later: upgrade it") from error
-        own = {(each.__module__, each.__name__) for each in types}
-        self._allowed = SAFE_MSGPACK_TYPES | SAFE_MSGPACK_METHODS | own
-        self.serde = JsonPlusSerializer(allowed_msgpack_modules=own)
+        self._allowed = SAFE_MSGPACK_TYPES | SAFE_MSGPACK_METHODS
+        self._schema_classes, self._strict, self._allowing = schema_classes, strict, threading.Lock()
+        self._allow([tuple, *types])
 
     def dump(self, value: Any) -> Any:
+        """Only a strict client adds to LangGraph's form, so that workers of 0.5.0 can read what the others store."""
+        tree = self.dump_as_langgraph(value)
+        return self._exact(value, tree) if self._strict else tree
+
+    def dump_as_langgraph(self, value: Any) -> Any:
         return self._spell(_unpack(self.serde.dumps_typed([value])[1]))[0]  # A list always becomes msgpack.
 
     def load(self, tree: Any) -> Any:
-        return self.serde.loads_typed(("msgpack", _pack(self._restore(tree))))
+        data = _pack(self._restore(tree))  # This may allow further classes, and so replace the serializer.
+        return self.serde.loads_typed(("msgpack", data))
+
+    def losses(self, value: Any, path: str) -> list[Difference]:
+        """Say how a resumed graph would see the value differently."""
+        tree = self.dump(value)
+        try:
+            found = list(differences(value, self.load(tree), path))
+        except (TypeError, ValueError) as error:
+            return [Difference(path, "cannot be read back", str(error))]
+        # The graph goes on in another thread, and may have changed the value, as by giving a message its id.
+        return found if found and self.dump(value) == tree else []
+
+    def _exact(self, value: Any, tree: Any) -> Any:
+        """Add what LangGraph's form leaves out: tuples, aliases, and the classes of the values inside a model."""
+        held = fields_of(value)
+        match tree:
+            case list() if isinstance(value, list | tuple | set | frozenset | deque) and len(value) == len(tree):
+                members = [self._exact(*pair) for pair in zip(list(value), tree, strict=False)]
+                return {"$type": [_ONE_ARGUMENT, ["builtins", "tuple", members]]} if type(value) is tuple else members
+            case {"$type": [code, [str() as module, name, content, *rest]]} if name == type(value).__name__:
+                if held is not None and isinstance(content, dict):
+                    content = self._exact_fields(value, held, content)
+                else:
+                    content = self._exact(value if held is None else list(held.values()), content)
+                return {"$type": [code, [module, name, content, *rest]]}
+            case {"$pairs": pairs} if isinstance(value, dict):
+                members = self._exact(list(value.values()), [member for _, member in pairs])
+                return {"$pairs": [[key, member] for (key, _), member in zip(pairs, members, strict=True)]}
+            case dict() if isinstance(value, dict):
+                return {key: self._exact(value.get(key), each) for key, each in tree.items()}
+            case dict() if held is not None and "$type" not in tree:  # The enclosing model has turned it into a dict.
+                return self._exact_fields(value, held, tree)
+        return tree
+
+    def _exact_fields(self, value: Any, held: dict[str, Any], tree: dict[str, Any]) -> dict[str, Any]:
+        declared, exact = getattr(type(value), "model_fields", {}), {}
+        takes_aliases = getattr(value, "model_config", {}).get("validate_by_alias", True)
+        for name, each in tree.items():
+            field = declared.get(name)
+            if field and is_answer_class(type(value)) and name not in value.model_fields_set:
+                continue  # It must not go back to the model's server.
+            alias = field.validation_alias if field and takes_aliases else None
+            if field and _has_open_type(field.annotation):
+                each = self._with_classes(held[name], each)
+            exact[alias if _is_plain_key(alias) else name] = self._exact(held.get(name), each)
+        return exact
+
+    def _with_classes(self, value: Any, tree: Any) -> Any:
+        """Name the allowed models in a field whose type does not. This adds no data, so hidden fields stay hidden."""
+        if isinstance(value, list | tuple) and isinstance(tree, list) and len(value) == len(tree):
+            return [self._with_classes(*pair) for pair in zip(value, tree, strict=False)]
+        if isinstance(value, dict) and isinstance(tree, dict):
+            return {key: self._with_classes(value.get(key), each) for key, each in tree.items()}
+        name = type(value).__module__, type(value).__name__
+        if hasattr(type(value), "model_fields") and isinstance(tree, dict) and self._is_allowed(name):
+            return {"$type": [_MODEL, [*name, tree, "model_validate_json"]]}
+        return tree
 
     def _spell(self, value: Any) -> Any:
         match value:
@@ -42,7 +111,7 @@ class Values:
                 return {"$type": [code, self._checked(code, self._spell(_unpack(data)))]}
             case list() | tuple():
                 return [self._spell(each) for each in value]
-            case dict() if all(isinstance(key, str) and len(key) <= 40 and key[:1] != "$" for key in value):
+            case dict() if all(map(_is_plain_key, value)):
                 return {key: self._spell(each) for key, each in value.items()}
             case dict():  # A long key may have to be cut like any other text.
                 return {"$pairs": self._spell(list(value.items()))}
@@ -77,6 +146,32 @@ class Values:
         """LangGraph would store any type, and turn an unlisted one into a dict only when a job resumes."""
         if code not in (_NUMPY_ARRAY, _DELTA_SNAPSHOT):
             name = tuple(map(str, content[:2] + (content[3:4] if code == _METHOD_CALL else [])))
-            if name not in self._allowed:
-                raise TypeError(f"the state holds a {'.'.join(name)}: if it should, add it to RaftboardSaver(types=)")
+            if not self._is_allowed(name):
+                raise TypeError(f"the state holds a {'.'.join(name)}, which is not JSON: {_advice_for(*name[:2])}")
         return content
+
+    def _is_allowed(self, name: tuple[str, ...]) -> bool:
+        if name not in self._allowed:
+            self._allow(self._schema_classes())
+        return name in self._allowed
+
+    def _allow(self, types: Iterable[type]) -> None:
+        with self._allowing:
+            allowed = self._allowed | {(each.__module__, each.__name__) for each in types}
+            self.serde = JsonPlusSerializer(allowed_msgpack_modules=allowed)
+            self._allowed = allowed  # This comes last, so that no other thread reads with the old serializer.
+
+
+def _is_plain_key(key: object) -> TypeGuard[str]:
+    return isinstance(key, str) and len(key) <= 40 and key[:1] != "$"
+
+
+def _has_open_type(hint: Any) -> bool:
+    return hint in (Any, object, dict, list, tuple) or any(map(_has_open_type, get_args(hint)))
+
+
+def _advice_for(module: str, name: str) -> str:
+    kind = getattr(sys.modules.get(module), "__dict__", {}).get(name)  # A stored name must not set off a lazy import.
+    if isinstance(kind, type) and is_secret(kind):
+        return SECRET_ADVICE
+    return "define it at the top of a module, and name it in the state's schema or in RaftboardSaver(types=)"
