@@ -4,6 +4,13 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
 
+run_tests() {
+  cd client/python
+  unset RAFTBOARD_PROFILE
+  export RAFTBOARD_CONFIG_DIR=/dev/null # so that no test finds the developer's profiles
+  exec python -m pytest -p no:cacheprovider --disable-plugin-autoload "$@"
+}
+
 case ${1:-} in
 lint)
   python_tools
@@ -13,13 +20,15 @@ lint)
   ;;
 test)
   python_tools
-  cd client/python
-  unset RAFTBOARD_PROFILE
-  export RAFTBOARD_CONFIG_DIR=/dev/null # so that no test finds the developer's profiles
-  exec python -m pytest -p no:cacheprovider --disable-plugin-autoload "${@:2}"
+  run_tests "${@:2}"
+  ;;
+models)
+  conda_tools models python=3.11.17 pytest=9.1.1 langgraph=1.1.3 langgraph-checkpoint=4.0.1 \
+    openai=2.29.0 anthropic=1.4.0 langchain-openai=1.1.11
+  run_tests tests/model_answers.py "${@:2}"
   ;;
 *)
-  echo "usage: tools/python.sh lint | test [PYTEST ARGUMENTS]" >&2
+  echo "usage: tools/python.sh lint | test [PYTEST ARGUMENTS] | models [PYTEST ARGUMENTS]" >&2
   exit 2
   ;;
 esac

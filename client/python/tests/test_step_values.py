@@ -54,6 +54,16 @@ class Private(BaseModel):
         return self
 
 
+class Tree(BaseModel):
+    children: list["Tree"] = []
+    raw: str = Field("", exclude=True)
+    _parent: "Tree | None" = None
+
+    def model_post_init(self, context):
+        for child in self.children:
+            child._parent = self
+
+
 @dataclass
 class DatedPlan(Plan):
     due: date
@@ -133,6 +143,7 @@ def test_the_type_that_the_reason_suggests_brings_the_value_back(strict, value, 
         (Home(pet=Dog()), "result.pet would turn from Dog into Animal"),
         (Login(password="hunter2"), "result.password is a secret"),
         (Excluded(raw="hunter2"), "result.raw is excluded"),
+        (Tree(children=[Tree()], raw="hunter2"), "result.raw is excluded"),
         (Incomplete(raw="hunter2"), "Incomplete.raw"),
         (Private().holding("hunter2"), "result._raw is private"),
         (Renamed(pages=2), "serialize_by_alias"),

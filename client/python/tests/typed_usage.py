@@ -12,6 +12,8 @@ def blocking(board: Board) -> None:
     with board.claim(next="claims/*") as lease:
         assert_type(lease.complete(1), Result)
         assert_type(lease.step("plan", lambda: ["a"], returns=list[str]), list[str])
+        assert_type(lease.step("letter", chr, 97, returns=str), str)
+        lease.step("letter", chr, "a")  # type: ignore[arg-type]
         assert_type(lease.retried, Retried | None)
         with lease.lock("src") as lock:
             assert_type(lock, Lock)

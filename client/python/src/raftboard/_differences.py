@@ -24,6 +24,14 @@ def is_secret(kind: type) -> bool:
     return hasattr(kind, "get_secret_value")
 
 
+def is_plain_json(value: Any) -> bool:
+    if type(value) is dict:
+        return all(type(key) is str for key in value) and all(map(is_plain_json, value.values()))
+    if type(value) is list:
+        return all(map(is_plain_json, value))
+    return type(value) in _JSON_TYPES
+
+
 def class_of(value: object) -> type:
     """Pydantic makes a class for each use of a generic model, and these count as one."""
     return getattr(type(value), "__pydantic_generic_metadata__", {}).get("origin") or type(value)

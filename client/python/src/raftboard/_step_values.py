@@ -2,13 +2,13 @@
 
 import operator
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import reduce
 from types import GenericAlias, NoneType, UnionType
 from typing import Any, get_args, get_origin
 
-from ._differences import class_of, differences, fields_of
+from ._differences import class_of, differences, fields_of, is_plain_json
 from ._records import decode, encode
 from ._values import from_json
 
@@ -34,6 +34,8 @@ def place_without_json(value: Any, path: str = "result", depth: int = DEEPEST_PL
 
 def loss_in(given: Any, back: Any, data: bytes) -> str:
     """Describe the first difference between a result and what came back from its JSON, or return ""."""
+    if is_plain_json(given):  # It is stored whole, and this test is much quicker than a comparison.
+        return ""
     found = next(differences(given, back, "result"), None)
     return f"{found}: {found.advice or _advice(given, data)}" if found else ""
 
@@ -64,7 +66,7 @@ def _advice(given: Any, data: bytes) -> str:
 def _hint_for(value: Any) -> Any:
     kind: Any = type(value)
     if fields_of(value) is not None:
-        return kind
+        return _with_parameter(value)
     if kind is Counter and value:
         return GenericAlias(Counter, _hint_for_all(value))
     if isinstance(value, Mapping) and value:
@@ -75,6 +77,27 @@ def _hint_for(value: Any) -> Any:
     if kind is list and value:
         return GenericAlias(list, _hint_for_all(value))
     return kind
+
+
+def _with_parameter(model: Any) -> Any:
+    """A library may leave the parameter of its generic model open, as in ParsedChatCompletion[YourClass]."""
+    generic: Any = class_of(model)
+    if len(getattr(generic, "__pydantic_generic_metadata__", {}).get("parameters", ())) != 1:
+        return type(model)
+    parameter = next(_foreign_classes(model, _package_of(model)), None)
+    return generic[parameter] if parameter else type(model)
+
+
+def _foreign_classes(value: Any, package: str) -> Iterator[type]:
+    held = fields_of(value)
+    if held is not None and _package_of(value) != package:
+        yield type(value)
+    for member in value if isinstance(value, list) else (held or {}).values():
+        yield from _foreign_classes(member, package)
+
+
+def _package_of(value: Any) -> str:
+    return class_of(value).__module__.partition(".")[0]
 
 
 def _hint_for_all(values: Iterable[Any]) -> Any:

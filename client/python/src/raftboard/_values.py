@@ -14,6 +14,8 @@ from types import UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 from uuid import UUID
 
+from ._answers import has_shape_of, is_answer_class, restore_as_received
+
 
 def to_json(value: Any) -> Any:
     """Convert what the json module does not know."""
@@ -111,7 +113,14 @@ def _instance(kind: Any, members: tuple[Any, ...], value: Any) -> Any:
 def _model(kind: Any, value: Any) -> Any:
     validate = kind.model_validate_json
     options = {"by_name": True} if "by_name" in inspect.signature(validate).parameters else {}  # Since 2.11.
-    return validate(json.dumps(value), **options)
+    try:
+        model = validate(json.dumps(value), **options)
+    except ValueError as refusal:
+        if not (is_answer_class(kind) and has_shape_of(kind, value, refusal)):
+            raise
+        model = kind.model_construct(**value)
+    restore_as_received(model, value)
+    return model
 
 
 def _key_from_json(hint: Any, key: str) -> Any:
