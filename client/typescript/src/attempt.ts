@@ -4,17 +4,19 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { format, inspect } from "node:util";
-import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter, StopWork } from "./errors.js";
+import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter, StopWork, unstorable } from "./errors.js";
 import { fetchInputs } from "./files.js";
+import { describeLostGetters } from "./getters.js";
 import type { Journal } from "./journal.js";
-import { decode, encode } from "./json.js";
+import { encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
 import { type Call, PARTING } from "./session.js";
+import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
-import type { Answer, Job, Stored, WorkSummary } from "./types.js";
+import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 
 const FILES_DELAY_MS = 10_000;
-const NO_STEPS = { code: "not_active", message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" };
+const RUNNING_STEPS_MS = 60_000; // A lease that has adapted to quick items is shorter than a call of a model.
 
 type Ending = keyof WorkSummary;
 const BY_CAUSE: Answer = { completed: "done", failed: "failed", time_limit: "failed", released: "givenBack", cancelled: "cancelled" };
@@ -36,8 +38,11 @@ export class Attempt {
   next: Granted | undefined;
   wasAgent = false;
   #closed = false;
-  #failed = false;
-  #runningSteps = 0;
+  readonly #steps: Steps;
+  /** Why the attempt has ended without waiting for its job. */
+  #interruption: Error | undefined;
+  #stopWaiting: ((reason: Error) => void) | undefined;
+  #pastDeadline = false;
   #beganRev = 0;
   #newsRev = 0;
   #inputDir: string | undefined;
@@ -46,7 +51,10 @@ export class Attempt {
     readonly lease: Lease,
     private readonly journal: Journal,
     readonly slot: Slot,
-  ) {}
+    private readonly options: WorkOptions,
+  ) {
+    this.#steps = new Steps(lease, journal, options.strict ? (reason) => this.#interrupt(reason) : undefined);
+  }
 
   /** A job calls tools in the loop that holds its item, which binds its locks and messages to that. The loop then ends with the job. */
   actAsAgent(): string {
@@ -71,20 +79,42 @@ export class Attempt {
   }
 
   /** `nextClaim` gives the claim that rides on the completion. */
-  async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer, retryAfterMs?: number): Promise<Ending> {
+  async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer): Promise<Ending> {
     const { lease } = this;
     this.#beganRev = lease.session.rev;
     try {
       await this.#prepare();
-      const result = await currentAttempt.run(this, fn, this.#job());
+      const result = await new Promise((resolve, reject) => {
+        this.#stopWaiting = reject;
+        Promise.resolve(currentAttempt.run(this, fn, this.#job())).then(resolve, reject);
+      });
       if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
+      const lostGetters = describeLostGetters(result, "result");
+      if (lostGetters) this.#steps.complain(lostGetters);
       const askedAt = now();
-      const { claim } = await storing("the result", () => this.#end("complete", { result: result ?? null, ...nextClaim() }));
+      const { claim } = await this.#end("complete", { result: result ?? null, ...nextClaim() }).catch((error) => {
+        throw unstorable("the result", error);
+      });
       if (claim?.lease) this.next = { grant: claim, askedAt };
       return "done";
     } catch (error) {
-      return await this.#settle(error, retryAfterMs);
+      return await this.#settle(this.#steps.explain(error));
     }
+  }
+
+  #interrupt(reason: Error): void {
+    this.#interruption ??= reason;
+    this.#stopWaiting?.(reason);
+  }
+
+  /** Gives the item back without waiting for the job. A result that is already on its way to the board still counts. */
+  stopAtDeadline(): void {
+    const reason = failure("no_lease", "the worker was stopped, and its drainTimeoutMs has passed", "stop the work");
+    this.#pastDeadline = true;
+    this.lease.gaveUp = true;
+    this.#steps.stop();
+    this.#interrupt(reason);
+    this.lease.job.abort(reason);
   }
 
   async #prepare(): Promise<void> {
@@ -114,11 +144,10 @@ export class Attempt {
       ...facts,
       inputDir: this.#inputDir,
       input: grant.input as never,
-      step: (name, fn) => {
-        this.#runningSteps++;
-        const step = this.#step(name, fn);
-        step.catch(() => {}).then(() => this.#runningSteps--); // A job that fails may never await its other steps.
-        return step;
+      step: (name: string, fn: (...args: never[]) => unknown, ...args: never[]) => {
+        const step = this.#steps.run(name, fn, args);
+        step.catch(() => {}); // A job that fails may never await its other steps.
+        return step as Promise<never>;
       },
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (text) => this.journal.progress(text),
@@ -131,42 +160,16 @@ export class Attempt {
     };
   }
 
-  async #step<T>(name: string, fn: () => T | PromiseLike<T>): Promise<Stored<T>> {
-    if (!/^[^\p{Cc}\p{Cs}]+$/u.test(name) || typeof name !== "string" || Buffer.byteLength(name) > 256) {
-      throw new TypeError("give the step a name of 1 to 256 bytes without control characters");
-    }
-    if (typeof fn !== "function") throw new TypeError(`a step takes a function, not its result: write step("${name}", () => …)`);
-    const found = await this.lease.send("GET", "steps", { query: { name }, signal: this.lease.job.signal }).catch((error) => {
-      throw isUnsupported(error) ? new StopWork(NO_STEPS) : error;
-    });
-    if (this.#failed) throw failure("no_lease", `the job has failed, so the step ${name} does not begin`, "stop the work");
-    if (found.steps.length) {
-      const again = found.steps[0].generation === this.lease.grant.generation;
-      const warning = `the step ${name} has already run in this attempt, and gives that result; give each step its own name`;
-      this.journal.log(again ? warning : `the step ${name} has run before, so its stored result is used`);
-      if (again) this.lease.session.warn(`${this.lease.grant.key}: ${warning}`);
-      return found.steps[0].value;
-    }
-    const value = (await fn()) ?? null;
-    return storing(`the result of the step "${name}"`, async () => {
-      const step = decode(encode({ name, value }, "step"));
-      await this.lease.send("POST", "steps", { body: { steps: [step] } });
-      return step.value;
-    });
-  }
-
   /** Ends an attempt that has no result. */
-  async #settle(error: unknown, retryAfterMs?: number): Promise<Ending> {
+  async #settle(error: unknown): Promise<Ending> {
     const { lease, journal } = this;
     const { key, attempt } = lease.grant;
+    const { retryAfterMs } = this.options;
     const cause = lease.loss ?? lease.job.signal.reason ?? error;
     const reason = journal.line(cause instanceof Error || typeof cause === "string" ? String(cause) : inspect(cause));
     if (error !== lease.loss) journal.log(error instanceof RetryAfter ? reason : inspect(error));
     if (error !== lease.loss || lease.cause !== "completed") lease.session.warn(`attempt ${attempt} at ${key}: ${reason}`);
-    this.#failed = true;
-    // Promise.all rejects while other steps still run. They are paid for, and only this lease can store them.
-    const deadline = now() + lease.grant.ttl_ms;
-    while (this.#runningSteps && !lease.loss && (now() < deadline || lease.sending)) await pause(50);
+    await this.#awaitSteps();
     if (error instanceof StopWork) throw error; // The slot gives the item back once no other slot can claim it.
     try {
       if (lease.loss) throw lease.loss;
@@ -188,11 +191,22 @@ export class Attempt {
     }
   }
 
+  /** Promise.all rejects while other steps still run. They are paid for, and only this lease can store them. */
+  async #awaitSteps(): Promise<void> {
+    const { lease } = this;
+    const deadline = now() + (this.options.ttlMs ?? Math.max(lease.grant.ttl_ms, RUNNING_STEPS_MS));
+    const hasTime = () => now() < deadline && !this.#pastDeadline;
+    this.#steps.close();
+    if (this.#steps.running) this.journal.log("the attempt ends when its running steps have finished");
+    while (this.#steps.running && !lease.loss && (hasTime() || lease.sending)) await pause(50);
+  }
+
   /** The last report rides on the ending, so it costs no commit. `plain` is the body for a hook or an old node that refuses `body`. */
   async #end(route: string, body: Answer, plain?: Answer): Promise<Answer> {
     const report = this.journal.lastReport();
     try {
-      const answer = await this.lease.send("POST", route, { body: { ...body, report: report?.json }, headers: CLAIM_HEADERS });
+      const text = encoding("body.result", () => encode({ ...body, report: report?.json }, "body"));
+      const answer = await this.lease.send("POST", route, { body: Buffer.from(text), headers: CLAIM_HEADERS });
       if (answer.message && body.pause_worker_ms) this.lease.session.warnSeldom("pause", answer.message);
       report?.delivered();
       return answer;
@@ -205,6 +219,7 @@ export class Attempt {
 
   /** Stops the job, and gives the item back without using an attempt. */
   async abandon(): Promise<void> {
+    this.#steps.stop();
     this.lease.job.abort(failure("no_lease", "the worker was stopped", "stop the work"));
     this.lease.endedBy("released");
     const body = { refund: true, report: this.journal.lastReport()?.json };
@@ -216,20 +231,9 @@ export class Attempt {
     const warn = (error: unknown) => session.warn(`cleaning up after ${grant.key} failed: ${error}`);
     this.#closed = true;
     this.lease.stop();
-    if (this.#runningSteps) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
+    const mayStillRun = this.#steps.running || this.#interruption;
+    if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
     if (this.#inputDir) await rm(this.#inputDir, { recursive: true, force: true }).catch(warn);
-  }
-}
-
-/** A value that is too large or is not JSON would fail in the same way after each run. */
-async function storing<T>(what: string, store: () => Promise<T>): Promise<T> {
-  try {
-    return await store();
-  } catch (cause) {
-    if (!hasCode(cause, "too_large", "bad_encoding")) throw cause;
-    const { message, hint, field } = cause.details;
-    const step = cause.code === "too_large" && field !== "proxy" ? "it is too large, so return less or raise max_value_bytes" : hint;
-    throw new Permanent(`${what} cannot be stored: ${cause.code}: ${message}; ${step}, and then retry the item`, { cause });
   }
 }

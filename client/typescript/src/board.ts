@@ -2,7 +2,9 @@ import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
+import { describeLostGetters } from "./getters.js";
 import { encode } from "./json.js";
+import { inTurn } from "./key-turns.js";
 import { awaitEnd } from "./queue.js";
 import { type Call, randomName, Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
@@ -10,6 +12,8 @@ import type * as api from "./types.js";
 import { Worker } from "./worker.js";
 
 const MUTATE_RETRIES = 3;
+const CONTENDED =
+  "nothing was written, because other writers changed the key four times: call mutate again, give each writer its own key, or use append";
 const LONGEST_WAIT_MS = 3_600_000;
 
 type Abortable = { signal?: AbortSignal };
@@ -70,11 +74,25 @@ export class Board {
   #write(method: string, path: string, value: unknown, options: api.WriteOptions, more: Call["query"]): Promise<api.Written> {
     const { summary, source, cites: cite, lease, signal, idempotencyKey } = options;
     const query = { summary, source, cite, lease, ...more };
-    return this.#send(method, path, { body: Buffer.from(encode(value)), query, signal, idempotencyKey });
+    const body = Buffer.from(encode(value));
+    this.#warnOfGetters(path.slice(path.indexOf("/") + 1), value);
+    return this.#send(method, path, { body, query, signal, idempotencyKey });
   }
 
-  /** Replaces a value by `change(value)`, and keeps its files. It retries three conflicts, and reports and throws the fourth. */
+  #warnOfGetters(key: string, value: unknown): void {
+    const lost = describeLostGetters(value, "value");
+    if (lost) this.#session.warnSeldom("getters", `${key}: ${lost}`);
+  }
+
+  /**
+   * Replaces a value by `change(value)`, and keeps its files. The callers of one process take turns on a key.
+   * It retries three conflicts with other writers, and reports and throws the fourth.
+   */
   async mutate<T>(key: string, change: Change<T>, options: MutateOptions = {}): Promise<api.Written & { value: T }> {
+    return inTurn(`${this.#session.board} ${key}`, options.signal, () => this.#mutate(key, change, options));
+  }
+
+  async #mutate<T>(key: string, change: Change<T>, options: MutateOptions): Promise<api.Written & { value: T }> {
     for (let attempts = 1; ; attempts++) {
       const { entry, version } = await this.#read<T>(key, options);
       const [value, attachments] = [await change(entry?.value), entry?.attachments];
@@ -84,8 +102,11 @@ export class Board {
       } catch (error) {
         if (!hasCode(error, "conflict")) throw error;
         if (attempts > MUTATE_RETRIES) {
-          await this.#send("POST", `report-conflict/${key}`, { body: { version: error.details.version, attempts } });
-          throw error;
+          // The report's error could say that a write is in doubt, although the value has certainly not been written.
+          await this.#send("POST", `report-conflict/${key}`, { body: { version: error.details.version, attempts } }).catch((cause) =>
+            this.#session.warnSeldom("conflict", `the board has not recorded the conflict on ${key}: ${cause}`),
+          );
+          throw new RaftboardError({ ...error.details, hint: CONTENDED });
         }
         await pause(Math.random() * backoff(attempts), options.signal);
       }
@@ -102,6 +123,7 @@ export class Board {
   async post(key: string, value: unknown, options: PostOptions = {}): Promise<api.Posted> {
     const { lease, signal, idempotencyKey, acceptIdentical, ...item } = options;
     const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
+    this.#warnOfGetters(key, value);
     return this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
   }
 
@@ -110,6 +132,7 @@ export class Board {
     const { lease, signal, waitMs = 0 } = options;
     const total = { posted: 0, existing: 0, different: 0 };
     for (const body of batches(items)) {
+      for (const { key, value } of body.items) this.#warnOfGetters(key, value);
       for (let failures = 0, deadline = now() + waitMs; ; await pause(backoff(failures++), signal)) {
         try {
           const answer = await this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal });
@@ -122,6 +145,11 @@ export class Board {
           throw new RaftboardError({ ...error.details, hint, proposed: "unknown" });
         }
       }
+    }
+    if (total.different) {
+      this.#session.warn(
+        `${total.different} of the items already exist with another value, which stays: use new keys, or \`raftboard edit\``,
+      );
     }
     return total;
   }
@@ -140,7 +168,7 @@ export class Board {
         session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that a purge or keep_done has removed`);
       }
       for (const row of page.results) {
-        for (const warning of row.input_warnings ?? []) session.warn(`${row.key}: ${warning}`);
+        for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);
         yield row;
       }
       after = page.next;

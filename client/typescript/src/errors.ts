@@ -42,6 +42,14 @@ export function failure(code: string, message: string, hint: string, more?: Answ
   return new RaftboardError({ ...more, code, message, hint });
 }
 
+/** A value that is too large or is not JSON would fail in the same way after each run. Any other error stays as it is. */
+export function unstorable(what: string, cause: unknown): unknown {
+  if (!hasCode(cause, "too_large", "bad_encoding")) return cause;
+  const { message, hint, field } = cause.details;
+  const step = cause.code === "too_large" && field !== "proxy" ? "it is too large, so return less or raise max_value_bytes" : hint;
+  return new Permanent(`${what} cannot be stored: ${cause.code}: ${message}; ${step}, and then retry the item`, { cause });
+}
+
 export function hasCode(error: unknown, ...codes: string[]): error is RaftboardError {
   return error instanceof RaftboardError && codes.includes(error.code);
 }

@@ -119,10 +119,10 @@ export class Reporter {
   }
 
   /** Waits longer for counts than for logs, because budgets rest on them. */
-  async flush(): Promise<void> {
+  async flush(mayWait: () => boolean): Promise<void> {
     const deadline = now() + ([...this.due].some((journal) => journal.counts.size) ? LAST_COUNTS_MS : 0);
     while (this.due.size) {
-      if (await this.send({ ...PARTING, persists: () => now() < deadline })) continue;
+      if (await this.send({ ...PARTING, persists: () => now() < deadline && mayWait() })) continue;
       return this.session.warn("the last logs and counts of some attempts have not reached the board, so its sums may lack them");
     }
   }

@@ -1,9 +1,9 @@
 // JSON without the silent changes of JSON.stringify and JSON.parse.
 import { randomUUID } from "node:crypto";
-import { failure } from "./errors.js";
+import { failure, Permanent, RaftboardError, RetryAfter } from "./errors.js";
 import type { Answer } from "./types.js";
 
-const MAX_DEPTH = 1000;
+export const MAX_DEPTH = 1000;
 
 /** Refuses a value that would read back as another. It honours toJSON, and leaves out undefined members. */
 export function encode(value: unknown, path = "value", parents: unknown[] = []): string {
@@ -31,9 +31,29 @@ export function encode(value: unknown, path = "value", parents: unknown[] = []):
   const type = plain?.constructor?.name;
   const members = Object.prototype.toString.call(plain) === "[object Object]" && Object.entries(plain as object);
   // An instance without visible members keeps its state in private ones.
-  if (!members || (!members.length && type && type !== "Object")) throw refuse(`has the type ${type}`, "use plain objects and arrays");
+  if (!members || (!members.length && type && type !== "Object")) throw refuse(`has the type ${type}`, adviceFor(plain, parents));
   const defined = members.filter(([, one]) => one !== undefined);
   return `{${defined.map(([name, one]) => `${encode(name, path)}:${encode(one, `${path}.${name}`, inside)}`).join()}}`;
+}
+
+export const isStream = (one: unknown) => Symbol.asyncIterator in Object(one) || "textStream" in Object(one);
+
+function adviceFor(value: unknown, parents: unknown[]): string {
+  if ([value, ...parents].some(isStream)) return "read the stream to its end and use its data, as in await streamText(…).text";
+  if (Object.prototype.toString.call(value) === "[object Response]") return "use its body, as in await response.json()";
+  if (ArrayBuffer.isView(value)) return "use Array.from(…) or a text in base64";
+  if (value instanceof Error) return "throw it, or use its message";
+  return "use plain objects and arrays";
+}
+
+/** A toJSON or a getter that throws would do so after each run, so `convert` fails as it does for any value that is not JSON. */
+export function encoding<T>(path: string, convert: () => T): T {
+  try {
+    return convert();
+  } catch (error) {
+    if ([RaftboardError, Permanent, RetryAfter].some((ours) => error instanceof ours)) throw error;
+    throw failure("bad_encoding", `${path} cannot be encoded as JSON: reading it throws ${error}`, "use plain objects and arrays");
+  }
 }
 
 /** An integer that a number would round, such as a 64-bit id, becomes a bigint. */

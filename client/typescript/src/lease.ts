@@ -20,11 +20,13 @@ export class Lease {
   #expiresAt = 0;
   #over = false;
 
+  /** `keptAt` gives a moment before the last renewal by the thread that stands in for a blocked event loop. */
   constructor(
     readonly session: Session,
     readonly grant: Answer,
     private readonly draining: AbortSignal,
     private readonly waitsForRoom: boolean,
+    private readonly keptAt: () => number,
   ) {
     setMaxListeners(0, this.job.signal);
   }
@@ -45,13 +47,17 @@ export class Lease {
   }
 
   #renewed(askedAt: number): void {
-    const { key, ttl_ms: ttlMs } = this.grant;
+    const { ttl_ms: ttlMs } = this.grant;
     this.#expiresAt = askedAt + ttlMs;
     this.#schedule("renewal", askedAt + ttlMs / 3, () => this.#renew());
-    if (now() >= this.#expiresAt) return;
-    this.#schedule("expiry", this.#expiresAt, () => {
-      this.job.abort(failure("lease_expired", `no node renewed the lease of ${key} for ${ttlMs} ms`, "stop the work"));
-    });
+    if (now() < this.#expiresAt) this.#schedule("expiry", this.#expiresAt, () => this.#expire());
+  }
+
+  #expire(): void {
+    const { key, ttl_ms: ttlMs } = this.grant;
+    const keptUntil = this.keptAt() + ttlMs;
+    if (now() < keptUntil) this.#schedule("expiry", keptUntil, () => this.#expire());
+    else this.job.abort(failure("lease_expired", `no node renewed the lease of ${key} for ${ttlMs} ms`, "stop the work"));
   }
 
   async #renew(): Promise<void> {

@@ -4,9 +4,22 @@
 // biome-ignore lint/suspicious/noExplicitAny: the members depend on the route.
 export type Answer = Record<string, any>;
 
-/** What a value becomes when it is stored and read again. A Date, for example, becomes a string. */
+/** What a value becomes when it is stored and read again. A Date becomes a string, a getter keeps its value, and no method can be called. */
 export type Stored<T> = T extends undefined ? null : AsJson<T>;
-type AsJson<T> = T extends { toJSON(): infer J } ? J : T extends object ? { [K in keyof T]: AsJson<T[K]> } : T;
+type AsJson<T> = T extends Json
+  ? T
+  : T extends { toJSON(): infer J }
+    ? J & Moved<T>
+    : T extends object
+      ? { [K in keyof T]: AsJson<T[K]> }
+      : T;
+
+/** Such a type stays as it is. Mapping a recursive one, as the model libraries have them, would not end. */
+type Json = string | number | boolean | null | undefined | readonly Json[] | { [name: string]: Json };
+
+/** A step keeps the members that toJSON only moves. Types cannot tell which those are, so this names them for LangChain's messages. */
+type Moved<T> = T extends { lc_serializable: boolean; content: unknown } ? Pick<T, keyof T & MessageMember> : unknown;
+type MessageMember = "content" | "text" | "tool_calls" | "usage_metadata" | "response_metadata";
 
 /** An option wins over its variable, such as RAFTBOARD_TOKEN_FILE for `tokenFile`, and that wins over the login. */
 export interface ConnectOptions {
@@ -132,6 +145,10 @@ export interface ItemResult<Result, Input> {
   result_gone?: boolean;
   result_withheld?: boolean;
   input_warnings?: string[];
+  /** The name of a step that the job used twice, so that the second call got the result of the first. */
+  repeated_step?: string;
+  /** A sentence for each reason to doubt the result. */
+  result_warnings?: string[];
   attachments?: Attachment[];
   sums?: Record<string, number>;
 }
@@ -165,6 +182,8 @@ export interface Job<Input = unknown> {
   resultOf<T = unknown>(key: string): Promise<T>;
   /** Runs `fn` and stores its result, unless an attempt at this item has already stored one under that name. */
   step<T>(name: string, fn: () => T | PromiseLike<T>): Promise<Stored<T>>;
+  /** Passes `args` to `fn`. Only the name finds a stored result, so give each call its own. */
+  step<T, Args extends unknown[]>(name: string, fn: (...args: Args) => T | PromiseLike<T>, ...args: Args): Promise<Stored<T>>;
   /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
   log(...parts: unknown[]): void;
   progress(text: string): void;
@@ -173,6 +192,8 @@ export interface Job<Input = unknown> {
 }
 
 export interface WorkOptions {
+  /** Parks an item whose job repeats the name of a step, or relies on something that JSON cannot keep. Otherwise the worker warns. */
+  strict?: boolean;
   concurrency?: number;
   /** How long a lease lives after each renewal. The default is the namespace's. */
   ttlMs?: number;
@@ -189,6 +210,8 @@ export interface WorkOptions {
   backOffAlone?: boolean;
   /** Drains the worker: running jobs finish, and no new one starts. */
   signal?: AbortSignal;
+  /** How long jobs may run on after a stop. Then their items go back without using an attempt. By default there is no limit. */
+  drainTimeoutMs?: number;
   /** With false, the worker leaves SIGTERM and SIGINT to your program. */
   handleSignals?: boolean;
 }

@@ -5,7 +5,9 @@ import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
 import { matcher } from "./backlog.js";
 import { failure, hasCode, isLeaseLost, isTransient, isUnsupported } from "./errors.js";
 import { Journal, Reporter } from "./journal.js";
+import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
+import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
 import { countQueue } from "./queue.js";
 import { type Call, PARTING, randomName, type Session } from "./session.js";
 import { backoff, now, pause, Turns } from "./time.js";
@@ -27,10 +29,13 @@ export class Worker {
   readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
   readonly #waiting = new Turns(1); // A board allows only so many waits, so one idle slot waits for all.
   readonly #reporter: Reporter;
+  readonly #keeper: Keeper;
   #claim: Answer = {};
   #error: unknown;
   #counting = false;
-  #signals = 0;
+  #firstSignal: NodeJS.Signals | undefined;
+  #deadline: NodeJS.Timeout | undefined;
+  #pastDeadline = false;
   #standing: { loop?: string; at: number; draining: boolean } = { at: now(), draining: false };
 
   constructor(
@@ -40,18 +45,22 @@ export class Worker {
     private readonly options: WorkOptions,
   ) {
     this.#reporter = new Reporter(session);
+    this.#keeper = new Keeper(session);
     setMaxListeners(0, this.#draining);
   }
 
   async run(): Promise<WorkSummary> {
-    const { concurrency = 1, handleSignals = true, signal, ttlMs, timeLimitMs, retryAfterMs = 0 } = this.options;
+    const { concurrency = 1, handleSignals = true, signal, ttlMs, timeLimitMs, retryAfterMs = 0, drainTimeoutMs } = this.options;
     if (!isWhole(concurrency, 1, Infinity)) throw new RangeError("concurrency must be a whole number, 1 or more");
     if (!isWhole(retryAfterMs, 0, 86_400_000)) throw new RangeError("retryAfterMs must be a whole number from 0 to 86400000, a day");
+    if (!isWhole(drainTimeoutMs ?? 0, 0, 86_400_000))
+      throw new RangeError("drainTimeoutMs must be a whole number from 0 to 86400000, a day");
     if (typeof this.fn !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
     if (signal?.aborted) return this.#summary;
-    const drain = () => this.#drain.abort();
+    const drain = () => this.#stop();
     signal?.addEventListener("abort", drain);
     if (handleSignals) for (const name of SIGNALS) process.on(name, this.#onSignal);
+    noteWorkerStart();
 
     const over = new AbortController();
     const call = { signal: over.signal };
@@ -70,9 +79,12 @@ export class Worker {
     }
     over.abort();
     await Promise.all(chores);
-    await Promise.all([this.#reporter.flush(), this.#closeLoop(this.#standing)]);
+    await Promise.all([this.#reporter.flush(() => !this.#pastDeadline), this.#closeLoop(this.#standing)]);
+    this.#keeper.close();
+    clearTimeout(this.#deadline);
     signal?.removeEventListener("abort", drain);
     for (const name of SIGNALS) process.off(name, this.#onSignal);
+    noteWorkerEnd(this.#firstSignal, this.session.warn);
     if (this.#error) throw this.#error;
     return this.#summary;
   }
@@ -80,11 +92,20 @@ export class Worker {
   #stop(error?: unknown): void {
     if (error !== this.#draining.reason) this.#error ??= error;
     this.#drain.abort();
+    const { drainTimeoutMs } = this.options;
+    if (drainTimeoutMs !== undefined) this.#deadline ??= setTimeout(() => this.#stopJobs(), drainTimeoutMs);
+  }
+
+  #stopJobs(): void {
+    this.#pastDeadline = true;
+    if (this.#running.size) this.session.warn("drainTimeoutMs has passed, so the worker stops its jobs and gives their items back");
+    for (const attempt of this.#running) attempt.stopAtDeadline();
   }
 
   readonly #onSignal = async (signal: NodeJS.Signals) => {
     this.#stop();
-    if (++this.#signals === 1) {
+    if (!this.#firstSignal) {
+      this.#firstSignal = signal;
       if (this.#running.size) this.session.warn("the worker stops when its jobs have ended; a second signal gives their items back");
       return;
     }
@@ -120,14 +141,15 @@ export class Worker {
   }
 
   async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
-    const lease = new Lease(this.session, grant, this.#draining, !this.options.untilEmpty);
-    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot);
+    const lease = new Lease(this.session, grant, this.#draining, !this.options.untilEmpty, () => this.#keeper.renewedAt(slot.loop));
+    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.options);
+    this.#keeper.expect(grant.ttl_ms);
     this.#running.add(attempt);
     try {
       await lease.start(askedAt);
       if (this.#draining.aborted) return undefined;
       const nextClaim = () => (this.#draining.aborted || attempt.wasAgent ? {} : this.#claim);
-      this.#summary[await attempt.run(this.fn, nextClaim, this.options.retryAfterMs)]++;
+      this.#summary[await attempt.run(this.fn, nextClaim)]++;
       return attempt.next;
     } finally {
       this.#running.delete(attempt);
@@ -177,11 +199,13 @@ export class Worker {
     const policy = { slots: concurrency ?? 1, ride_out_ms: rideOutMs, until_empty: untilEmpty, draining: this.#draining.aborted };
     const open = async (process: Answer) =>
       (await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process } })).loop;
-    return open({ ...where, policy }).catch((error) => {
+    const loop = await open({ ...where, policy }).catch((error) => {
       if (!isUnsupported(error)) throw error;
       if (rideOutMs) this.session.warnSeldom("policy", "rideOutMs needs feature level 5, so an outage can park items: upgrade all nodes");
       return open(where);
     });
+    this.#keeper.add(loop);
+    return loop;
   }
 
   /** Closing ends a loop's waits and leases, but only a release refunds a grant whose job has not started. */
@@ -189,6 +213,7 @@ export class Worker {
     const { loop } = owner;
     if (!loop) return;
     owner.loop = undefined;
+    this.#keeper.remove(loop);
     try {
       for (const { lease } of (await this.session.send("GET", `loops/${loop}`, PARTING)).claims) {
         if (lease && lease === owner.overdue) return; // The board is about to fail this attempt, which must count.
@@ -204,7 +229,9 @@ export class Worker {
   async #stayPresent(call: Call): Promise<void> {
     const draining = this.#draining.aborted;
     if (now() - this.#standing.at < PRESENCE_MS && (draining === this.#standing.draining || !this.#running.size)) return;
+    const before = this.#standing.loop;
     this.#standing = { at: now(), draining, loop: await this.#openLoop(this.#id, call) };
+    if (before && before !== this.#standing.loop) this.#keeper.remove(before);
   }
 
   /** Hears of a cancel between renewals, in one read for all jobs. */

@@ -53,6 +53,26 @@ describe("following the cluster", { timeout: 180_000, concurrency: true }, () =>
     assert.deepEqual(Object.keys(relay.seen), ["id"]);
   });
 
+  test("while a job blocks the event loop, a learned URL gets renewals only after it has shown the ID", async (t) => {
+    const fresh = await freshBoard(lone);
+    await fresh.board.post("claims/a", 1);
+    const asked: string[] = [];
+    let loop: string | undefined;
+    const relay = await startRelay(t, lone, (route) => {
+      const isFirstCheckOrLater = loop && (route === "id" || (route === loop && asked.length));
+      if (isFirstCheckOrLater) asked.push(route);
+      return route === "id" && asked.length > 0 && asked.length <= 4 && "refuse";
+    });
+    const { cluster_id } = await board.request("GET", "/v1/cluster/id");
+    const code = `import { readFileSync } from "node:fs";
+      await board.work("claims/*", (job) => console.log(job.grant.loop) ?? readFileSync(0, "utf8"), { untilEmpty: true });`;
+    const { child, said, exit } = startProgram(t, { ...fresh.env, ...(await environmentOfJob(cluster_id, relay.url)) }, code);
+    loop = await said();
+    await until(() => asked.includes(`${loop}`));
+    child.stdin.end();
+    assert.deepEqual([asked.slice(0, 5).join(), await exit], ["id,id,id,id,id", [0, null]]);
+  });
+
   test("the watch for new nodes keeps no process alive", async (t) => {
     const waiting = `board.request("POST", "claims", { body: { next: "claims/*", wait_ms: 1000 } }).catch((error) => error.code)`;
     const program = startProgram(t, env, `await board.get("draft"); console.log(await ${waiting})`);

@@ -1,7 +1,10 @@
 // A scripted model for the page's example. It calls one tool, and then repeats what the tool has said.
 import type { LanguageModel } from "ai";
 
-const usage = { inputTokens: { total: 7, noCache: 7, cacheRead: 0, cacheWrite: 0 }, outputTokens: { total: 3, text: 3, reasoning: 0 } };
+export const usage = {
+  inputTokens: { total: 7, noCache: 7, cacheRead: 0, cacheWrite: 0 },
+  outputTokens: { total: 3, text: 3, reasoning: 0 },
+};
 
 export const model: Extract<LanguageModel, { specificationVersion: "v3" }> = {
   specificationVersion: "v3",

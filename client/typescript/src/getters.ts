@@ -1,0 +1,83 @@
+// The members of a value that its JSON lacks, such as getters: how to find them, and how to put them back on a step's value.
+import type { Answer } from "./types.js";
+
+export type Path = string[];
+
+/** Adds one member to a value that was read from JSON. These records are stored, so later releases must read them. */
+export type Member = {
+  at: Path;
+  /** It is a getter that no toJSON has chosen to leave out. */
+  getter?: true;
+} & ({ value: unknown } | { same: Path } | { lost: string });
+
+/** The members that `restore` has added to each object, which a job may pass on to another step or return. */
+const restored = new WeakMap<object, Map<string, Member>>();
+
+export const isObject = (value: unknown): value is Answer => typeof value === "object" && value !== null;
+export const hasToJson = (value: Answer) => typeof value.toJSON === "function";
+export const restoredMembers = (object: object) => restored.get(object) ?? new Map<string, Member>();
+export const spell = (root: string, path: Path) => root + path.map((name) => (/^\d+$/.test(name) ? `[${name}]` : `.${name}`)).join("");
+
+/** The names of the getters that an object has from its class and the classes above. */
+export function gettersOf(object: object): string[] {
+  if (Object.getPrototypeOf(object) === Array.prototype) return [];
+  const names = new Set<string>();
+  for (let above = Object.getPrototypeOf(object); above && Object.getPrototypeOf(above); above = Object.getPrototypeOf(above)) {
+    for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(above))) {
+      if (get && !Object.hasOwn(object, name)) names.add(name);
+    }
+  }
+  return [...names];
+}
+
+/** Says which getters are lost when a value is stored as plain JSON, if any are. It calls none of them. */
+export function describeLostGetters(value: unknown, root: string): string | undefined {
+  if (!isObject(value)) return undefined;
+  const paths = new Map<Answer, string>([[value, root]]);
+  for (const [object, path] of paths) {
+    if (hasToJson(object) || Symbol.toStringTag in object) continue; // The first chooses what is stored, and the second is refused.
+    const ofStep = [...(restored.get(object) ?? [])].flatMap(([name, member]) => (member.getter ? name : []));
+    const names = [...gettersOf(object), ...ofStep];
+    if (names.length) {
+      const listed = names.slice(0, 4).join(", ") + (names.length > 4 ? ", …" : "");
+      return `JSON leaves out the getters of ${path.slice(0, 200)} (${listed}): copy the members that you need into a plain object`;
+    }
+    for (const name of Object.keys(object)) {
+      const inner = Object.getOwnPropertyDescriptor(object, name)?.value;
+      if (isObject(inner) && !paths.has(inner)) paths.set(inner, spell(path, [name]));
+    }
+  }
+  return undefined;
+}
+
+/** Adds the members to a value. As in the original, they are not enumerable. Reading a lost one calls `onLost`. */
+export function restore(value: unknown, members: Member[], onLost: (path: Path, why: string) => void): unknown {
+  // Only own members are followed, so that a stored path cannot lead to a prototype.
+  const follow = (path: Path) => path.reduce((from, name) => (isObject(from) && Object.hasOwn(from, name) ? from[name] : undefined), value);
+  for (const member of members) {
+    const owner = follow(member.at.slice(0, -1));
+    const name = member.at.at(-1);
+    if (!isObject(owner) || name === undefined) continue; // A hook may have rewritten the value.
+    if ("lost" in member) {
+      addHidden(owner, name, member, () => {
+        onLost(member.at, member.lost);
+        return Object.getPrototypeOf(owner)[name];
+      });
+      continue;
+    }
+    const kept = "same" in member ? follow(member.same) : member.value;
+    if (Object.hasOwn(owner, name)) owner[name] = kept;
+    else addHidden(owner, name, member, () => kept);
+  }
+  return value;
+}
+
+function addHidden(owner: object, name: string, member: Member, get: () => unknown): void {
+  const added = restoredMembers(owner).set(name, member);
+  restored.set(owner, added);
+  const set = (value: unknown) => {
+    added.delete(name);
+    Object.defineProperty(owner, name, { value, writable: true, enumerable: true, configurable: true });
+  };
+  Object.defineProperty(owner, name, { get, set, configurable: true });
+}

@@ -1,0 +1,64 @@
+// The program of the thread in keeper.ts. It is a text, because a bundler would lose a file of its own, and rewrite a function.
+export const KEEPER_THREAD = `
+const { parentPort } = require("node:worker_threads");
+const MAX_IN_FLIGHT = 32;
+const MAX_ANSWER_LENGTH = 1 << 20;
+
+// Returns the answer to a success, and throws any other.
+async function send(url, options, { tls, ttlMs }) {
+  const transport = require(url.startsWith("https:") ? "node:https" : "node:http");
+  const trust = { rejectUnauthorized: true, allowPartialTrustChain: true, ...tls };
+  const signal = AbortSignal.timeout(Math.ceil(ttlMs / 3));
+  const response = await new Promise((resolve, reject) => {
+    transport.request(url, { ...trust, ...options, signal }, resolve).on("error", reject).end();
+  });
+  let text = "";
+  for await (const chunk of response.setEncoding("utf8")) {
+    text += chunk;
+    if (text.length > MAX_ANSWER_LENGTH) throw new Error("the answer is too long");
+  }
+  if (response.statusCode !== 200) throw new Error("the request was refused");
+  return JSON.parse(text);
+}
+
+async function renew(port, pulse, loop) {
+  for (const node of pulse.nodes) {
+    try {
+      const isLearned = node.clusterId !== undefined;
+      if (isLearned && (await send(node.url + "/v1/cluster/id", {}, pulse)).cluster_id !== node.clusterId) continue;
+      const askedAt = process.hrtime.bigint();
+      await send(node.url + pulse.target + encodeURIComponent(loop), { method: "PUT", headers: pulse.headers }, pulse);
+      pulse.nodes = [node, ...pulse.nodes.filter((other) => other !== node)];
+      port.postMessage({ loop, askedAt });
+      return;
+    } catch {
+      // If no node renews the lease, the worker reports that after the block.
+    }
+  }
+}
+
+function renewAll(port, pulse) {
+  const left = [...pulse.loops];
+  return Promise.all(Array.from({ length: MAX_IN_FLIGHT }, async () => {
+    while (left.length) await renew(port, pulse, left.pop());
+  }));
+}
+
+parentPort.on("message", (port) => {
+  let latest;
+  let timer;
+  const takeOver = async (pulse) => {
+    await renewAll(port, pulse);
+    if (pulse === latest) timer = setTimeout(takeOver, pulse.ttlMs / 5, pulse);
+  };
+  port.on("message", (pulse) => {
+    latest = pulse;
+    clearTimeout(timer);
+    timer = setTimeout(takeOver, pulse.silenceMs, pulse);
+  });
+  port.on("close", () => {
+    latest = undefined;
+    clearTimeout(timer);
+  });
+});
+`;

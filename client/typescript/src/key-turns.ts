@@ -1,0 +1,71 @@
+// Lets the callers of mutate in one process take turns on a key, so that they do not use up each other's retries.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { isTransient } from "./errors.js";
+
+/** When a line has stood still for so long, all who wait go ahead. A turn only avoids conflicts, so that is safe. */
+const STANDSTILL_MS = 5000;
+
+interface Line {
+  waiting: Set<() => void>;
+  standstill: NodeJS.Timeout;
+}
+
+type Turn = { key: string; over: boolean };
+
+const lines = new Map<string, Line>();
+const outerTurns = new AsyncLocalStorage<Turn[]>();
+
+/** Runs `task` after the earlier tasks for that key. */
+export async function inTurn<T>(key: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> {
+  signal?.throwIfAborted();
+  const outer = outerTurns.getStore()?.filter((turn) => !turn.over) ?? [];
+  if (outer.some((turn) => turn.key === key)) return task(); // It would wait for its own caller.
+  const existing = lines.get(key);
+  const line = existing ?? openLine(key);
+  if (existing) await waitIn(line, signal);
+  const turn = { key, over: false };
+  let answered = true;
+  try {
+    return await outerTurns.run([...outer, turn], task);
+  } catch (error) {
+    answered = !isTransient(error); // In an outage, the timeouts of all who wait must not add up.
+    throw error;
+  } finally {
+    turn.over = true;
+    const [next] = line.waiting;
+    if (next && answered) {
+      line.standstill.refresh();
+      next();
+    } else {
+      closeLine(key, line);
+    }
+  }
+}
+
+function openLine(key: string): Line {
+  const line: Line = { waiting: new Set(), standstill: setTimeout(() => closeLine(key, line), STANDSTILL_MS) };
+  lines.set(key, line);
+  return line;
+}
+
+function closeLine(key: string, line: Line): void {
+  clearTimeout(line.standstill);
+  if (lines.get(key) === line) lines.delete(key);
+  for (const leave of line.waiting) leave();
+}
+
+function waitIn(line: Line, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = () => {
+      line.waiting.delete(leave);
+      reject(signal?.reason);
+    };
+    const leave = () => {
+      line.waiting.delete(leave);
+      signal?.removeEventListener("abort", abort);
+      resolve();
+    };
+    line.waiting.add(leave);
+    signal?.addEventListener("abort", abort, { once: true });
+  });
+}

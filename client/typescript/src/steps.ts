@@ -1,0 +1,192 @@
+// The steps of one attempt: which names are in use, and how their results are looked up and stored.
+import { createHash } from "node:crypto";
+import { setImmediate } from "node:timers/promises";
+import { Capture } from "./capture.js";
+import { failure, hasCode, isUnsupported, Permanent, StopWork, unstorable } from "./errors.js";
+import { type Member, restore, spell } from "./getters.js";
+import type { Journal } from "./journal.js";
+import { encoding } from "./json.js";
+import type { Lease } from "./lease.js";
+import type { Answer } from "./types.js";
+
+const MAX_NAME_BYTES = 256;
+const NO_STEPS = { code: "not_active", message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" };
+const OWN_NAME = "give each step its own name, for example with the index of its loop";
+const PLAIN_DATA = "return the data that you need from the step as a plain object, and retry the item with --forget-steps";
+
+/** What has happened to one name in this attempt. */
+interface Use {
+  running: number;
+  returned?: boolean;
+  storing?: Promise<unknown>;
+  /** Is set once two calls have overlapped. No later attempt could tell which result is whose, so the name is not stored. */
+  forgetting?: Promise<unknown>;
+}
+
+type Kept = { value: unknown; members: Member[] | "too_large" };
+
+/** Members that JSON lacks are a step of their own, so that the value keeps its shape and its size for all other readers. */
+function nameOfMembers(name: string): string {
+  const readable = `__members__/${name}`;
+  return Buffer.byteLength(readable) <= MAX_NAME_BYTES ? readable : `__members__/${createHash("sha256").update(name).digest("hex")}`;
+}
+
+export class Steps {
+  running = 0;
+  readonly #uses = new Map<string, Use>();
+  readonly #warned = new Set<string>();
+  readonly #classes = new Map<Answer, string>();
+  #closed = false;
+  #stopped = false;
+  #toldOfRepeat = false;
+
+  /** Only a strict worker gives `park`, which ends the attempt even if the job catches the error. */
+  constructor(
+    private readonly lease: Lease,
+    private readonly journal: Journal,
+    private readonly park?: (reason: Permanent) => void,
+  ) {}
+
+  /** Lets running steps finish, but no other begin. */
+  close(): void {
+    this.#closed = true;
+  }
+
+  /** The steps are being told to stop, so what they return from now on may be partial, and is not stored. */
+  stop(): void {
+    this.close();
+    this.#stopped = true;
+  }
+
+  async run(name: string, fn: (...args: never[]) => unknown, args: never[]): Promise<unknown> {
+    if (!/^[^\p{Cc}\p{Cs}]+$/u.test(name) || typeof name !== "string" || Buffer.byteLength(name) > MAX_NAME_BYTES) {
+      throw new TypeError("give the step a name of 1 to 256 bytes without control characters");
+    }
+    if (typeof fn !== "function") throw new TypeError(`a step takes a function, not its result: write step("${name}", () => …)`);
+    if (this.#closed) await setImmediate(); // A job that retries its step for ever must not starve the worker.
+    this.#checkOpen(name);
+    const use = this.#uses.get(name) ?? { running: 0 };
+    this.#uses.set(name, use);
+    use.running++;
+    this.running++;
+    try {
+      if (use.running > 1) use.forgetting ??= this.#forget(name, use);
+      if (use.forgetting) await use.forgetting;
+      else if (use.returned) await this.#noteRepeat(name);
+      const { value, members } = await this.#obtain(name, use, () => fn(...args));
+      use.returned = true;
+      if (members === "too_large") {
+        this.complain(`the getters in the result of the step "${name}" are too large to store as JSON: ${PLAIN_DATA}`);
+        return value;
+      }
+      return restore(value, members, (path, why) => {
+        this.complain(`the job reads ${spell("value", path)} of the step "${name}", which JSON cannot keep (${why}): ${PLAIN_DATA}`);
+      });
+    } finally {
+      use.running--;
+      this.running--;
+    }
+  }
+
+  /** Parks the item if the worker is strict, and otherwise warns once. */
+  complain(message: string): void {
+    if (this.park) throw this.#parking(new Permanent(message));
+    this.#warnOnce(message);
+  }
+
+  /** Explains the error of a job that has called a method which the value of a step has lost. */
+  explain(error: unknown): unknown {
+    const method = error instanceof TypeError && /\.(\w+) is not a function/.exec(error.message)?.[1];
+    if (!method) return error;
+    const owner = [...this.#classes].find(([prototype]) => method in prototype)?.[1];
+    if (!owner) return error;
+    const message = `${error.message}, and JSON does not keep the methods of ${owner}: ${PLAIN_DATA}`;
+    if (this.park) return new Permanent(message, { cause: error });
+    this.#warnOnce(message);
+    return error;
+  }
+
+  #parking(error: unknown): unknown {
+    if (this.park && error instanceof Permanent) {
+      this.close();
+      this.park(error);
+    }
+    return error;
+  }
+
+  #warnOnce(message: string): void {
+    const kind = message.replace(/\[\d+\]/g, "[]"); // The elements of a long list share one warning.
+    if (this.#warned.has(kind)) return;
+    this.#warned.add(kind);
+    this.journal.log(`warning: ${message}`);
+    this.lease.session.warn(`${this.lease.grant.key}: ${message}`);
+  }
+
+  #checkOpen(name: string): void {
+    if (this.#closed) throw failure("no_lease", `the job has failed, so the step ${name} does not begin`, "stop the work");
+  }
+
+  async #obtain(name: string, use: Use, fn: () => unknown): Promise<Kept> {
+    const found = await this.#lookUp(name); // This also shows that the lease still holds.
+    this.#checkOpen(name);
+    if (found && !use.forgetting) {
+      if (!use.returned) this.journal.log(`the step ${name} has run before, so its stored result is used`);
+      return found;
+    }
+    const result = (await fn()) ?? null;
+    if (this.#stopped) throw this.lease.job.signal.reason;
+    try {
+      const capture = encoding("step.value", () => new Capture(result));
+      for (const [prototype, path] of capture.classes) this.#classes.set(prototype, `${spell("value", path)} of the step "${name}"`);
+      if (use.forgetting) return capture;
+      const storing = this.#store(name, capture);
+      use.storing = storing.catch(() => {});
+      return await storing;
+    } catch (error) {
+      throw this.#parking(unstorable(`the result of the step "${name}"`, error));
+    }
+  }
+
+  async #lookUp(name: string): Promise<Kept | undefined> {
+    const values = new Map<string, unknown>();
+    let after: string | undefined;
+    do {
+      const call = { query: { name: [name, nameOfMembers(name)], after }, signal: this.lease.job.signal };
+      const page = await this.lease.send("GET", "steps", call).catch(stopWithoutSteps);
+      for (const step of page.steps) values.set(step.name, step.value);
+      after = page.next;
+    } while (after);
+    return values.has(name) ? { value: values.get(name), members: (values.get(nameOfMembers(name)) ?? []) as Kept["members"] } : undefined;
+  }
+
+  async #store(name: string, { value, members }: Kept): Promise<Kept> {
+    const steps = [{ name, value }];
+    if (members.length) steps.push({ name: nameOfMembers(name), value: members });
+    try {
+      await this.lease.send("POST", "steps", { body: { steps } });
+      return { value, members };
+    } catch (error) {
+      if (members === "too_large" || !members.length || !hasCode(error, "too_large")) throw error;
+      return this.#store(name, { value, members: "too_large" });
+    }
+  }
+
+  async #forget(name: string, use: Use): Promise<void> {
+    this.#warnOnce(`several steps named ${name} run side by side, so none is stored and a later attempt runs them again: ${OWN_NAME}`);
+    await use.storing;
+    await this.lease.send("POST", "steps", { body: { forget: [name, nameOfMembers(name)] } }).catch(stopWithoutSteps);
+  }
+
+  async #noteRepeat(name: string): Promise<void> {
+    this.complain(`the step ${name} has already run in this attempt, and that name gives only its first result: ${OWN_NAME}`);
+    if (this.#toldOfRepeat) return;
+    this.#toldOfRepeat = true;
+    await this.lease.send("POST", "steps", { body: { repeated: name } }).catch((error) => {
+      if (!isUnsupported(error)) throw error; // Below feature level 6, the worker's warning is the only one.
+    });
+  }
+}
+
+function stopWithoutSteps(error: unknown): never {
+  throw isUnsupported(error) ? new StopWork(NO_STEPS) : error;
+}
