@@ -126,6 +126,16 @@ enter_copy() {
   cp -R "$work/$1/." .
 }
 
+# The loop of a claim over HTTP outlives its client by some seconds, and would end while a test compares the records.
+# Only the two loops that fill opens may stay.
+await_short_loops() {
+  local deadline=$((SECONDS + 90))
+  while (($(raftboard board snapshot default 2>/dev/null | grep -c LOOP_STATE_ACTIVE) > 2)); do
+    ((SECONDS < deadline)) || { echo "a loop stays open: close it in fill" >&2; exit 1; }
+    sleep 1
+  done
+}
+
 make_data() {
   mkdir "$work/$1"
   cd "$work/$1"
@@ -133,6 +143,7 @@ make_data() {
   fill first >/dev/null
   raftboard snapshot save "$work/$1.snap" >/dev/null # the node also keeps it, and cuts its log
   fill second >/dev/null
+  await_short_loops
   kill_node
 
   enter_copy "$1"
