@@ -44,7 +44,7 @@ export class Endpoint {
   constructor(
     readonly url: URL,
     private readonly access: Access,
-    private readonly clusterId?: string,
+    readonly clusterId?: string,
   ) {
     this.#transport = url.protocol === "https:" ? https : http;
     // Idle connections keep no process alive, and end before a node would close them.

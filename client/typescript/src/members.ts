@@ -1,10 +1,3 @@
-  /** Returns each URL with the ID that its server must show. */
-  #spares(): [string, string][] {
-    const spares = new Map(this.#announced.map((origin) => [origin, this.#clusterId]));
-    for (const { clusterId, urls } of this.#files.read()) {
-      if (this.#clusterId && clusterId !== this.#clusterId) continue;
-      for (const origin of usableOrigins(this.access, urls, false)) spares.set(origin, clusterId);
-    }
 // Follows the cluster while its nodes are replaced.
 import { setTimeout } from "node:timers/promises";
 import { type Access, isLoopback } from "./access.js";
@@ -85,10 +78,9 @@ export class Members {
 
   /** All URLs, with the announced spares. One that has a `clusterId` may get the token only after it has shown that. */
   known(): { url: string; clusterId?: string }[] {
-    const learned = (url: string) => ({ url, clusterId: this.#clusterId });
-    const inUse = this.endpoints.map(({ url, isLearned }) => (isLearned ? learned(url.origin) : { url: url.href.replace(/\/+$/, "") }));
+    const inUse = this.endpoints.map(({ url, clusterId }) => ({ url: url.href.replace(/\/+$/, ""), clusterId }));
     const spares = this.#announced.filter((origin) => inUse.every(({ url }) => url !== origin));
-    return [...inUse, ...spares.map(learned)];
+    return [...inUse, ...spares.map((url) => ({ url, clusterId: this.#clusterId }))];
   }
 
   moveOn(failed: Endpoint): void {
@@ -112,11 +104,12 @@ export class Members {
     await this.#checks;
   }
 
-  #spares(): string[] {
-    const origins = [...this.#announced];
+  /** Returns each URL with the ID that its server must show. */
+  #spares(): [string, string][] {
+    const spares = new Map(this.#announced.map((origin) => [origin, this.#clusterId]));
     for (const { clusterId, urls } of this.#files.read()) {
-      this.#clusterId ||= clusterId;
-      if (clusterId === this.#clusterId) origins.push(...usableOrigins(this.access, urls, false));
+      if (this.#clusterId && clusterId !== this.#clusterId) continue;
+      for (const origin of usableOrigins(this.access, urls, false)) spares.set(origin, clusterId);
     }
     const inUse = this.endpoints.flatMap((endpoint) => [endpoint.url.origin, endpoint.ownOrigin]);
     return [...spares].filter(([origin]) => !inUse.includes(origin));
