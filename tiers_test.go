@@ -62,7 +62,7 @@ func TestTheTiersCallEachSuiteWithoutAFilter(t *testing.T) {
 	steps := strings.Join(slices.Collect(maps.Values(stepsOfTiers(t))), "")
 	for _, call := range []string{"-tags medium ./cmd/raftboard", "python.sh test", "ui.sh test", "deploy.sh test", "hosts.sh test",
 		"compat.sh fixtures", "compat.sh logs", "compat.sh test", "compat.sh faces", "compat.sh python",
-		"compat.sh python-library", "compat.sh typescript", "compat.sh typescript-library"} {
+		"compat.sh python-library", "compat.sh typescript", "compat.sh typescript-library", "python.sh models"} {
 		if !regexp.MustCompile(regexp.QuoteMeta(call) + `( -vet=off)?(['"\n]| #)`).MatchString(steps) {
 			t.Errorf("no step of .ci/run has %q without a filter", call)
 		}
@@ -195,10 +195,16 @@ func TestEveryOtherTestBelongsToATier(t *testing.T) {
 				t.Errorf("no tier runs %s: move it to cmd/raftboard/testdata/script", file)
 			}
 		case ".py":
-			if strings.Contains(readPage(t, file), "def test_") && !strings.HasPrefix(file, "client/python/tests/test_") {
+			collected := strings.HasPrefix(file, "client/python/tests/test_")
+			named := strings.Contains(code, "run_tests "+strings.TrimPrefix(file, "client/python/"))
+			if strings.Contains(readPage(t, file), "def test_") && !collected && !named {
 				t.Errorf("no tier runs the tests of %s: move them to client/python/tests/test_NAME.py", file)
 			}
 		case ".ts", ".js":
+			ofPackage := path.Dir(file) == "client/typescript/test" && strings.HasSuffix(file, ".test.ts")
+			if ofPackage && strings.Contains(code, " ./*.test.js") {
+				return nil
+			}
 			text := readPage(t, file)
 			groups := captures(`export (?:async )?function (\w+Tests)\(`, text)
 			called := len(groups) > 0 && !slices.ContainsFunc(groups, func(name string) bool { return !strings.Contains(dashboard, "\n"+name+"(") })

@@ -103,8 +103,7 @@ def checks(api: Api) -> Iterator[tuple[str, str]]:
 
 
 def demand_none(changes: str, parameters: str = "") -> str:
-    # The template makes the compiler print the sentences instead of the name of their type.
-    return f'({parameters}changes: `${{{changes}}}`): "kept" => changes;'
+    return f'({parameters}changes: {changes}): "kept" => changes;'
 
 
 def compare(old: Api, new: Api) -> set[tuple[str, str]]:
@@ -120,7 +119,8 @@ def compare(old: Api, new: Api) -> set[tuple[str, str]]:
         (folder / "check.ts").write_text("\n".join(lines))
         flags = "--noEmit --strict --skipLibCheck --noErrorTruncation --module nodenext --lib es2023 --types node"
         compiled = tsc(folder, *flags.split(), "check.ts")
-    errors = re.findall(r"^check\.ts\((\d+),\d+\): error \w+: (.*)", compiled.stdout, re.MULTILINE)
+    # Of several sentences, the compiler spells out one in an indented line.
+    errors = re.findall(r"^check\.ts\((\d+),\d+\): error \w+: (?:.*\n  )?(.*)", compiled.stdout, re.MULTILINE)
     if compiled.returncode and not errors:
         sys.exit(f"the comparison does not compile:\n{compiled.stdout}")
     wrapping = r"""^Type '(.*)' is not assignable to type '"kept"'\.$"""
