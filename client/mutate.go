@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
@@ -13,11 +14,17 @@ import (
 // mutateAttempts is SPEC KV-7: one attempt and three retries.
 const mutateAttempts = 4
 
+const mutateGaveUp = "others changed the key during all four tries, so nothing was written; " +
+	"call Mutate again, let all writers take a lock with typed.WithLock, or use Append, which never conflicts"
+
 // Mutate reads a key, lets fn make the new value of it, and sets it at the version read;
 // cur is nil when the key does not exist. On a conflict it reads again, at most three
 // times. The fourth conflict is recorded for the orchestrator (event
 // persistent_conflict) and returned like that of a Set. An error of fn
 // ends it with nothing written. The key keeps its attachments.
+//
+// The callers of one process take turns on a key, even through several clients, and a retry
+// follows a random pause. A turn lasts at most 5 s, and nobody waits longer than 30 s for one.
 func (b *Board) Mutate(ctx context.Context, key string, fn func(cur *boardpb.Entry) ([]byte, error)) (*boardpb.Result, error) {
 	return b.mutate(ctx, b.writes, nil, key, fn)
 }
@@ -29,7 +36,24 @@ func (l *Loop) Mutate(ctx context.Context, key string, fn func(cur *boardpb.Entr
 
 func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn func(cur *boardpb.Entry) ([]byte, error)) (*boardpb.Result, error) {
 	var last *boardpb.Result
+	if b.Incarnation() == "" { // any answer tells which board this is
+		if _, _, err := b.current(ctx, key, l); err != nil {
+			return nil, err
+		}
+	}
+	var began time.Time
+	waited := false
 	for n := range mutateAttempts {
+		if n > 0 {
+			if err := b.c.rest(ctx, conflictPause(n, time.Since(began))); errors.Is(err, ErrClosed) {
+				return nil, err // the end of ctx is for the next call to report
+			}
+		}
+		if board := b.Incarnation(); board != "" && !waited { // a new board has none until its first write
+			defer mutateLines.await(ctx, boardKey{board, key})()
+			waited = true
+		}
+		began = time.Now()
 		cur, version, err := b.current(ctx, key, l)
 		if err != nil {
 			return nil, err
@@ -46,6 +70,7 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 			last, err = w.Set(ctx, key, value, SetOptions{IfVersion: last.Version}) // the bug: over whatever came between
 		}
 	}
+	last.Hint, last.HintWording = mutateGaveUp, nil
 	if _, err := w.ReportConflict(ctx, key, last.Version, mutateAttempts); err != nil {
 		return last, err
 	}
