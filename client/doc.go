@@ -6,7 +6,7 @@
 //	c, err := client.Dial(client.Config{Endpoints: []string{"127.0.0.1:8970"}, As: "ann", Strict: true})
 //	board := c.Board("default")
 //	_, err = board.PostAll(ctx, items, client.PostAllOptions{})
-//	err = board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true}, work)
+//	err = board.Work(ctx, client.WorkOptions{Pattern: "claims/*", MaxAttempts: 3, UntilEmpty: true, Strict: true}, work)
 //	for item, err := range board.Results(ctx, "claims/*", client.ReadOptions{}) { … }
 //
 // The example of the package is the whole program. The command `raftboard dev` starts a node for it.

@@ -26,6 +26,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/worker/workpath": true, "raftboard/internal/errors/partway": true, "raftboard/internal/worker/workerlimit": true, "raftboard/internal/keys/keyset": true,
 		"raftboard/internal/worker/attachfile": true, "raftboard/internal/worker/filecache": true, "raftboard/internal/worker/kept": true, "raftboard/internal/format/units": true, "raftboard/internal/format/triggertext": true,
 		"raftboard/internal/network/transfer": true, "raftboard/internal/worker/joblog": true, "raftboard/internal/worker/redraw": true, "raftboard/internal/fsm/logtail": true, "raftboard/internal/worker/secrets": true, "raftboard/internal/messages/recipient": true,
+		"raftboard/internal/worker/steps":    true,
 		"raftboard/internal/testing/planted": true} // of the fault tests: empty without their build tag
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {

@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/joblog"
+	"raftboard/internal/worker/steps"
 )
 
 // Lease is a grant of a key to a loop. Until its work ends the client renews it. It is
@@ -35,12 +36,16 @@ type Lease struct {
 	grantedAt time.Time
 	timeLimit time.Duration // that the claim asked for
 
-	elsewhere atomic.Pointer[Attempt] // set once another process is known to have ended it
+	elsewhere atomic.Pointer[Attempt] // set once another process, or the end of a drain, is known to have ended it
 	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it
 
 	log         atomic.Pointer[joblog.Log] // nil until the attempt has something to tell
 	restOfBatch atomic.Pointer[[]*Lease]   // of the first lease of a batch, until they share its log
 	finishing   atomic.Bool                // Finish or FinishBatch is at work, and flushes the log afterwards
+
+	steps      atomic.Pointer[steps.Memory] // nil until it is needed
+	repeatTold atomic.Bool                  // the board has heard of a step's name that was used again
+	inLock     atomic.Bool                  // it has been a part of a Lock
 
 	mu       sync.Mutex
 	stage    leaseStage
@@ -166,6 +171,9 @@ func (l *Lease) CompleteWith(ctx context.Context, done Done) (*boardpb.Result, e
 }
 
 func (l *Lease) complete(ctx context.Context, done Done) (*boardpb.Result, error) {
+	if fault := l.stepFault(); fault != nil {
+		return nil, fault
+	}
 	op := &boardpb.Complete{Key: l.id.key, Generation: l.id.generation, Result: done.Result, ResultsKey: done.ResultsKey, Attachments: done.Attachments, Cites: done.Cites}
 	return l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}})
 }

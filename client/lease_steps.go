@@ -8,7 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/joblog"
+	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -21,26 +21,94 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // Step returns the result that any attempt at this item has stored under a name. If there is none, it runs fn, and stores what
 // that returns in one commit. The result is JSON, and an empty one stands for null. An error of fn stores nothing.
 //
+// Give each step its own name. Calls of one name that overlap all run their own fn, and none is stored. A call after one that has
+// returned gets that result and a warning, or parks the item under WorkOptions.Strict. If the function of Work fails, its running
+// steps have a minute to finish, and no new one begins. So do not cancel ctx when another step fails, as errgroup.WithContext does.
+//
 // While the lease may live, Step waits for a cluster that is down or full. Its error is [Permanent] if the result is too large
 // or no JSON. Below feature level 5 it does not run fn, and its error stops the worker.
 // The board drops the steps when the item is done or removed, or when its input or the results of its prerequisites change.
 func (l *Lease) Step(ctx context.Context, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
-	return jobStep{l.loop, l.For(), name, l}.run(ctx, fn)
+	return jobStep{l.stepAttempt(), l.loop, l.For(), name, l}.run(ctx, fn)
 }
 
-// Step is [Lease.Step] for an attached loop, whose lease another process renews.
+// Step is [Lease.Step] for an attached loop, whose lease another process renews. It is strict in a job of raftboard work --strict.
 func (l *Loop) Step(ctx context.Context, lease *boardpb.LeaseRef, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
-	return jobStep{l, lease, name, nil}.run(ctx, fn)
+	if held := l.Held(lease.GetKey(), lease.GetGeneration()); held != nil {
+		return held.Step(ctx, name, fn)
+	}
+	return jobStep{l.stepAttempt(ctx, lease), l, lease, name, nil}.run(ctx, fn)
 }
 
 type jobStep struct {
+	steps.Attempt
 	loop  *Loop
 	ref   *boardpb.LeaseRef
 	name  string
 	lease *Lease // nil in an attached loop
 }
 
-func (s jobStep) run(ctx context.Context, fn func(context.Context) ([]byte, error)) ([]byte, error) {
+type stepFunc = func(context.Context) ([]byte, error)
+
+func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
+	call, use, err := s.Ledger.Begin(s.name)
+	if err != nil {
+		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
+	}
+	defer call.Close()
+	if use == steps.Overlap {
+		s.Warn(steps.Overlapped(s.name))
+	}
+	result, source, err := s.resolve(ctx, call, use, fn)
+	if err != nil || source == unstored || !call.Shared() {
+		return result, err
+	}
+	// Another call of the name has begun at the last moment.
+	if source == storedBefore {
+		return s.compute(ctx, fn)
+	}
+	return result, s.forget(ctx) // the value may have arrived after that call had removed the name
+}
+
+// stepSource says what a call's result has to do with the board.
+type stepSource int
+
+const (
+	unstored stepSource = iota
+	storedBefore
+	storedNow
+)
+
+// resolve finds the result of a call, and ends the call.
+func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn stepFunc) (result []byte, _ stepSource, _ error) {
+	defer func() { call.End(result != nil) }() // also if fn panics
+	stored, err := s.lookUp(ctx)
+	switch {
+	case err != nil:
+		return nil, unstored, err
+	case stored == nil:
+	case call.Shared():
+		if err := s.forget(ctx); err != nil {
+			return nil, unstored, err
+		}
+	default:
+		result, err = s.reuse(ctx, stored, use)
+		return result, storedBefore, err
+	}
+	if result, err = s.compute(ctx, fn); err != nil || call.Shared() {
+		return result, unstored, err
+	}
+	if err = checkResultSize(result); err == nil {
+		err = s.send(ctx, &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{Name: s.name, Value: result}}})
+	}
+	if err != nil {
+		return nil, unstored, s.notStored(err)
+	}
+	return result, storedNow, nil
+}
+
+// lookUp returns the stored step, or nil. It also finds out whether the lease still stands.
+func (s jobStep) lookUp(ctx context.Context) (*boardpb.JobStep, error) {
 	var stored *wirepb.StepsAnswer
 	err := s.insist(ctx, func() (err error) {
 		stored, _, err = s.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Names: []string{s.name}}, ReadOptions{})
@@ -51,37 +119,63 @@ func (s jobStep) run(ctx context.Context, fn func(context.Context) ([]byte, erro
 		return nil, fmt.Errorf("%w: the step %q: %w", ErrStopWork, s.name, err)
 	case err != nil:
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
-	case len(stored.Steps) > 0:
-		s.noteSkipped(stored.Steps[0].Step)
-		return stored.Steps[0].Step.Value, nil
+	case len(stored.Steps) == 0:
+		return nil, nil
 	}
-	result, err := fn(ctx)
-	if err != nil {
+	return stored.Steps[0].Step, nil
+}
+
+func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.Use) ([]byte, error) {
+	if use == steps.First && stored.Generation == s.ref.GetGeneration() { // a process with another ledger has stored it
+		use = steps.Repeat
+	}
+	if use == steps.First || use == steps.Retry {
+		s.Note(steps.Skipped(s.name))
+	} else if err := s.repeat(ctx, use); err != nil {
 		return nil, err
 	}
-	if len(result) == 0 {
+	return stored.Value, nil
+}
+
+// compute runs the step's function.
+func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
+	result, err := fn(ctx)
+	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
+	switch {
+	case isUnfit && s.Strict:
+		return nil, s.park(ctx, unfit.Cause)
+	case isUnfit && result == nil:
+		return nil, Permanent(unfit.Cause)
+	case isUnfit:
+		s.Warn(unfit.Error())
+	case err != nil:
+		if s.cancelledByJob(ctx) && !errors.Is(context.Cause(ctx), context.Canceled) {
+			s.Warn("the step " + s.name + " was cancelled by an error elsewhere in its job, so it must run again; " +
+				"to let it finish, use an errgroup.Group without WithContext")
+		}
+		return nil, err
+	case len(result) == 0:
 		result = []byte("null")
-	}
-	if err = checkResultSize(result); err == nil {
-		err = s.store(ctx, result)
-	}
-	if err != nil {
-		return nil, s.notStored(err)
 	}
 	return result, nil
 }
 
-func (s jobStep) noteSkipped(step *boardpb.JobStep) {
-	notice := joblog.SkippedStep(step, s.ref.GetGeneration())
-	if s.lease != nil {
-		_, _ = fmt.Fprintln(s.lease.Stderr(), notice)
+// cancelledByJob tells that the job has cancelled ctx itself, while its worker wants it to go on.
+func (s jobStep) cancelledByJob(ctx context.Context) bool {
+	w := s.loop.worker
+	if w == nil || s.lease == nil || !errors.Is(ctx.Err(), context.Canceled) {
+		return false
 	}
-	if w := s.loop.worker; w != nil && step.Generation == s.ref.GetGeneration() {
-		w.report(fmt.Errorf("%s: %s", s.ref.GetKey(), notice))
-	}
+	return w.working.Err() == nil && s.lease.Context().Err() == nil
 }
 
-func (s jobStep) store(ctx context.Context, result []byte) error {
+// send commits a change of the item's steps.
+func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
+	if s.cancelledByJob(ctx) { // another step has failed, but this one is paid for
+		patient, cancel := context.WithTimeout(s.loop.worker.working, steps.Grace)
+		defer cancel()
+		ctx = patient
+	}
 	if s.lease != nil {
 		finishing, stop := s.lease.FinishContext(ctx)
 		defer stop()
@@ -89,7 +183,7 @@ func (s jobStep) store(ctx context.Context, result []byte) error {
 	}
 	parting, release := outlast(WithIdempotencyKey(ctx, ""), partingTime) // a job that is told to stop still hands in what it has paid for
 	defer release()
-	op := &boardpb.StoreSteps{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Steps: []*boardpb.StepValue{{Name: s.name, Value: result}}}
+	op.Key, op.Generation = s.ref.GetKey(), s.ref.GetGeneration()
 	return s.insist(ctx, func() error {
 		_, err := requireOK(s.loop.Do(parting, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}}))
 		return err

@@ -40,6 +40,7 @@ type Lock struct {
 // If the program runs in a Git work tree, and a path from its top leads through a symbolic link, Lock takes the target too.
 //
 // A loop may lock what it holds already. The board does not count that, so the first Unlock ends the lock.
+// So goroutines that must keep each other out need a loop each, which typed.WithLock opens for them.
 // When ctx ends, the client stops renewing the lock. The cluster must be at feature level 3.
 func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Lock, *boardpb.Result, error) {
 	if err := checkWait(opts.Wait); err != nil {
@@ -69,7 +70,9 @@ func (l *Loop) Lock(ctx context.Context, paths []string, opts LockOptions) (*Loc
 	for _, lease := range endsWith {
 		context.AfterFunc(lease.Context(), func() { cancel(context.Cause(lease.Context())) })
 	}
-	return &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}, res, nil
+	lock := &Lock{loop: l, grant: res, leases: ans.leases, ctx: work, cancel: cancel}
+	lock.warnIfShared()
+	return lock, res, nil
 }
 
 // Lock takes paths for this item, as [Loop.Lock] does. The lock ends with the lease. Only a path that the loop
@@ -95,6 +98,7 @@ func (k *Lock) Context() context.Context { return k.ctx }
 
 // Unlock gives the paths back. It is no error if they have been lost meanwhile.
 func (k *Lock) Unlock(ctx context.Context) error {
+	k.warnIfLost()
 	for _, lease := range k.leases {
 		lease.finish()
 	}

@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/worker/steps"
 	"raftboard/internal/worker/workerlimit"
 )
 
@@ -39,6 +40,9 @@ type Loop struct {
 	letGo   []*boardpb.LeaseRef            // not yet told to the server
 	ended   chan struct{}                  // closed once the loop is known to have ended
 	over    bool
+
+	stepLedgers map[leaseID]*steps.Memory // of leases that another process holds; guarded by mu
+	sharedLock  sync.Once                 // warns
 }
 
 // LoopOptions of OpenLoop.

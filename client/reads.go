@@ -65,10 +65,12 @@ func (b *Board) Dump(ctx context.Context, namespace string, limit uint32, after 
 // user's or a tool's message, never into a system prompt. Empty means nothing to show.
 //
 // In a worker, set the query's Job to [Lease.Job]. The view then has what the worker's other jobs wrote.
+// Under WorkOptions.Strict, the job's context does that for you.
 func (b *Board) View(ctx context.Context, q *wirepb.ViewQuery, opts ReadOptions) (*wirepb.ViewAnswer, Read, error) {
 	if q == nil {
 		q = &wirepb.ViewQuery{}
 	}
+	q = b.forStrictJob(ctx, q)
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_View{View: q}})
 	if refused, is := errors.AsType[*Error](err); is && q.Job != nil && refused.Result.GetField() == "request/view" {
 		q = proto.CloneOf(q)

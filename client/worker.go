@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -54,6 +55,14 @@ type WorkOptions struct {
 	OnItem func(Attempt)
 	// OnProgress is called about twice a second, and once more before Work returns.
 	OnProgress func(WorkProgress)
+	// Strict parks an item whose result could be wrong, even if the function ignores the error: when it uses a step's
+	// name again, or when JSON cannot keep the value of a step or job of package typed. Without Strict, OnError or
+	// else slog gets a warning. Strict also lets [Board.View] show what the worker's other jobs wrote. Set it in new programs.
+	Strict bool
+	// DrainTimeout is how long the running functions may go on after the context of Work has ended; 0 is no limit.
+	// Then Work warns and stops them as Abort does. If a function has not returned 3 s later, its item goes back
+	// all the same, but Work still waits for it.
+	DrainTimeout time.Duration
 }
 
 // Done is what a work function hands in. Result is JSON, so encode it with json.Marshal. ResultsKey,
@@ -73,7 +82,7 @@ var (
 	// other items and returns that error.
 	ErrStopWork = errors.New("the worker cannot continue")
 	// ErrAborted is the cause of a work function's context after WorkOptions.Abort was closed,
-	// or after a panic or runtime.Goexit has left Work.
+	// after WorkOptions.DrainTimeout, or after a panic or runtime.Goexit has left Work.
 	ErrAborted = errors.New("the work was aborted")
 )
 
@@ -115,6 +124,10 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "ride_out",
 			Message: fmt.Sprintf("ride_out: %v is longer than a day", opts.RideOut), Hint: "use 24h or less"}}
 	}
+	if opts.DrainTimeout < 0 {
+		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "drain_timeout",
+			Message: fmt.Sprintf("drain_timeout: %v is below 0", opts.DrainTimeout), Hint: "use 0 for no limit"}}
+	}
 	if opts.LoopPerItem {
 		opts.Loop.Nonce = "" // it would give the same loop again
 	}
@@ -146,6 +159,9 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 	monitoring, stopMonitor := context.WithCancel(working)
 	defer stopMonitor()
 	monitor.Go(func() { w.announceDrain(monitoring) })
+	if opts.DrainTimeout > 0 {
+		monitor.Go(func() { w.limitDrain(monitoring, ctx, abort) })
+	}
 	if opts.UntilEmpty || opts.OnProgress != nil {
 		monitor.Go(func() { w.monitor(monitoring) })
 	}
@@ -188,6 +204,7 @@ type worker struct {
 	parting      context.Context // ends partingTime after working
 	closing      atomic.Pointer[closingCalls]
 	noGrace      atomic.Bool // calls end with working, not partingTime after it
+	drainedOut   atomic.Bool // DrainTimeout has ended working
 
 	limitRefused refusedAt // a claim, for its attempt limit
 
@@ -224,6 +241,15 @@ func (w *worker) report(err error) {
 	}
 }
 
+// warn is report for what must be heard even without OnError, or without a worker.
+func (w *worker) warn(text string) {
+	if w == nil || w.opts.OnError == nil {
+		slog.Warn("raftboard: " + text)
+		return
+	}
+	w.report(errors.New(text))
+}
+
 // survivable errors go away by waiting, or with a new loop.
 func survivable(err error) bool {
 	switch CodeOf(err) {
@@ -243,7 +269,7 @@ func (w *worker) runSlot(opts LoopOptions, slot int) {
 	var current atomic.Pointer[Lease]
 	// Without Abort, fn runs under its lease's context, which saves one for each item. A panic that leaves Work
 	// must still end it. The lease is renewed until fn has returned.
-	if w.opts.Abort == nil {
+	if !w.abortable() {
 		defer context.AfterFunc(w.working, func() {
 			w.stopClaiming() // first, so that no later lease begins
 			if lease := current.Load(); lease != nil {
@@ -320,7 +346,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 		return w.giveBack(lease, nil), nil
 	}
 	ctx := lease.Context()
-	if w.opts.Abort != nil { // an abort ends only fn's context: the lease is renewed until fn has returned
+	if w.abortable() { // an abort ends only fn's context: the lease is renewed until fn has returned
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
 		defer cancel(ErrWorkEnded)
@@ -333,7 +359,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 		}
 	}()
 	lease.lastTry.Store(w.isLast(lease))
-	done, err := w.fn(ctx, lease)
+	done, err := w.callOne(ctx, lease)
 	returned = true
 	return w.finish(holding, lease, done, err)
 }

@@ -82,7 +82,10 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 // finish ends an attempt with what its work returned. It also returns the next item, if the completion claimed one.
 func (w *worker) finish(holding context.Context, lease *Lease, done Done, err error) (Attempt, *Lease) {
 	defer lease.endLog()
-	err = w.excuse(lease, err)
+	if errors.Is(err, ErrStopWork) { // a step's fault must not hide it
+		w.stop(err)
+	}
+	err = w.excuse(lease, w.endSteps(lease, err))
 	if err != nil && w.givesNoReason(lease, err) {
 		lease.keepCause(err)
 	} else if w.needsLog(lease, err) {

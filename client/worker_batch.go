@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -75,7 +74,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 		lease.lastTry.Store(w.isLast(lease))
 	}
 	leases[0].restOfBatch.Store(new(leases[1:]))
-	results, err := w.batch.fn(underLeases(ctx, leases...), slices.Clone(leases))
+	results, err := w.callBatch(ctx, leases)
 	returned = true
 	results = w.resultsFor(leases, results, err)
 	w.logBatchCauses(leases, results)

@@ -52,7 +52,8 @@ func (b *Board) entry(ctx context.Context, keyOrRef string) (_ *boardpb.Entry, m
 }
 
 // Mutate stores and returns what fn makes of a key's value. For a key without a value, fn gets the zero T.
-// If somebody else writes in between, it calls fn again, up to three times, and then returns client.ErrConflict.
+// The callers of one process take turns. If somebody else writes in between, it calls fn again, up to three times,
+// and then returns client.ErrConflict. If many processes change the key, call Mutate inside [WithLock].
 // It refuses a value with a field that T lacks, because the write would drop that field. A number in an any is a json.Number.
 func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, error)) (stored T, err error) {
 	var next T
@@ -74,6 +75,7 @@ func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, err
 	if err != nil {
 		return stored, err
 	}
+	warnOfLoss("the value for "+key, next)
 	return next, nil
 }
 
@@ -83,6 +85,7 @@ func Append[T any](ctx context.Context, b *Board, key string, value T, cites ...
 	if err != nil {
 		return "", err
 	}
+	warnOfLoss("the value for "+key, value)
 	res, err := b.board.Append(ctx, key, text, client.AppendOptions{Cites: cites})
 	if err != nil {
 		return "", err

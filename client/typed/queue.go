@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"log/slog"
 	"time"
 
 	"raftboard/client"
@@ -31,10 +32,14 @@ func Post[T any](ctx context.Context, b *Board, key string, input T) error {
 // If one of those has another input, it posts the rest and returns client.ErrExists.
 func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 	list := make([]*boardpb.Item, len(items))
+	warned := false
 	for i, item := range items {
 		value, err := encode("the input of "+item.Key, item.Input)
 		if err != nil {
 			return err
+		}
+		if !warned {
+			warned = warnOfLoss("the input of "+item.Key, item.Input)
 		}
 		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds()}
 	}
@@ -50,7 +55,9 @@ type Result[T any] struct {
 	Key, Ref, Worker string
 
 	Value    T
-	Warnings []string // set if it was invalidated, or was made from input that was partial or no longer stands
+	Warnings []string // set if it was invalidated, was made from input that was partial or no longer stands, or has a RepeatedStep
+
+	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
 }
 
 // Results yields the done items of a key or pattern, in the order of their keys. To wait for the others first, call
@@ -63,6 +70,11 @@ func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Res
 				notes.Marks = append(notes.Marks, mark)
 			}
 			r := Result[T]{Key: item.GetKey(), Ref: item.GetResultRef(), Worker: item.GetWorker(), Warnings: marktext.InputWarnings(notes)}
+			r.RepeatedStep = item.GetRepeatedStep()
+			for _, warning := range marktext.ResultWarnings(r.RepeatedStep) {
+				r.Warnings = append(r.Warnings, warning)
+				slog.Warn("raftboard: "+warning, "item", r.Key)
+			}
 			switch {
 			case err != nil:
 			case item.ResultGone:

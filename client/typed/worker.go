@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/client/typed/internal/roundtrip"
 	"raftboard/internal/format/marktext"
 	"raftboard/internal/worker/workerlimit"
 )
@@ -32,7 +33,8 @@ type Job[T any] struct {
 
 // Work runs fn for each item of a pattern, and stores what it returns as the item's result. An error fails the attempt.
 // Wrap it in client.Permanent to park the item, or in client.RetryAfter to postpone it. An input that does not fit In
-// parks the item, as does a result that is too large or cannot be encoded.
+// parks the item, as does a result that is too large or cannot be encoded. Set opts.Strict, which also parks it if
+// JSON drops a part of the result, or if a [Step] could give a wrong value.
 //
 // When ctx ends, Work lets the running jobs finish and returns nil. The context of fn ends only when the job must stop.
 // [client.Board.Work] has the details.
@@ -62,7 +64,7 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 		}
 	}
 	return b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
-		result, err := attempt(ctx, lease, fn)
+		result, err := attempt(ctx, lease, opts.Strict, fn)
 		return client.Done{Result: result}, err
 	})
 }
@@ -71,7 +73,7 @@ func isOutage(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
 }
 
-func attempt[In, Out any](ctx context.Context, lease *client.Lease, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
+func attempt[In, Out any](ctx context.Context, lease *client.Lease, strict bool, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
 	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
 		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease}
 	for _, need := range lease.Needs() {
@@ -98,29 +100,25 @@ func attempt[In, Out any](ctx context.Context, lease *client.Lease, fn func(cont
 			return nil, err
 		}
 	}
-	return resultOf("the result", func() (Out, error) { return fn(ctx, job) })
-}
-
-func resultOf[T any](what string, fn func() (T, error)) ([]byte, error) {
-	value, err := fn()
+	value, err := fn(ctx, job)
 	if err != nil {
 		return nil, err
 	}
-	text, err := encode(what, value)
-	return text, client.Permanent(err)
+	return encodeResult(lease, value, strict)
 }
 
-// Step runs fn and stores its result under a name. If an attempt at this item has done that before, on any machine, Step
-// returns that result and does not run fn. The result always passes through JSON, so every attempt sees the same.
-// Return the error of Step from your job, so that the worker can act on it; see [client.Lease.Step].
-func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
-	what := fmt.Sprintf("the result of the step %q", name)
-	stored, err := job.Lease.Step(ctx, name, func(context.Context) ([]byte, error) { return resultOf(what, fn) })
+func encodeResult(lease *client.Lease, value any, strict bool) ([]byte, error) {
+	text, err := encode("the result", value)
 	if err != nil {
-		return result, err
+		return nil, client.Permanent(err)
 	}
-	if result, err = decode[T](what, stored); err != nil {
-		return result, client.Permanent(fmt.Errorf("%w; if the type has changed, retry the item with --forget-steps", err))
+	if loss := roundtrip.Dropped(value); loss != nil {
+		err := notKept("the result", loss)
+		if strict {
+			return nil, client.Permanent(err)
+		}
+		lease.Logger().Warn(err.Error())
+		slog.Warn("raftboard: "+err.Error(), "item", lease.Key())
 	}
-	return result, nil
+	return text, nil
 }

@@ -41,6 +41,7 @@ func run() error {
 		Pattern:     "claims/*",
 		Duration:    30 * time.Second,
 		MaxAttempts: 3,
+		Strict:      true,
 		OnError:     func(err error) { log.Print(err) },
 		OnItem:      func(a client.Attempt) { report(a.Key, a.Outcome, a.Err) },
 	}, measure)

@@ -155,6 +155,17 @@ func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessag
 	}
 }
 
+const notUTF8 = "is not UTF-8"
+
+// flawError says what is wrong with an item's line.
+type flawError string
+
+func (e flawError) Error() string { return string(e) }
+
+func (e flawError) Is(target error) bool {
+	return target == ErrNotText && strings.HasSuffix(string(e), notUTF8)
+}
+
 // fieldsOf splits a JSON object. Together with a flaw, it returns the fields before it, which may name the item.
 func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 	const notOneObject = "is not one JSON object; print one a line, as jq -c does, and log to stderr"
@@ -195,7 +206,7 @@ func fieldsOf(line []byte) (fields map[string]json.RawMessage, flaw string) {
 	case decoder.InputOffset() < int64(len(line)):
 		return fields, notOneObject
 	case !utf8.Valid(line):
-		return fields, "is not UTF-8"
+		return fields, notUTF8
 	}
 	return fields, ""
 }
@@ -292,7 +303,7 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 			item.Counts = item.counts
 			all[key] = *item.Answer
 		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
-			all[key] = Answer{Err: errors.New(item.flaw), Counts: item.counts}
+			all[key] = Answer{Err: flawError(item.flaw), Counts: item.counts}
 		case len(item.counts) > 0 && ended != nil:
 			all[key], cutShort = Answer{Err: ended, Counts: item.counts}, true
 		}

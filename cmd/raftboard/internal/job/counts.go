@@ -18,14 +18,19 @@ const countsFile, readCountsEvery = "counts", 5 * time.Second
 
 // NoteCounts adds a report's counts to the file of the command whose $RAFTBOARD_IN is in.
 func NoteCounts(in string, report *boardpb.AttemptReport, stored bool) error {
-	if !strings.HasPrefix(filepath.Base(filepath.Dir(in)), "raftboard-files-") {
+	if !madeByWorker(in) {
 		return ErrNoDirs
 	}
 	var lines []byte
 	for _, count := range report.Counts {
 		lines = fmt.Appendln(lines, report.Key, count.Name, count.Value, stored)
 	}
-	file, err := os.OpenFile(filepath.Join(in, "..", countsFile), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	return appendToFile(filepath.Join(in, "..", countsFile), lines)
+}
+
+// appendToFile writes once, so that the lines of several processes do not mix.
+func appendToFile(path string, lines []byte) error {
+	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}

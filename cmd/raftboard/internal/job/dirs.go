@@ -35,6 +35,11 @@ func dirsPrefix() string {
 	return fmt.Sprintf("raftboard-files-%x-", crc32.ChecksumIEEE(fmt.Append(nil, host, os.Getuid())))
 }
 
+// madeByWorker tells whether a command may leave notes for its worker beside the directory of inputs.
+func madeByWorker(in string) bool {
+	return strings.HasPrefix(filepath.Base(filepath.Dir(in)), "raftboard-files-")
+}
+
 // MakeDirs makes empty directories, which the guard removes if this process is killed.
 func (g *Guard) MakeDirs() *Dirs {
 	temp, err := filepath.Abs(os.TempDir())

@@ -36,6 +36,9 @@ type Runner struct {
 	Instruction   string // the user's words for that prompt
 
 	KeepFailed bool // the worker stores the outputs of a command that fails
+
+	// Ended, if set, hears how the command has ended, while its background processes still run.
+	Ended func(ctx context.Context, ending error)
 }
 
 // Log says where the output of one command goes. Any field may be nil.
@@ -150,6 +153,9 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 		errPipe.copyRest()
 	}
 	err = process.Wait(ctx)
+	if r.Ended != nil {
+		r.Ended(ctx, err)
+	}
 	deadline := time.Now().Add(flushTime)
 	outOpen, errOpen := outPipe.finish(deadline, group), errPipe.finish(deadline, group)
 	if stopped, is := errors.AsType[*StoppedError](err); is {

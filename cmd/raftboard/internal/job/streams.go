@@ -19,7 +19,8 @@ import (
 var (
 	// ErrTooLarge says that a command printed more than a value can hold.
 	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
-	errNotText  = errors.New("the output is not UTF-8, or contains a NUL; write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64")
+	// ErrNotText says that JSON cannot hold what a command printed.
+	ErrNotText = errors.New("the output is not UTF-8, or contains a NUL; write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64")
 )
 
 // inputOf is what a command reads for an item: a JSON string as plain text, and any other value as
@@ -43,7 +44,7 @@ func resultOf(stdout []byte, text bool) ([]byte, error) {
 		return nil, nil
 	}
 	if !utf8.Valid(stdout) || bytes.IndexByte(stdout, 0) >= 0 {
-		return nil, errNotText
+		return nil, ErrNotText
 	}
 	document := bytes.Trim(bytes.TrimPrefix(stdout, []byte("\ufeff")), " \t\r\n")
 	if code, _, _ := board.CheckJSON(document); !text && code == boardpb.Code_CODE_UNSPECIFIED {

@@ -32,6 +32,7 @@ type runFlags struct {
 	requireFinish bool
 	noLogs        bool
 	keepFailed    bool
+	strict        bool
 }
 
 func (a *app) runCommand() *cobra.Command {
@@ -85,6 +86,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	c.Flags().BoolVar(&f.text, "text", false, "store the --result file as one JSON string")
 	c.Flags().StringVar(&f.resultsKey, "results-key", "", "store the result under this key of yours (default: the item's key)")
 	c.Flags().BoolVar(&f.requireFinish, "require-finish", false, requireFinishUsage)
+	c.Flags().BoolVar(&f.strict, "strict", false, strictUsage)
 	c.Flags().BoolVar(&f.noLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&f.keepFailed, "keep-failed", false, keepFailedUsage)
 	return c
@@ -158,6 +160,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		defer cleanUp()
 		cmd := exec.Command(argv[0], argv[1:]...)
 		cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0")) // inside a job, it runs in that job's slot
+		cmd.Env = append(cmd.Env, strictEnv(f.strict))
 		// A terminal's input would be taken from the shell once run is in the background.
 		if !a.console.StdinTerminal {
 			cmd.Stdin = os.Stdin
@@ -171,6 +174,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	stopCounts := job.ForwardCounts(files.in, lease)
 	err = cli.AwaitChild(ctx, running, process)
+	job.StepDirOf(files.in).Finish(moving, err, files.show)
 	defer a.confirmCounts(ctx, lease, stopCounts())
 	stop()
 	if err := relay.Finish(process, err); err != nil {
@@ -275,6 +279,8 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	}
 	if tooLarge(unread) {
 		failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", step))
+	} else if f.strict && refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
+		failure = client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
 	} else if unread != nil {
 		failure = errors.New("the result could not be read")
 	}
@@ -335,7 +341,9 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 	return &exitcode.Error{Status: exitcode.State, Msg: text + fate, Hint: a.console.Hint("{why $key}", key)}
 }
 
-func tooLarge(err error) bool {
+func tooLarge(err error) bool { return refusedFor(err, boardpb.Code_CODE_TOO_LARGE) }
+
+func refusedFor(err error, code boardpb.Code) bool {
 	refused, ok := errors.AsType[*exitcode.Refused](err)
-	return ok && refused.Result.GetCode() == boardpb.Code_CODE_TOO_LARGE
+	return ok && refused.Result.GetCode() == code
 }

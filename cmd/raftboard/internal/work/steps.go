@@ -25,7 +25,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/worker/joblog"
+	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -37,8 +37,13 @@ A later attempt at the item prints that again, on any machine, and does not run 
 no files, so one that changes $RAFTBOARD_OUT or the tree of work --git runs in every attempt.
 
 If CMD fails, step stores nothing and exits with its status. Output that is too large, or is not text,
-parks the item, because every attempt would pay for it in vain.`,
-		Example: `raftboard run --claim claims/report -- raftboard step fetch -- echo fetched`,
+parks the item, because every attempt would pay for it in vain.
+
+Give each step its own name. Steps of one name that run side by side are not stored. A later one
+parks the item under work --strict, and otherwise prints the first one's output, with a warning.
+A skipped step reads its standard input to the end if CMD did, and otherwise leaves it alone.
+If the job fails, its steps in the background have a minute to finish.`,
+		Example: `raftboard run --strict --claim claims/report -- raftboard step fetch -- echo fetched`,
 		Args:    cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			if c.ArgsLenAtDash() != 1 || len(args) < 2 {
@@ -64,6 +69,7 @@ parks the item, because every attempt would pay for it in vain.`,
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
 	var output []byte
 	ran, stopNotice := false, func() bool { return false }
+	ctx = steps.WithAttempt(ctx, a.attemptOfStep(held))
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
 		before := filesOfJob()
 		ran = true
@@ -83,13 +89,14 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		park := &boardpb.Fail{Key: held.Key, Generation: held.Generation, Park: true, Reason: a.g.Mask(err.Error())}
 		_, notParked := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: park}})
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: errors.Join(err, notParked).Error()}
+	} else if errors.Is(err, steps.ErrRepeated) {
+		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: err.Error()}
 	} else if err != nil {
 		return cli.Refused(err)
 	}
-	if !ran {
-		found, _, _ := loop.Board().Steps(ctx, &wirepb.StepsQuery{Key: held.Key, Names: []string{name}, WithoutValues: true}, client.ReadOptions{})
-		for _, row := range found.GetSteps() {
-			a.console.Warn("%s", joblog.SkippedStep(row.Step, held.Generation))
+	if !ran && bytes.HasSuffix(value, []byte(usedInputMark)) {
+		if err := a.discardInput(ctx, name); err != nil {
+			return err
 		}
 	}
 	text := string(value) + "\n"
@@ -113,6 +120,7 @@ func filesOfJob() []job.File {
 // outputOfStep leaves stopping the command to the worker, which signals all processes of its job.
 func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {
 	var out stepOutput
+	hadInput := a.hasInputLeft()
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = a.console.Stdin, &out, a.console.Stderr, 2*time.Second
 	err := job.AsExitError(cmd.Run())
@@ -128,7 +136,14 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	case !utf8.Valid(out) || bytes.IndexByte(out, 0) >= 0:
 		return nil, fmt.Errorf("the output of the step %q is not UTF-8 text; %w", name, errUnfitOutput)
 	}
-	return jsonform.AppendString(nil, string(out)), nil
+	if errors.Is(err, exec.ErrWaitDelay) {
+		a.console.WarnOfLoss("warning: the step %s ended without waiting for its background processes; their later output is ignored", name)
+	}
+	value := jsonform.AppendString(nil, string(out))
+	if hadInput && !a.hasInputLeft() {
+		value = append(value, usedInputMark...)
+	}
+	return value, nil
 }
 
 // stepOutput closes the pipe once it has more than any board takes.
@@ -145,7 +160,7 @@ func (a *app) stepsCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "steps KEY", Short: "List the stored steps from which an item's next attempt resumes",
 		Long: `-o json adds their results. An item that is done has no steps. To run them again, give retry --forget-steps.`,
 		Example: `raftboard post claims/half 1
-raftboard run --claim claims/half -- sh -c 'raftboard step plan -- echo a; exit 1' || true
+raftboard run --strict --claim claims/half -- sh -c 'raftboard step plan -- echo a; exit 1' || true
 raftboard steps claims/half`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {

@@ -76,9 +76,9 @@ The line of an item with files has "in_dir" and "out_dir". To attach files to an
 the directory $RAFTBOARD_OUT/LEASE, where LEASE is the "lease" of its line, or its last 255 characters if
 it is longer.
 
-The first Ctrl-C or SIGTERM lets running commands finish. The second stops them and releases their
-items. With --until-empty, work exits with 0 when all items are done or cancelled, and with 4 when
-only parked and stuck items remain. It keeps waiting while the queue is open.
+The first Ctrl-C or SIGTERM lets running commands finish. The second, or --drain-timeout, stops them
+and releases their items. With --until-empty, work exits with 0 when all items are done or cancelled,
+and with 4 when only parked and stuck items remain. It keeps waiting while the queue is open.
 
 raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets these
 variables, except that with --batch the facts about an item are in its line:
@@ -90,6 +90,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_IN, RAFTBOARD_OUT            the directories of this attempt's files, in TMPDIR
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
   RAFTBOARD_INPUT_WARNINGS               a line for each problem with the job's inputs
+  RAFTBOARD_STRICT                       1 with --strict
   RAFTBOARD_NOTE                         the note of whoever retried the item
   RAFTBOARD_EARLIER_RESULT               the reference of the result that the retry sent back
   RAFTBOARD_EARLIER_INPUT                the reference of that result's input, if it was edited`,
@@ -110,6 +111,8 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 				return exitcode.Usagef("--retry-after 1ms retries at once", "--retry-after %v is not between 1ms and 24h", opts.RetryAfter)
 			case opts.RideOut < 0 || opts.RideOut > 24*time.Hour:
 				return exitcode.Usagef("--ride-out 30m", "--ride-out %v is not between 0 and 24h", opts.RideOut)
+			case c.Flags().Changed("drain-timeout") && opts.DrainTimeout <= 0:
+				return exitcode.Usagef("--drain-timeout 20s, or leave it out for no limit", "--drain-timeout %v must be above zero", opts.DrainTimeout)
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
 			}
@@ -172,6 +175,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 		"while all jobs fail, wait this long before parking items (default: as long as jobs have succeeded, a tenth with --until-empty, at most 30m)")
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
+	c.Flags().DurationVar(&opts.DrainTimeout, "drain-timeout", 0,
+		"this long after Ctrl-C or SIGTERM, stop the commands and give their items back (default: let them finish)")
+	c.Flags().BoolVar(&opts.Strict, "strict", false, strictUsage)
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&runner.KeepFailed, "keep-failed", false, keepFailedUsage)
 	c.Flags().BoolVar(&runner.Text, "text", false, "store stdout as text even if it looks like JSON")
@@ -192,10 +198,11 @@ type workRun struct {
 	urls        *nodeURLs
 	timeLimit   time.Duration
 	loopPerItem bool
+	strict      bool
 	noDirs      sync.Once       // warns
 	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for that
 	claiming    context.Context // ends at the first signal
-	aborted     context.Context // ends at the second
+	aborted     context.Context // ends at the second, or after --drain-timeout
 }
 
 // work runs the worker. With a batch of 0, each command gets one bare item.
@@ -210,13 +217,15 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	defer stopGuard()
 	runner.Guard = guard
 	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
-	ctx, aborted, stopSignals := watchWorkerSignals(ctx, display.say)
+	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
+	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)
+	opts.DrainTimeout = 0
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
 	w := &workRun{app: a, runner: runner, display: display, urls: a.urlsToFind(), timeLimit: opts.TimeLimit,
-		loopPerItem: opts.LoopPerItem, claiming: ctx, aborted: aborted}
+		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted}
 	defer sweepDirs()()
 	switch {
 	case git.Name != "":
@@ -226,7 +235,8 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	default:
 		err = w.workInBatches(b, opts, batch)
 	}
-	if err == nil && (aborted.Err() != nil || ctx.Err() != nil && opts.UntilEmpty) {
+	stopLimit()
+	if err == nil && (interrupted.Err() != nil || ctx.Err() != nil && opts.UntilEmpty) {
 		err = context.Canceled
 	}
 	return display.finish(err)
@@ -309,7 +319,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	env, log := append(env, slotEnv(lease)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] "))
+	env, log := append(env, slotEnv(lease), strictEnv(w.strict)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] "))
 	if w.branch != nil {
 		return done, w.landItem(ctx, files, input, env, log)
 	}
@@ -325,11 +335,18 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place
 		input = append(promptFor(ctx, lease, input, w.runner.Instruction), place.Rules+files.prompt()...)
 	}
 	defer job.ForwardCounts(files.in, lease)()
-	runner := *w.runner
+	runner := w.runnerFor(files.in)
 	runner.Dir = place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)
 	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
 	return done, w.explain(lease, err)
+}
+
+// runnerFor returns a runner for the one command whose $RAFTBOARD_IN is in.
+func (w *workRun) runnerFor(in string) *job.Runner {
+	runner := *w.runner
+	runner.Ended = func(ctx context.Context, ending error) { job.StepDirOf(in).Finish(ctx, ending, w.display.sayLost) }
+	return &runner
 }
 
 // explain words what a command's error means for an item.
@@ -344,6 +361,8 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	case errors.Is(err, client.ErrItemCancelled):
 	case errors.Is(err, client.ErrLost):
 		return w.leaseLost(lease, "")
+	case w.strict && errors.Is(err, job.ErrNotText):
+		return client.Permanent(err)
 	case errors.Is(err, job.ErrTooLarge):
 		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
 	}

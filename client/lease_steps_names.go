@@ -1,0 +1,106 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/steps"
+)
+
+// stepLedger makes the ledger at its first use, so that a job without steps pays nothing for it.
+func (l *Lease) stepLedger() *steps.Memory {
+	if l.steps.Load() == nil {
+		l.steps.CompareAndSwap(nil, &steps.Memory{})
+	}
+	return l.steps.Load()
+}
+
+// stepFault is the reason for which a strict worker must park the item, or nil.
+func (l *Lease) stepFault() error {
+	if ledger := l.steps.Load(); ledger != nil {
+		return ledger.Fault()
+	}
+	return nil
+}
+
+func (l *Lease) stepAttempt() steps.Attempt {
+	w := l.loop.worker
+	return steps.Attempt{Ledger: l.stepLedger(), Strict: w != nil && w.opts.Strict, Note: l.note, Warn: l.warn}
+}
+
+func (l *Lease) note(text string) { _, _ = fmt.Fprintln(l.Stderr(), text) }
+
+// warn tells the attempt's log and the worker's user.
+func (l *Lease) warn(text string) {
+	l.note(text)
+	l.loop.worker.warn(l.Key() + ": " + text)
+}
+
+// stepAttempt is for a lease that another process holds. If that is raftboard work, it says whether it is strict.
+func (l *Loop) stepAttempt(ctx context.Context, ref *boardpb.LeaseRef) steps.Attempt {
+	if attempt, given := steps.AttemptIn(ctx); given {
+		return attempt
+	}
+	id := leaseID{ref.GetKey(), ref.GetGeneration()}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stepLedgers == nil {
+		l.stepLedgers = map[leaseID]*steps.Memory{}
+	}
+	if l.stepLedgers[id] == nil {
+		l.stepLedgers[id] = &steps.Memory{}
+	}
+	return steps.Attempt{
+		Ledger: l.stepLedgers[id],
+		Strict: os.Getenv(steps.StrictVariable) == "1" && os.Getenv("RAFTBOARD_LOOP") == l.id,
+		Note:   func(string) {},
+		Warn:   func(text string) { slog.Warn("raftboard: " + id.key + ": " + text) },
+	}
+}
+
+// repeat deals with a name that has already returned in this attempt. Without an error, the call gets the stored value.
+func (s jobStep) repeat(ctx context.Context, use steps.Use) error {
+	if s.Strict {
+		return s.park(ctx, steps.RefuseRepeat(s.name))
+	}
+	if use == steps.FurtherRepeat {
+		return nil
+	}
+	s.Warn(steps.Repeated(s.name))
+	if s.lease != nil && s.lease.repeatTold.Load() { // the board keeps only the first name
+		return nil
+	}
+	err := s.send(ctx, &boardpb.StoreSteps{Repeated: s.name})
+	if err != nil && !errors.Is(err, ErrNotActive) { // below feature level 6, the warning is all
+		s.Warn(fmt.Sprintf("the item's result will lack that warning: %v", err))
+	} else if s.lease != nil {
+		s.lease.repeatTold.Store(true)
+	}
+	return nil
+}
+
+// park sees to it that the item is parked, even if the job ignores the error.
+func (s jobStep) park(ctx context.Context, cause error) error {
+	cause = Permanent(cause)
+	if s.lease != nil {
+		s.lease.stepLedger().SetFault(cause)
+		return cause
+	}
+	op := &boardpb.Fail{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Park: true, Reason: s.loop.c.secrets().Mask(cause.Error())}
+	return errors.Join(cause, s.insist(ctx, func() error {
+		_, err := requireOK(s.loop.Do(WithIdempotencyKey(ctx, ""), &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}}))
+		return err
+	}))
+}
+
+// forget removes a value that several calls could take for their own in a later attempt.
+func (s jobStep) forget(ctx context.Context) error {
+	if err := s.send(ctx, &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{Name: s.name}}}); err != nil {
+		return fmt.Errorf("the step %q shares its name, and its stored result could not be removed: %w", s.name, err)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package roundtrip
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"reflect"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// receiver is the value whose methods the encoder sees.
+func receiver(v reflect.Value) reflect.Value {
+	if v.CanAddr() && v.Kind() != reflect.Pointer {
+		return v.Addr()
+	}
+	return v
+}
+
+func encodesItself(v reflect.Value) bool {
+	t := receiver(v).Type()
+	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
+}
+
+func decodesItself(t reflect.Type) bool {
+	t = reflect.PointerTo(t)
+	return t.Implements(reflect.TypeFor[json.Unmarshaler]()) || t.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// isProtobuf recognizes generated messages, which keep caches in their unexported fields.
+func isProtobuf(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[protoreflect.ProtoMessage]())
+}
+
+func isLeftOut(field reflect.StructField) bool { return field.Tag.Get("json") == "-" }
+
+func isEmbeddedStruct(field reflect.StructField) bool {
+	t := field.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return field.Anonymous && t.Kind() == reflect.Struct
+}
+
+// hiddenByEmbedding finds a field that is lost because its struct has inherited the encoder of another, as from time.Time.
+func hiddenByEmbedding(v reflect.Value) *Loss {
+	if v.Kind() != reflect.Struct || !v.CanInterface() {
+		return nil
+	}
+	var embedded, hidden string
+	for field, value := range v.Fields() {
+		switch {
+		case !field.IsExported(), isLeftOut(field):
+		case field.Anonymous && encodesItself(value) && sameEncoding(v, value):
+			embedded = field.Name
+		case !value.IsZero():
+			hidden = field.Name
+		}
+	}
+	if embedded == "" || hidden == "" {
+		return nil
+	}
+	return &Loss{Path: "." + hidden, Problem: "is left out by the encoder of the embedded " + embedded + "; give that field a name"}
+}
+
+func sameEncoding(a, b reflect.Value) bool {
+	first, err := json.Marshal(receiver(a).Interface())
+	if err != nil {
+		return false
+	}
+	second, err := json.Marshal(receiver(b).Interface())
+	return err == nil && bytes.Equal(first, second)
+}

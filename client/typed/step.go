@@ -1,0 +1,55 @@
+package typed
+
+import (
+	"context"
+	"fmt"
+
+	"raftboard/client"
+	"raftboard/client/typed/internal/roundtrip"
+	"raftboard/internal/worker/steps"
+)
+
+// Step runs fn and stores its result under a name. If an attempt at this item has done that before, on any machine, Step
+// returns that result and does not run fn. Give each step its own name, and return the error of Step from your job,
+// so that the worker can act on it; see [client.Lease.Step].
+//
+// The result always passes through JSON, so every attempt sees the same. If that drops or changes a part of it, such as an
+// unexported field or an int in an any, a worker with WorkOptions.Strict parks the item, and another one warns.
+// A field with the tag json:"-" is left out without a warning.
+func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
+	what := fmt.Sprintf("the result of the step %q", name)
+	stored, err := job.Lease.Step(ctx, name, func(context.Context) ([]byte, error) {
+		value, err := fn()
+		if err != nil {
+			return nil, err
+		}
+		text, err := encodeStep(what, value)
+		if err != nil {
+			return text, &steps.ValueError{Cause: err}
+		}
+		return text, nil
+	})
+	if err != nil {
+		return result, err
+	}
+	if result, err = decode[T](what, stored); err != nil {
+		return result, client.Permanent(fmt.Errorf("%w; if the type has changed, retry the item with --forget-steps", err))
+	}
+	return result, nil
+}
+
+// encodeStep returns both an encoding and an error if the value can be stored only in part.
+func encodeStep[T any](what string, value T) ([]byte, error) {
+	text, err := encode(what, value)
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := decode[T]("its JSON", text)
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be read back, because %w; use a concrete type that JSON can decode", what, err)
+	}
+	if loss := roundtrip.Compare(value, decoded); loss != nil {
+		return text, notKept(what, loss)
+	}
+	return text, nil
+}

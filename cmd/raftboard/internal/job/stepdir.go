@@ -1,0 +1,79 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/steps"
+)
+
+// StepDir is where the steps of a command, which are separate processes, meet each other and their worker.
+// It is the directory above $RAFTBOARD_IN, and goes with it.
+type StepDir string
+
+const (
+	runningSteps = "steps-running"  // has a locked file for each call that is under way
+	stepNames    = "steps-names"    // has a journal for each name
+	stepWarnings = "steps-warnings" // has a line for each warning that the worker is to show
+	stepsStopped = "steps-stopped"  // exists once the command has failed
+)
+
+// StepDirOf returns the directory of the command whose $RAFTBOARD_IN is in.
+func StepDirOf(in string) StepDir {
+	if !madeByWorker(in) {
+		return NoDir
+	}
+	return StepDir(filepath.Dir(in))
+}
+
+func (d StepDir) path(names ...string) string {
+	return filepath.Join(string(d), filepath.Join(names...))
+}
+
+// Warn leaves a warning for the worker, whose user may not see the command's standard error.
+func (d StepDir) Warn(text string) error {
+	return appendToFile(d.path(stepWarnings), []byte(strings.ReplaceAll(text, "\n", " ")+"\n"))
+}
+
+// Finish is for the worker, once the command has ended so. After a failure it lets the running steps finish, so that the
+// next attempt need not pay for them again. Then it passes on the warnings of the steps.
+func (d StepDir) Finish(ctx context.Context, ending error, warn func(string)) {
+	if _, failed := errors.AsType[*ExitError](ending); failed && !d.stop(ctx) {
+		warn("warning: " + steps.OutOfGrace())
+	}
+	text, _ := os.ReadFile(d.path(stepWarnings)) // most commands leave none
+	for line := range strings.Lines(string(text)) {
+		warn("warning: " + strings.TrimSpace(line))
+	}
+}
+
+// stop returns false if the steps have outlasted their time.
+func (d StepDir) stop(ctx context.Context) bool {
+	_ = os.WriteFile(d.path(stepsStopped), nil, 0o644) // without it, the wait is still bounded
+	for deadline := time.Now().Add(steps.Grace); time.Now().Before(deadline); {
+		calls, _ := os.ReadDir(d.path(runningSteps)) // only a step makes it
+		busy := slices.ContainsFunc(calls, func(call fs.DirEntry) bool { return d.runs(call.Name()) })
+		if !busy || concurrent.Sleep(ctx, 20*time.Millisecond) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// runs tells whether a call is under way. On a system without locks, one that was killed seems to run on.
+func (d StepDir) runs(call string) bool {
+	file, err := os.Open(d.path(runningSteps, call))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	return platform.LockShared(file) != nil
+}

@@ -1,0 +1,120 @@
+package job
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/steps"
+)
+
+// A journal has a line for each event of a name: one of these words, and the call. Appending puts the events of all
+// processes into one order, without a lock, which not every system has.
+const callBegan, callReturned, callFailed = "began", "returned", "failed"
+
+// Ledger opens the names of the attempt that has a lease. In a batch, each item has its own.
+func (d StepDir) Ledger(lease string) (steps.Ledger, error) {
+	if d == NoDir {
+		return nil, ErrNoDirs
+	}
+	for _, name := range []string{runningSteps, stepNames} {
+		if err := os.Mkdir(d.path(name), 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, err
+		}
+	}
+	return stepLedger{d, lease}, nil
+}
+
+type stepLedger struct {
+	dir   StepDir
+	lease string
+}
+
+func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
+	marker, err := os.CreateTemp(l.dir.path(runningSteps), "")
+	if err != nil {
+		return nil, steps.First, err
+	}
+	for errors.Is(platform.Lock(marker), platform.ErrLocked) { // the worker is looking at it
+		time.Sleep(time.Millisecond)
+	}
+	journal := fmt.Sprintf("%x", sha256.Sum256([]byte(l.lease+" "+name)))
+	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, journal: l.dir.path(stepNames, journal)}
+	use, err := call.begin()
+	if err != nil {
+		call.Close()
+		return nil, use, err
+	}
+	return call, use, nil
+}
+
+type stepCall struct {
+	dir         StepDir
+	id, journal string
+	marker      *os.File
+}
+
+func (c *stepCall) begin() (steps.Use, error) {
+	if _, err := os.Stat(c.dir.path(stepsStopped)); err == nil {
+		return steps.First, steps.ErrJobFailed
+	}
+	_, running, err := c.replay()
+	if err != nil {
+		return steps.First, err
+	}
+	var events []byte
+	for other := range running {
+		if !c.dir.runs(other) { // it was killed, so this call is a retry
+			events = fmt.Appendln(events, callFailed, other)
+		}
+	}
+	if err := appendToFile(c.journal, fmt.Appendln(events, callBegan, c.id)); err != nil {
+		return steps.First, err
+	}
+	_, running, err = c.replay()
+	return running[c.id], err
+}
+
+// replay returns the state of the name, and the calls that have not ended.
+func (c *stepCall) replay() (name steps.Name, running map[string]steps.Use, _ error) {
+	text, err := os.ReadFile(c.journal)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return name, nil, err
+	}
+	running = map[string]steps.Use{}
+	for line := range strings.Lines(string(text)) {
+		event, call, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if event == callBegan {
+			running[call] = name.Begin()
+		} else if _, runs := running[call]; runs {
+			name.End(event == callReturned)
+			delete(running, call)
+		}
+	}
+	return name, running, nil
+}
+
+// Shared says yes when in doubt, because a step that is not stored still gives the right result.
+func (c *stepCall) Shared() bool {
+	name, _, err := c.replay()
+	return err != nil || name.Shared()
+}
+
+func (c *stepCall) End(returned bool) {
+	event := callFailed
+	if returned {
+		event = callReturned
+	}
+	_ = appendToFile(c.journal, fmt.Appendln(nil, event, c.id)) // if that fails, so does the next call of the name
+}
+
+func (c *stepCall) Close() {
+	_ = c.marker.Close()
+	_ = os.Remove(c.marker.Name()) // the worker removes the whole directory
+}

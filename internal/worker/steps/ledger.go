@@ -1,0 +1,60 @@
+package steps
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Grace is how long running steps may go on after their job has failed.
+const Grace = time.Minute
+
+// StrictVariable is 1 in the jobs of a strict worker of the command line.
+const StrictVariable = "RAFTBOARD_STRICT"
+
+// ErrJobFailed refuses a step that would begin after its job has failed.
+var ErrJobFailed = errors.New("its job has already failed")
+
+// Ledger keeps the names of one attempt.
+type Ledger interface {
+	// Begin notes a call, which the caller must end and close.
+	Begin(name string) (Call, Use, error)
+}
+
+// Call is a call of a step that is under way.
+type Call interface {
+	// Shared tells whether calls of the name have overlapped so far.
+	Shared() bool
+	// End notes the outcome. After it, the answer of Shared is final for this call.
+	End(returned bool)
+	// Close tells the worker that it need not wait for this call any longer.
+	Close()
+}
+
+// Attempt is what a step needs from its worker.
+type Attempt struct {
+	Ledger Ledger
+	Strict bool
+	Note   func(text string) // for the attempt's log
+	Warn   func(text string) // for that log and for the worker's user
+}
+
+type attemptKey struct{}
+
+// WithAttempt is for a step whose worker is another process.
+func WithAttempt(ctx context.Context, a Attempt) context.Context {
+	return context.WithValue(ctx, attemptKey{}, a)
+}
+
+// AttemptIn returns what WithAttempt was given.
+func AttemptIn(ctx context.Context) (Attempt, bool) {
+	a, found := ctx.Value(attemptKey{}).(Attempt)
+	return a, found
+}
+
+// ValueError is how a step's function says that JSON cannot keep its value. A strict worker parks the item.
+// Another one warns and stores the encoding that comes with the error, if there is any.
+type ValueError struct{ Cause error }
+
+func (e *ValueError) Error() string { return e.Cause.Error() }
+func (e *ValueError) Unwrap() error { return e.Cause }
