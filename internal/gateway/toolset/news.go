@@ -75,8 +75,9 @@ func (a *Agent) news(ctx context.Context, early earlyNews) string {
 	answer := a.takeNews(ctx, early(ctx), next)
 	next()
 	if a.Item != nil && answer != nil { // it can claim no other item, and the worker starts a new agent for those
-		answer.SentBack = nil
+		answer.SentBack, answer.MoreSentBack = nil, 0
 	}
+	a.nameOnlyClaimable(ctx, answer, next)
 	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
 }
 

@@ -40,7 +40,10 @@ func wordNews(answer *wirepb.NewsAnswer, losses []loss, named int) string {
 	}
 	if len(back) > 0 {
 		sentences.add("Your result was sent back: %s. To read the note and redo it, call bb_claim with the key.",
-			someOf(back, named, uint64(answer.MoreSentBack)))
+			someOf(back, named, 0))
+	}
+	if n := answer.GetMoreSentBack(); n > 0 {
+		sentences.add("Sent back, but perhaps not free to claim: %s of yours. To see what is ready, call bb_claims.", counted(uint64(n), "result"))
 	}
 	for _, change := range answer.GetPlan() {
 		if change.Deleted {
