@@ -313,7 +313,12 @@ func (t toolbox) aboutItem(ctx context.Context, key string, l *boardpb.Lease, sh
 func bbWrite(ctx context.Context, box toolbox, in writeInput) (*Observation, error) {
 	r, err := box.w.Set(ctx, in.Key, jsonString(in.Content), SetOptions{IfVersion: in.ExpectedVersion, Summary: in.Summary,
 		Cites: in.Cites, Source: in.Source, Generation: in.Generation})
-	return box.written(ctx, r, in.Summary, err)
+	seen, err := box.written(ctx, r, in.Summary, err)
+	if err == nil && seen.Outcome == "ok" {
+		seen.Text += box.uncited(ctx, modeltext.Written{Text: in.text(), Cites: in.Cites, Own: in.Key,
+			Mend: fmt.Sprintf("call bb_write again with expected_version %d", seen.Version)})
+	}
+	return seen, err
 }
 
 func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, error) {
@@ -338,7 +343,11 @@ func bbAppend(ctx context.Context, box toolbox, in writeInput) (*Observation, er
 	if r.GetLate() {
 		said += "; your claim has ended, so stop working on it"
 	}
-	return box.written(ctx, r, said, err)
+	seen, err := box.written(ctx, r, said, err)
+	if err == nil && seen.Outcome == "ok" {
+		seen.Text += box.uncitedInItem(ctx, in, r)
+	}
+	return seen, err
 }
 
 // written tells what became of a write, and the reference to hand over instead of the content.

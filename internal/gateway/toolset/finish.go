@@ -89,7 +89,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 			}
 		}
 		if res, err = a.Loops.Complete(ctx, a.Caller, h, op); err == nil && attempttext.Offered(res) {
-			return ok("%s", offeredText(h.Key))
+			return ok("%s%s", offeredText(h.Key), a.uncitedInResult(ctx, h.Key, in))
 		}
 		if text = "completed " + h.Key; res.GetResultRef() != "" {
 			text += "; the result is " + res.ResultRef
@@ -103,7 +103,11 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 		return nil, err
 	}
 	a.finished(h.Key, h.Generation)
-	return &client.Observation{Outcome: "ok", Text: text + ". " + a.nextStep(), Ref: res.ResultRef, Version: res.Version}, nil
+	text += ". " + a.nextStep()
+	if in.Action == "complete" {
+		text += a.uncitedInResult(ctx, h.Key, in)
+	}
+	return &client.Observation{Outcome: "ok", Text: text, Ref: res.ResultRef, Version: res.Version}, nil
 }
 
 // ErrLeftToWorker is wrapped by an error of Agent.Outputs if the worker has the result, and will try to store the files.
@@ -171,6 +175,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 		seen.Text += "The lease could not be renewed: call bb_finish with the action extend."
 	} else {
 		seen.Text += "The lease " + a.lasts(ctx, h, renewed) + "."
+		seen.Text += a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: h.Key, Mend: "call bb_finish again with the action save"})
 	}
 	return seen, nil
 }

@@ -49,7 +49,9 @@ func postMessage(ctx context.Context, a *Agent, in messageInput) (*client.Observ
 		return nil, err
 	}
 	// The board's message warns of votes that it did not count.
-	return &client.Observation{Outcome: "ok", Text: strings.TrimSpace("posted " + res.Key + "\n" + res.Message), Ref: res.Key, Version: res.Version}, nil
+	text := strings.TrimSpace("posted " + res.Key + "\n" + res.Message)
+	text += a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: res.Key, Mend: "call msg_post with a reply to your message"})
+	return &client.Observation{Outcome: "ok", Text: text, Ref: res.Key, Version: res.Version}, nil
 }
 
 func readMessages(ctx context.Context, a *Agent, in messageInput) (*client.Observation, error) {

@@ -16,16 +16,16 @@ func Instructions(board, name string, settings *boardpb.BoardSettings) string {
 		lines = append(lines, "You are "+name+".")
 	}
 	if b.has(boardpb.Surface_SURFACE_KV) {
-		uses = append(uses, "first find what they know with bb_search", "record what they should know with bb_append")
-		lines = append(lines, "bb_view shows the plan.")
+		uses = append(uses, "first find what they know with bb_search", "record what you learn with bb_append")
+		lines = append(lines, "bb_view shows the plan.", citeRule)
 	}
 	if b.hasItems() {
 		uses = append(uses, "take work with bb_claim and end it with bb_finish")
-		lines = append(lines, `To take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`,
-			"Plan with bb_post and bb_steer. Before you edit a file, call bb_lock.")
+		lines = append(lines, `Take work: bb_claim {"next":"`+b.example(boardpb.Mode_MODE_LEASED, "PATTERN")+`","wait":30}`,
+			"Plan with bb_post and bb_steer. Call bb_lock before editing files.")
 	}
 	if b.has(boardpb.Surface_SURFACE_TRANSCRIPT) && b.has(boardpb.Surface_SURFACE_KV) {
-		lines = append(lines, `Write to agents, or ask "human", with bb_send.`)
+		lines = append(lines, `Ask agents, or "human", with bb_send.`)
 	}
 	if b.has(boardpb.Surface_SURFACE_FILE) {
 		lines = append(lines, versionRule)

@@ -12,7 +12,7 @@ const ItemRules = "You must end the item with bb_finish and its lease: action co
 
 // ShareRules tells such a model how to build on what others know.
 const ShareRules = "Before you start, call bb_search for what is already known. Before you finish, record what others should know with bb_append. " +
-	"Give the refs that you relied on as cites."
+	`Give the refs that you relied on as cites, as in "cites":["key@version"].`
 
 // ItemInstructions replaces Prompt for an agent that a worker started for one item. Some hosts show only its first line.
 func ItemInstructions(board, name, key, lease string, settings *boardpb.BoardSettings) string {

@@ -1,0 +1,28 @@
+package toolset
+
+import (
+	"context"
+
+	"raftboard/client"
+	"raftboard/internal/model/modeltext"
+)
+
+// uncited points out the refs that a write names but does not cite. The write stands, so a failed read costs only the note.
+func (a *Agent) uncited(ctx context.Context, w modeltext.Written) string {
+	ctx, next, stop := stepByStep(ctx)
+	defer stop()
+	return w.Uncited(func(key string) uint64 {
+		next()
+		page, _, _ := a.board().List(ctx, key, 1, "", client.ReadOptions{})
+		if len(page.GetItems()) == 0 {
+			return 0
+		}
+		return page.Items[0].Version
+	})
+}
+
+// uncitedInResult asks for a finding, because the result of a completed item cannot be written again.
+func (a *Agent) uncitedInResult(ctx context.Context, item string, in finishInput) string {
+	return a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: item,
+		Mend: "first call bb_append with a line that names the item " + item})
+}

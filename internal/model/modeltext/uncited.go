@@ -1,0 +1,74 @@
+package modeltext
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxLookups bounds the reads that one note costs.
+const maxLookups = 16
+
+// constant: a word, with all that could make it a URL, an address or the version of a package.
+var longWord = regexp.MustCompile(`\w(?:[\w./:@-]*\w)?`)
+
+// constant: a version of a key, which gives both as groups, or of a file or phase, or a message.
+var refShape = regexp.MustCompile(`^(?:([\w./-]{1,256})@([1-9]\d{0,17})|(?:(?:file|phase):[\w.-]{1,256}@|msg:)[1-9]\d{0,17})$`)
+
+// AppendAgain is the call that cites what an appended item does not. The board would take the same content for a duplicate.
+const AppendAgain = "call bb_append again with reworded content"
+
+// Written is a text that a model has stored.
+type Written struct {
+	Text  string
+	Cites []string
+	Own   string // a ref, or a key in any version, that the text need not cite
+	Mend  string // the call that adds citations, up to its argument cites
+}
+
+// Uncited returns a line, after a line break, that names the refs which stand only in the text, or "" if there are none.
+// newest returns a key's version, or 0. It tells findings/api@3 from react@18.
+func (w Written) Uncited(newest func(key string) uint64) string {
+	var missing []string
+	for _, ref := range w.candidates() {
+		groups := refShape.FindStringSubmatch(ref)
+		version, _ := strconv.ParseUint(groups[2], 10, 64) // the shape admits only numbers that fit
+		if key := groups[1]; key == "" || version <= newest(key) {
+			missing = append(missing, ref)
+		}
+	}
+	if len(missing) == 0 {
+		return ""
+	}
+	cites, _ := json.Marshal(slices.Concat(w.Cites, missing)) // texts never fail
+	return fmt.Sprintf("\nNot cited: %s. A ref in the text does not flag your work when that source proves wrong. "+
+		"If you relied on it, %s, and add the argument \"cites\":%s",
+		strings.Join(missing, ", "), w.Mend, cites)
+}
+
+// candidates lists the uncited words that have the shape of a ref. Plain names come last, since most of them are packages.
+func (w Written) candidates() []string {
+	known := map[string]bool{w.Own: true}
+	for _, cited := range w.Cites {
+		known[strings.TrimPrefix(cited, "kv:")] = true
+	}
+	var likely, plain []string
+	for _, word := range longWord.FindAllString(w.Text, -1) {
+		ref := strings.TrimPrefix(word, "kv:")
+		key, _, _ := strings.Cut(ref, "@")
+		if known[ref] || known[key] || !refShape.MatchString(ref) {
+			continue
+		}
+		known[ref] = true
+		if strings.ContainsAny(ref, "/:") {
+			likely = append(likely, ref)
+		} else {
+			plain = append(plain, ref)
+		}
+	}
+	all := slices.Concat(likely, plain)
+	return all[:min(len(all), maxLookups)]
+}
