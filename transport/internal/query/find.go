@@ -99,13 +99,13 @@ func (s *scan) text(r record) []byte {
 	if s.member != "" {
 		var members map[string]json.RawMessage
 		_ = json.Unmarshal(r.entry.GetValue(), &members) // what is no object has no members
-		return s.decoder.Text(members[s.member])
+		return s.decoder.Value(members[s.member], "")
 	}
 	if r.entry != nil {
-		return s.decoder.Text(r.entry.Value)
+		return s.decoder.Value(r.entry.Value, r.entry.Source)
 	}
 	s.buffer = append(s.buffer[:0], cmp.Or(r.message.GetContent(), r.file.GetText())...)
-	return s.buffer
+	return s.decoder.Plain(s.buffer)
 }
 
 // read leaves out the first segment of a key, or "which findings mention x" would match every finding.

@@ -2,5 +2,5 @@
 // few bytes of those that match, or it searches an Index of the texts. Both give the same hits and scores.
 //
 // words.go splits a text into words, with window.go and sieve.go for speed and unicode.go beyond ASCII. query.go recognizes the words of a query,
-// ranking.go scores, snippet.go picks a passage, unmatched.go names the words without a hit, and jsontext.go decodes values.
+// ranking.go scores, snippet.go picks a passage, unmatched.go names the words without a hit, and jsontext.go and nested.go decode values.
 package rank

@@ -9,13 +9,22 @@ import (
 )
 
 // A Decoder turns JSON documents into text. It uses one buffer for all, which encoding/json could not.
-type Decoder struct{ buffer []byte }
+type Decoder struct {
+	buffer []byte
+	joined []byte   // see Value
+	inner  *Decoder // for documents inside strings
+	depth  int      // how many decoders are around this one
+}
 
 // Text returns a document with its escapes decoded, and a string without its quotes. It holds until the next call.
 func (d *Decoder) Text(value []byte) []byte {
 	if value = bytes.TrimSpace(value); len(value) >= 2 && value[0] == '"' {
 		value = value[1 : len(value)-1]
 	}
+	return d.unescaped(value)
+}
+
+func (d *Decoder) unescaped(value []byte) []byte {
 	i := bytes.IndexByte(value, '\\')
 	if i < 0 {
 		return value
@@ -36,8 +45,9 @@ func (d *Decoder) Text(value []byte) []byte {
 // unescape reads the escape at the start of a text of at least two bytes.
 func unescape(text []byte) (r rune, size int) {
 	if text[1] == 'u' && len(text) >= 6 {
-		n, _ := strconv.ParseUint(string(text[2:6]), 16, 16) // the board has checked it
-		return rune(n), 6
+		if n, err := strconv.ParseUint(string(text[2:6]), 16, 16); err == nil {
+			return rune(n), 6
+		}
 	}
 	if i := strings.IndexByte("bfnrt", text[1]); i >= 0 {
 		return rune("\b\f\n\r\t"[i]), 2

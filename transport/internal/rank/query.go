@@ -83,14 +83,22 @@ func stemOf(word string) string {
 	return env.Current()
 }
 
-// nameBeforeVersion is "oauth" for oauth2 and oauth2client, and "" for a word without a version, such as a hash.
+// nameBeforeVersion is "oauth" for oauth2 and oauth2client, "log4j" for log4j2, and "" for a word without a version, such as a hash.
 func nameBeforeVersion(word []byte) string {
 	const digits = "0123456789"
-	first, last := bytes.IndexAny(word, digits), bytes.LastIndexAny(word, digits)
-	if first < 2 || last-first >= longestVersion || len(bytes.Trim(word[first:last], digits)) > 0 {
+	end := bytes.LastIndexAny(word, digits) + 1
+	name := bytes.TrimRight(word[:end], digits)
+	if len(name) < 2 || end-len(name) > longestVersion {
 		return ""
 	}
-	return string(word[:first])
+	if first := bytes.IndexAny(name, digits); first >= 0 {
+		hasOneShortNumber := bytes.LastIndexAny(name, digits)-first < 2 // as k8s and i18n have
+		isHexadecimal := len(bytes.TrimLeft(word, digits+"abcdef")) == 0
+		if first == 0 || !hasOneShortNumber || isHexadecimal {
+			return ""
+		}
+	}
+	return string(name)
 }
 
 func isVersioned(term int) bool { return term%2 == 1 }

@@ -1,0 +1,86 @@
+package rank
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+)
+
+const (
+	deepestNesting = 3       // of documents inside strings
+	shortestPart   = 4 << 10 // bytes of any part of a long file but the last
+)
+
+// constant: the source of a JSON file in a folder, or of a part of one.
+var jsonFileSource = regexp.MustCompile(`(?i)/.*\.(\w*json\w*|ipynb|har):\d+$`)
+
+// Value is Text for a value whose strings may be JSON themselves, as a loaded file is, or what a tool has stored.
+// A part of a long file is no valid JSON, so only its source tells that its backslashes are escapes.
+func (d *Decoder) Value(value []byte, source string) []byte {
+	text := d.Text(value)
+	if len(text) == len(value) || bytes.IndexByte(text, '\\') < 0 {
+		return text
+	}
+	isString := value[0] == '"'
+	mayBePart := len(text) >= shortestPart || bytes.IndexByte(text, '"') >= 0
+	switch {
+	case isString && mayBePart && !isDocument(text) && jsonFileSource.MatchString(source):
+		return d.nested().unescaped(text)
+	case isString:
+		return d.Plain(text)
+	}
+	d.joined = d.joined[:0]
+	for inString := false; len(value) > 0; inString = !inString {
+		end := nextQuote(value)
+		piece := value[:end]
+		if inString {
+			piece = d.Plain(d.unescaped(piece))
+		}
+		next := min(end+1, len(value))
+		d.joined = append(append(d.joined, piece...), value[end:next]...)
+		value = value[next:]
+	}
+	return d.joined
+}
+
+// Plain decodes the escapes of a text that is JSON. Any other text keeps its backslashes, as in C:\new.
+func (d *Decoder) Plain(text []byte) []byte {
+	if d.depth == deepestNesting || bytes.IndexByte(text, '\\') < 0 || !isDocument(text) {
+		return text
+	}
+	return d.nested().Value(text, "")
+}
+
+func (d *Decoder) nested() *Decoder {
+	if d.inner == nil {
+		d.inner = &Decoder{depth: d.depth + 1}
+	}
+	return d.inner
+}
+
+// isDocument tells an object or an array, or one on each line.
+func isDocument(text []byte) bool {
+	text = bytes.TrimSpace(text)
+	if !bytes.HasPrefix(text, []byte("{")) && !bytes.HasPrefix(text, []byte("[")) {
+		return false
+	}
+	for line := range bytes.Lines(text) {
+		if len(bytes.TrimSpace(line)) > 0 && !json.Valid(line) {
+			return json.Valid(text)
+		}
+	}
+	return true
+}
+
+// nextQuote returns the place of the first quote that is not escaped, or the length of the text.
+func nextQuote(text []byte) int {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			return i
+		case '\\':
+			i++
+		}
+	}
+	return len(text)
+}
