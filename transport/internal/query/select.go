@@ -18,9 +18,11 @@ import (
 const maxSelectedBytes, maxOrderPaths, maxOrderParts = 1 << 20, 16, 128
 
 type candidate struct {
-	id    int // in the ranking
-	ref   string
-	order []any
+	id      int // in the ranking
+	ref     string
+	value   []byte // the board's own bytes
+	order   excerpt
+	repeats bool // it sorts equal to the one before it
 }
 
 // selectValues answers a search with a selection. The words only put some of its values first.
@@ -32,23 +34,27 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	if n := len(q.Select.Order); n > maxOrderPaths {
 		return refusal.BadField("order", fmt.Sprintf("order has %d paths, and the limit is %d", n, maxOrderPaths), "sort by fewer paths")
 	}
-	var rows []candidate
+	var turn largeTurn
+	defer turn.release()
+	var rows []*candidate
+	order := sorter{scan: s, paths: q.Select.Order}
 	for after, more, cost := "", true, len(strings.Join(q.Select.Where, "")); more; {
 		entries, _, next, refused := board.Dump(all.b, q.Pattern, maxHits, after)
 		if refused != nil {
 			return refused
 		}
 		for _, e := range entries {
+			isLarge := s.Documents == manyValues || len(e.Value) > largeValueBytes
+			if isLarge && !turn.take(s.ctx) {
+				return SearchTooSlow()
+			}
 			if value := jsonmatch.Decode(e.Value); matches(value) {
-				row := candidate{id: s.Documents, ref: refOf(e)}
-				for _, path := range q.Select.Order {
-					row.order = append(row.order, jsonmatch.At(value, path))
-				}
-				if partsOf(row.order) > maxOrderParts { // each takes many times its bytes until the sort is over
-					return refusal.BadField("order", fmt.Sprintf("in %s, the paths of order lead to over %d values", row.ref, maxOrderParts),
+				members := order.members(value)
+				if partsOf(members) > maxOrderParts {
+					return refusal.BadField("order", fmt.Sprintf("in %s, the paths of order lead to over %d values", refOf(e), maxOrderParts),
 						"sort by texts, numbers or short lists")
 				}
-				rows = append(rows, row)
+				rows = append(rows, &candidate{id: s.Documents, ref: refOf(e), value: e.Value, order: order.excerpt(members)})
 			}
 			if !s.spend(cost+len(e.Value)) || q.Text != "" && !s.read(record{entry: e}) {
 				return SearchTooSlow()
@@ -57,23 +63,18 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 		}
 		after, more = next, next != ""
 	}
-	slices.SortStableFunc(rows, func(a, b candidate) int {
-		if !s.spend(0) {
-			return 0
-		}
-		return jsonmatch.Compare(a.order, b.order)
-	})
+	order.sort(rows)
 	if s.stopped {
 		return SearchTooSlow()
 	}
 	if q.Select.Distinct {
-		rows = slices.CompactFunc(rows, func(a, b candidate) bool { return jsonmatch.Compare(a.order, b.order) == 0 })
+		rows = slices.DeleteFunc(rows, func(row *candidate) bool { return row.repeats })
 	}
 	leads, scores := make([]int, s.Documents), make([]float64, s.Documents)
 	for place, hit := range s.Best(s.Matches + 1) {
 		leads[hit.ID], scores[hit.ID] = s.Matches-place, hit.Score
 	}
-	slices.SortStableFunc(rows, func(a, b candidate) int { return leads[b.id] - leads[a.id] })
+	slices.SortStableFunc(rows, func(a, b *candidate) int { return leads[b.id] - leads[a.id] })
 	out := &wirepb.FindAnswer{Total: uint64(len(rows)), Searched: uint64(s.Documents)}
 	for i, size := uint64(q.Offset), 0; i < out.Total && len(out.Hits) < int(cmp.Or(q.Limit, defaultHits)) && size < maxSelectedBytes; i++ {
 		e := all.b.EntryByRef(rows[i].ref)

@@ -25,7 +25,7 @@ func (s *Service) searchInTurn(ctx context.Context, n *node.Node, actor *boardpb
 	select {
 	case s.searchTurns <- struct{}{}:
 		defer func() { <-s.searchTurns }()
-		s.Indexes.Search(ctx, n.View, actor, request, func(ctx context.Context, view *state.View) {
+		s.Indexes.Search(query.WithLargeTurns(ctx, s.largeSelections), n.View, actor, request, func(ctx context.Context, view *state.View) {
 			answer = s.ReadView(ctx, view, s.member.Leader(), actor, request)
 		})
 		return answer

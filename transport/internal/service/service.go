@@ -49,13 +49,14 @@ type Service struct {
 
 	inFlight, exports, heldGate, searches *limits.Gate
 	searchTurns                           searchTurns
+	largeSelections                       chan struct{}
 }
 
 // New returns a service that admits calls through inFlight.
 func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.Gate, m *metrics.Metrics, logger hclog.Logger) *Service {
 	return &Service{member: local, forward: forward, Hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
 		inFlight: inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld),
-		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns()}
+		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns(), largeSelections: make(chan struct{}, 1)}
 }
 
 // WaitForLeader is the longest pause between two tries to find who leads.

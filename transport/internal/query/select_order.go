@@ -1,0 +1,82 @@
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+
+	"raftboard/internal/format/jsonmatch"
+)
+
+// An excerpt stands for a sort key of any length. It has the bytes from where the key departs from another, the pivot.
+// Excerpts with one pivot sort as their keys do, but may be equal although the keys are not.
+type excerpt struct {
+	distance int32 // negative for a key before the pivot; the sooner they differ, the further from zero
+	bytes    [43]byte
+	complete bool // the key ends within these bytes
+}
+
+func excerptOf(key, pivot []byte) (e excerpt) {
+	shared := 0
+	for shared < min(len(key), len(pivot)) && key[shared] == pivot[shared] {
+		shared++
+	}
+	rest := key[shared:]
+	e.distance = int32(bytes.Compare(rest, pivot[shared:]) * (math.MaxInt32 - shared))
+	e.complete = copy(e.bytes[:], rest) == len(rest)
+	return e
+}
+
+// A sorter orders candidates with a fixed amount of memory for each. Decoded values would take many times the size of the board.
+type sorter struct {
+	scan       *scan
+	paths      []string
+	key, pivot []byte
+}
+
+// members returns what the paths lead to.
+func (o *sorter) members(value any) []any {
+	members := make([]any, len(o.paths))
+	for i, path := range o.paths {
+		members[i] = jsonmatch.At(value, path)
+	}
+	return members
+}
+
+func (o *sorter) excerpt(members []any) excerpt {
+	o.key = jsonmatch.AppendKey(o.key[:0], members)
+	return excerptOf(o.key, o.pivot)
+}
+
+// sort orders rows whose excerpts have one pivot, and marks the repeats. If the scan stops, the order means nothing.
+func (o *sorter) sort(rows []*candidate) {
+	slices.SortFunc(rows, func(a, b *candidate) int {
+		if !o.scan.spend(0) {
+			return 0
+		}
+		return cmp.Or(cmp.Compare(a.order.distance, b.order.distance), bytes.Compare(a.order.bytes[:], b.order.bytes[:]), a.id-b.id)
+	})
+	for len(rows) > 0 && !o.scan.stopped {
+		first, tied := rows[0].order, 1
+		for ; tied < len(rows) && rows[tied].order == first; tied++ {
+			rows[tied].repeats = first.complete
+		}
+		if tied > 1 && !first.complete {
+			o.breakTie(rows[:tied])
+		}
+		rows = rows[tied:]
+	}
+}
+
+// breakTie reads the values again, with one of them as the pivot. That skips whatever they share, however long it is.
+func (o *sorter) breakTie(rows []*candidate) {
+	o.pivot = jsonmatch.AppendKey(o.pivot[:0], o.members(jsonmatch.Decode(rows[len(rows)/2].value)))
+	for _, row := range rows {
+		if !o.scan.spend(len(row.value)) {
+			return
+		}
+		row.order = o.excerpt(o.members(jsonmatch.Decode(row.value)))
+	}
+	o.sort(rows)
+}

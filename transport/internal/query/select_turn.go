@@ -1,0 +1,38 @@
+package query
+
+import "context"
+
+// A selection is large once it has seen so many values, or one of so many bytes. Up to there it takes a few MiB.
+const manyValues, largeValueBytes = 16 << 10, 64 << 10
+
+type largeTurnsKey struct{}
+
+// WithLargeTurns makes a selection wait for a place in turns once it proves large. So a node's memory does not depend
+// on how many of them arrive at once.
+func WithLargeTurns(ctx context.Context, turns chan struct{}) context.Context {
+	return context.WithValue(ctx, largeTurnsKey{}, turns)
+}
+
+// largeTurn is the place of one selection among the large ones.
+type largeTurn struct{ heldIn chan struct{} }
+
+// take waits for the turn unless it is held already. It returns false if ctx ends first.
+func (t *largeTurn) take(ctx context.Context) bool {
+	turns, limited := ctx.Value(largeTurnsKey{}).(chan struct{})
+	if !limited || t.heldIn != nil {
+		return true
+	}
+	select {
+	case turns <- struct{}{}:
+		t.heldIn = turns
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (t *largeTurn) release() {
+	if t.heldIn != nil {
+		<-t.heldIn
+	}
+}
