@@ -78,3 +78,24 @@ func TestTheFirstUploadsPassABucketThatLimitsWritesAndItsLifecycleRuleIsShown(t 
 		t.Errorf("the status lacks the rule or the identity: %q, %v", s.Warnings, s.Nodes[0].Attachments)
 	}
 }
+
+func TestFilesPassABucketThatDemandsChecksums(t *testing.T) {
+	bucket := anyBucket(t)
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut && r.Header.Get("Content-Md5") == "" {
+			http.Error(w, "<Error><Code>InvalidRequest</Code></Error>", http.StatusBadRequest)
+			return
+		}
+		if r.ContentLength > 1<<20 {
+			t.Errorf("the node held an object of %d bytes in memory", r.ContentLength)
+		}
+		bucket.ServeHTTP(w, r)
+	}))
+	t.Cleanup(front.Close)
+	t.Setenv("AWS_ENDPOINT_URL_S3", front.URL)
+	f := start(t, newStore(t))
+	for _, data := range [][]byte{content(1, 9<<20+1), content(2, 10), nil} {
+		f.put("facts/a", data)
+		f.want(0, "facts/a", data)
+	}
+}

@@ -31,7 +31,7 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 		close(earlier)
 		var checkpointAt time.Time
 		for u.received < last {
-			w, err := u.writePart(ctx, body, buffer, min(last-u.received, partBytes))
+			w, err := u.writePart(ctx, body, buffer, u.s.Store.PartSize(min(last-u.received, partBytes)))
 			if err != nil {
 				return err
 			}

@@ -33,6 +33,7 @@ type bucket struct {
 	name, prefix string
 	identity     identity
 	expires      atomic.Bool // the last object that was written has an expiry date
+	checksums    checksumDemand
 }
 
 func openBucket(location string) (*bucket, error) {
@@ -95,7 +96,7 @@ func (b *bucket) put(ctx context.Context, name string, size int64, data io.Reade
 		_, _ = whole.WriteTo(hash) // neither side can fail
 		info, err = b.sendWhole(ctx, name, whole, base64.StdEncoding.EncodeToString(hash.Sum(nil)))
 	} else {
-		info, err = b.send(ctx, name, size, io.TeeReader(data, hash), "")
+		info, err = b.sendStream(ctx, name, size, io.TeeReader(data, hash))
 	}
 	if err != nil {
 		return translate(err)
@@ -108,7 +109,9 @@ func (b *bucket) put(ctx context.Context, name string, size int64, data io.Reade
 }
 
 func (b *bucket) send(ctx context.Context, name string, size int64, data io.Reader, md5Base64 string) (minio.UploadInfo, error) {
-	return b.core.PutObject(ctx, b.name, path.Join(b.prefix, name), data, size, md5Base64, "", minio.PutObjectOptions{DisableContentSha256: true})
+	moved, _ := ctx.Value(progressKey{}).(progress)
+	options := minio.PutObjectOptions{DisableContentSha256: true, Progress: moved}
+	return b.core.PutObject(ctx, b.name, path.Join(b.prefix, name), data, size, md5Base64, "", options)
 }
 
 // sendWhole outlasts a limit of one write a second to each name, which the library's own retries are too quick for.

@@ -156,16 +156,18 @@ type Writer struct {
 	pipe  *io.PipeWriter
 	done  chan struct{}
 	err   error
+
+	progress progress
 }
 
-// Create begins an object of exactly this size. End ctx to give it up.
+// Create begins an object of exactly this size, which PartSize should have chosen. End ctx to give it up.
 func (s *Store) Create(ctx context.Context, name string, size int64) *Writer {
 	r, pipe := io.Pipe()
-	w := &Writer{store: s, pipe: pipe, done: make(chan struct{})}
+	w := &Writer{store: s, pipe: pipe, done: make(chan struct{}), progress: make(progress, 1)}
 	go func() {
 		defer close(w.done)
 		defer context.AfterFunc(ctx, func() { pipe.CloseWithError(context.Cause(ctx)) })()
-		w.err = s.backend.put(ctx, name, size, io.LimitReader(r, size))
+		w.err = s.backend.put(context.WithValue(ctx, progressKey{}, w.progress), name, size, io.LimitReader(r, size))
 		r.CloseWithError(w.err)
 	}()
 	return w
@@ -181,6 +183,9 @@ func (w *Writer) Write(ctx context.Context, data []byte) error {
 
 // Wait returns nil once the object is durable.
 func (w *Writer) Wait(ctx context.Context) error {
+	if _, isBucket := w.store.backend.(*bucket); isBucket {
+		return w.waitWhileSending(ctx)
+	}
 	return w.store.do(ctx, func(context.Context) error { <-w.done; return w.err })
 }
 

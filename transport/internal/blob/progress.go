@@ -1,0 +1,35 @@
+package blob
+
+import (
+	"context"
+	"time"
+)
+
+// progress signals that a bucket has taken more bytes of an object. Nil signals nothing.
+type progress chan struct{}
+
+type progressKey struct{}
+
+// Read is how the library reports what it has sent.
+func (p progress) Read(sent []byte) (int, error) {
+	select {
+	case p <- struct{}{}:
+	default:
+	}
+	return len(sent), nil
+}
+
+// waitWhileSending allows any time as long as bytes move. An object that waited for its checksum sets out only after its last Write.
+func (w *Writer) waitWhileSending(ctx context.Context) error {
+	for {
+		select {
+		case <-w.progress:
+		case <-w.done:
+			return w.err
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(patience):
+			return ErrSilent
+		}
+	}
+}
