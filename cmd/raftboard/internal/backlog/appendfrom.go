@@ -68,6 +68,13 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 		whole, _ := filepath.Abs(f.path) // gives "." a name
 		name, f.isFolder = filepath.Base(whole), info.IsDir()
 	}
+	var folder *folderSource
+	if f.isFolder && common.Source == "" {
+		if folder, err = newFolderSource(f.path); err != nil {
+			return err
+		}
+		name, _, _ = folder.choose() // until the board has been read
+	}
 	common.Key, common.Source = key, cmp.Or(common.Source, name)
 	file, err := a.readRows(ctx, f)
 	if err != nil {
@@ -75,7 +82,7 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 	}
 	defer file.Close()
 	skipped := a.noteSkipped(file.Skipped)
-	l := &load{app: a, file: file, flags: f, common: common, rowsOfKey: 256, progress: a.console.NewProgressLine()}
+	l := &load{app: a, file: file, flags: f, common: common, folder: folder, rowsOfKey: 256, progress: a.console.NewProgressLine()}
 	if err = l.prepare(ctx); err == nil && !f.post.DryRun {
 		err = l.send(ctx)
 	}
@@ -116,9 +123,14 @@ func (l *load) report(skipped []render.Object) error {
 	if slices.Sort(l.outdated); len(l.outdated) > 0 {
 		l.console.Warn("note: these entries have the same source but are no longer in the input; invalidate those that are wrong: %s", firstFew(l.outdated))
 	}
+	if slices.Sort(l.ofOtherFolder); len(l.ofOtherFolder) > 0 {
+		l.console.Warn("note: this folder's source is %s, because these entries seem to come from another folder of its name: %s",
+			render.Safe(l.common.Source), firstFew(l.ofOtherFolder))
+	}
 	added, done := l.file.Len()-l.existing, l.file.Done.Len()
 	summary := render.Obj("dry_run", l.flags.post.DryRun, "rows", l.file.Len()+l.file.Repeated+done, "appended", added, "existing", l.existing,
-		"invalidated", l.invalidated, "repeated", l.file.Repeated, "done", done, "outdated", l.outdated, "skipped", skipped)
+		"invalidated", l.invalidated, "repeated", l.file.Repeated, "done", done, "outdated", l.outdated, "skipped", skipped,
+		"other_folder", l.ofOtherFolder)
 	text := cli.CountOf(added, "row")
 	for i, n := range []int{l.existing, l.invalidated, l.file.Repeated, done} {
 		if n > 0 {

@@ -34,6 +34,7 @@ type load struct {
 	file     *backlogfile.File
 	flags    fromFlags
 	common   *boardpb.Append // its source is the name of the input
+	folder   *folderSource   // nil unless the name of a folder has yet to be chosen
 	board    *client.Board
 	keys     []string
 	progress *cli.ProgressLine
@@ -42,6 +43,8 @@ type load struct {
 	versions map[string]uint64 // the newest that was read or written; 0 if the key is absent
 	onBoard  []bool            // by row
 	outdated []string          // the refs of entries that an earlier form of the input had
+
+	ofOtherFolder []string // the refs of entries whose source could be taken for this folder
 
 	rowsOfKey                    int // in one transaction; fewer once a cluster below level 5 has refused them
 	added, existing, invalidated int
@@ -80,6 +83,10 @@ func (l *load) prepare(ctx context.Context) (err error) {
 	l.keys = slices.Sorted(maps.Keys(l.versions))
 	if err := l.catchUp(ctx, l.keysInUse(ctx, pattern.String())); err != nil {
 		return err
+	}
+	if l.folder != nil {
+		l.common.Source, l.outdated, l.ofOtherFolder = l.folder.choose()
+		l.folder = nil
 	}
 	need := uint64(0)
 	for i, size := range sizes {
@@ -171,7 +178,11 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	ref := fmt.Sprintf("%s@%d", e.Key, e.Version)
 	invalidated := slices.ContainsFunc(marks, func(m *boardpb.Mark) bool { return m.Invalidation != nil && strings.TrimPrefix(m.Ref, "kv:") == ref })
 	rest, sameName := strings.CutPrefix(e.Source, strings.TrimSuffix(l.common.Source, "/"))
-	switch i, found := l.file.Find(e.Key, e.Value); {
+	i, found := l.file.Find(e.Key, e.Value)
+	if l.folder != nil && (found || !invalidated) {
+		l.folder.note(e, ref, found)
+	}
+	switch {
 	case found && !l.onBoard[i]:
 		if l.onBoard[i], l.existing = true, l.existing+1; invalidated {
 			l.invalidated++
