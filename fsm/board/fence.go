@@ -21,10 +21,18 @@ const (
 // keepalive of its loop reaches, if that one covered it (SPEC F-13): the grant had been
 // acknowledged when the keepalive was sent, and the work has not been let go.
 func EffectiveExpiry(l *boardpb.Lease, loop *boardpb.Loop) int64 {
-	if loop == nil || loop.RenewedTMs == 0 || l.LetGo || l.GrantSeq >= loop.RenewedFloor && l.GrantSeq != 0 {
+	if !isKeptAlive(l, loop) {
 		return l.ExpiresTMs
 	}
 	return max(l.ExpiresTMs, loop.RenewedTMs+l.DurationMs)
+}
+
+// isKeptAlive tells whether the last keepalive of a loop, which may be nil, has renewed a lease.
+func isKeptAlive(l *boardpb.Lease, loop *boardpb.Loop) bool {
+	if loop == nil || loop.RenewedTMs == 0 || l.LetGo {
+		return false
+	}
+	return l.GrantSeq == 0 || l.GrantSeq < loop.RenewedFloor
 }
 
 // caller is whom a command is from, as far as leases care.

@@ -11,6 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // LeaseFilter says which lease records are wanted.
@@ -181,7 +182,7 @@ func leaseRow(b *state.Board, l *boardpb.Lease) LeaseRow {
 		t := b.T()
 		row.ExpiresT = row.Lease.ExpiresTMs
 		row.ExpiresIn = max(0, row.ExpiresT-t)
-		row.Missed = uint32(max(0, t-row.Lease.HeartbeatTMs) / max(1, l.DurationMs/3))
+		row.Missed = leaseinfo.MissedKeepalives(row.Lease, t)
 	}
 	return row
 }
@@ -192,15 +193,28 @@ func shown(b *state.Board, l *boardpb.Lease) *boardpb.Lease {
 	if l == nil || l.State != held || b.Past() {
 		return l // no loop was asked then, and what it renewed is not kept
 	}
-	loop := b.Loop(l.Loop)
-	expires := lockExpiry(b, l)
-	if expires == l.ExpiresTMs {
+	expires, heartbeat := lockExpiry(b, l), lastRenewal(b, l)
+	if expires == l.ExpiresTMs && heartbeat == l.HeartbeatTMs {
 		return l
 	}
 	out := state.CloneLease(l)
 	out.ExpiresTMs = expires
-	out.HeartbeatTMs = max(l.HeartbeatTMs, loop.RenewedTMs)
+	out.HeartbeatTMs = heartbeat
 	return out
+}
+
+// lastRenewal is when a held lease was last renewed: by itself, by its loop, or with the item that it is a lock for.
+// The stored expiry does not tell, because the board moves it up to the keepalives whenever it comes due.
+func lastRenewal(b *state.Board, l *boardpb.Lease) int64 {
+	renewed := l
+	if l.LockFor != "" {
+		renewed = cmp.Or(b.Lease(l.LockFor), l)
+	}
+	last := max(l.HeartbeatTMs, renewed.HeartbeatTMs)
+	if loop := b.Loop(renewed.Loop); isKeptAlive(renewed, loop) {
+		return max(last, loop.RenewedTMs)
+	}
+	return last
 }
 
 // LoopByID returns a loop and a page of the leases and locks it holds, in the order of their keys;

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -91,7 +92,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 // LeaseAt makes a row of a lease that was read without one: 0 ms left would say that it has run out.
 func LeaseAt(l *boardpb.Lease, now int64) *wirepb.LeaseRow {
 	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now), FreeInMs: max(0, l.GetFreeTMs()-now),
-		MissedKeepalives: uint32(max(0, now-l.GetHeartbeatTMs()) / max(1, l.GetDurationMs()/3))}
+		MissedKeepalives: leaseinfo.MissedKeepalives(l, now)}
 }
 
 // heartbeatWall estimates when a held lease was last renewed. Only the board time of that is stored.
