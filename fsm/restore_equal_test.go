@@ -332,3 +332,13 @@ func TestARestoreKeepsWhatIsLeftOfEveryDelayAndWindow(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreKeepsTheMarkOfARepeatedStep(t *testing.T) {
+	r := queueOfItems(t, 1)
+	r.must("claim claims/0")
+	r.must(repeatAsk)
+	r.must("complete claims/0 gen=1 result=1")
+	if err := restoresEqually(t, r.fsm.View(), MaxLevel, 0, 256<<10); err != nil {
+		t.Error(err)
+	}
+}

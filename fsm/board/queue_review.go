@@ -87,6 +87,7 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 		v.Generation, v.Offer, v.CarriedFiles = o.Generation, nil, withoutTickets(o.CarriedFiles)
 	case boardpb.ReviewStep_REVIEW_STEP_RESUME:
 		v.Generation = o.Generation
+		noteRepeatedStep(x, x.Lease(o.Key), v.Offer.GetRepeatedStep(), nil)
 	case boardpb.ReviewStep_REVIEW_STEP_END:
 		v.Generation, v.Offer, v.CarriedFiles = 0, nil, nil
 	}
@@ -145,7 +146,7 @@ func offer(x *state.Txn, o *boardpb.Complete, v *boardpb.ItemReview) *boardpb.Re
 	}
 	cites, _ := resolveCites(x, o.Cites) // storeResult has checked them
 	v.Offer = &boardpb.Offer{Worker: Caller(x), Result: bytes.Clone(o.Result), ResultsKey: strings.Clone(o.ResultsKey), Cites: cites,
-		Attachments: withoutTickets(o.Attachments)}
+		Attachments: withoutTickets(o.Attachments), RepeatedStep: strings.Clone(x.Lease(o.Key).RepeatedStep)}
 	if r := checkGrowth(x, o.Key, x.FitsBudgetReserve); r != nil {
 		return r
 	}

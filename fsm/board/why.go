@@ -133,6 +133,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	rows = append(rows, whyEdited(l)...)
 	rows = append(rows, whyInputs(b, l)...)
+	rows = append(rows, whyRepeatedStep(l)...)
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}

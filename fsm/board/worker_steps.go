@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/testing/planted"
 )
 
@@ -75,22 +76,33 @@ func storeSteps(x *state.Txn, o *boardpb.StoreSteps) *boardpb.Result {
 	for _, step := range o.Steps {
 		x.PutStep(l, step)
 	}
-	noteRepeatedStep(x, l, o)
+	noteRepeatedStep(x, l, o.Repeated, o.Steps)
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
 }
 
 // noteRepeatedStep marks the item of a job that has used a step's name twice. A full board takes the mark too,
 // because it takes the result.
-func noteRepeatedStep(x *state.Txn, l *boardpb.Lease, o *boardpb.StoreSteps) {
-	name := cmp.Or(l.RepeatedStep, o.Repeated)
+func noteRepeatedStep(x *state.Txn, l *boardpb.Lease, repeated string, steps []*boardpb.StepValue) {
+	name := cmp.Or(l.RepeatedStep, repeated)
 	if name == "" || !x.AtLevel(state.Level6) {
 		return
 	}
-	stores := slices.ContainsFunc(o.Steps, func(step *boardpb.StepValue) bool { return len(step.Value) > 0 })
+	stores := slices.ContainsFunc(steps, func(step *boardpb.StepValue) bool { return len(step.Value) > 0 })
 	next := x.CloneLease(l)
 	next.RepeatedStep = name
 	next.StoredAfterRepeat = l.StoredAfterRepeat || stores
 	x.PutLease(next)
+}
+
+// whyRepeatedStep warns of the result of a done item.
+func whyRepeatedStep(l *boardpb.Lease) (rows []WhyRow) {
+	if l.State != done {
+		return nil
+	}
+	for _, warning := range marktext.ResultWarnings(l.RepeatedStep) {
+		rows = append(rows, WhyRow{What: "warning", About: warning})
+	}
+	return rows
 }
 
 // CheckStepsRead refuses what storing these steps would be refused for, so that a job does not run them in vain.

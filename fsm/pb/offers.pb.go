@@ -332,8 +332,9 @@ type Offer struct {
 	Worker        string                 `protobuf:"bytes,1,opt,name=worker,proto3" json:"worker,omitempty"`
 	Result        []byte                 `protobuf:"bytes,2,opt,name=result,proto3,oneof" json:"result,omitempty"`
 	ResultsKey    string                 `protobuf:"bytes,3,opt,name=results_key,json=resultsKey,proto3" json:"results_key,omitempty"`
-	Cites         []string               `protobuf:"bytes,4,rep,name=cites,proto3" json:"cites,omitempty"`             // with their versions
-	Attachments   []*Attachment          `protobuf:"bytes,5,rep,name=attachments,proto3" json:"attachments,omitempty"` // a read adds their tickets for the holder of the item
+	Cites         []string               `protobuf:"bytes,4,rep,name=cites,proto3" json:"cites,omitempty"`                                   // with their versions
+	Attachments   []*Attachment          `protobuf:"bytes,5,rep,name=attachments,proto3" json:"attachments,omitempty"`                       // a read adds their tickets for the holder of the item
+	RepeatedStep  string                 `protobuf:"bytes,6,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // of the lease then; an attempt that resumes the review inherits it (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -401,6 +402,13 @@ func (x *Offer) GetAttachments() []*Attachment {
 		return x.Attachments
 	}
 	return nil
+}
+
+func (x *Offer) GetRepeatedStep() string {
+	if x != nil {
+		return x.RepeatedStep
+	}
+	return ""
 }
 
 type ReviewNote struct {
@@ -625,14 +633,15 @@ const file_fsm_pb_offers_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12@\n" +
-	"\vattachments\x18\x02 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xc0\x01\n" +
+	"\vattachments\x18\x02 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\"\xe5\x01\n" +
 	"\x05Offer\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x1b\n" +
 	"\x06result\x18\x02 \x01(\fH\x00R\x06result\x88\x01\x01\x12\x1f\n" +
 	"\vresults_key\x18\x03 \x01(\tR\n" +
 	"resultsKey\x12\x14\n" +
 	"\x05cites\x18\x04 \x03(\tR\x05cites\x12@\n" +
-	"\vattachments\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\t\n" +
+	"\vattachments\x18\x05 \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12#\n" +
+	"\rrepeated_step\x18\x06 \x01(\tR\frepeatedStepB\t\n" +
 	"\a_result\"Y\n" +
 	"\n" +
 	"ReviewNote\x12\x1e\n" +

@@ -183,6 +183,7 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Lease":      53,
 	"Node":       10,
+	"Offer":      6,
 	"StoreSteps": 4,
 }
 

@@ -35,7 +35,7 @@ func reviewMemory(v *boardpb.ItemReview) int {
 	}
 	bytes := len(v.Key) + filelist.Bytes(v.CarriedFiles) + filelist.Bytes(v.Failed.GetAttachments())
 	if o := v.Offer; o != nil {
-		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey) + filelist.Bytes(o.Attachments)
+		bytes += 2*partBytes + len(o.Worker) + len(o.Result) + len(o.ResultsKey) + len(o.RepeatedStep) + filelist.Bytes(o.Attachments)
 		for _, ref := range o.Cites {
 			bytes += partBytes + len(ref)
 		}
@@ -183,6 +183,7 @@ func (s *soundness) reviews() {
 		sound := l != nil && v.Generation <= l.Generation && len(listedNotes(v, l, l.Generation)) == len(v.Notes) &&
 			len(v.Offer.GetResult()) <= MaxValueBytes && len(v.Offer.GetCites()) <= MaxCites && areSoundFiles(offeredFiles(v)) &&
 			areSoundFiles(v.CarriedFiles) && areSoundFiles(v.Failed.GetAttachments()) && v.Failed.GetGeneration() <= l.Generation &&
+			len(v.Offer.GetRepeatedStep()) <= boardpb.MaxStepNameBytes &&
 			(v.Offer.GetResultsKey() == "" || CheckKey(v.Offer.ResultsKey) == "")
 		for i, n := range v.Notes {
 			sound = sound && (i == 0 || n.Generation < v.Notes[i-1].Generation) &&

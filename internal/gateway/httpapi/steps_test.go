@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"raftboard/internal/format/marktext"
 )
 
 func TestStepsAreFoundByNameAndInPages(t *testing.T) {
@@ -36,5 +38,23 @@ func TestStepsAreFoundByNameAndInPages(t *testing.T) {
 		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled"}`)
 		c.call(200, "POST /items/retry", `{"key":"claims/a","forget_steps":true}`).want(`{"changed":1}`)
 		c.call(200, "GET /steps/claims/a", "").want(`{"steps":[]}`)
+	})
+}
+
+func TestAResultWarnsOfARepeatedStepUntilItsItemIsRetried(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", `{"key":"claims/a","value":1}`)
+		held := c.call(200, "POST /claims", `{"key":"claims/a"}`)
+		c.call(400, held.leaseRoute("steps"), `{}`)
+		c.call(200, held.leaseRoute("steps"), `{"repeated":"ask"}`)
+		c.call(200, held.leaseRoute("complete"), `{"result":1}`)
+		warning := marktext.ResultWarnings("ask")[0]
+		c.call(200, "GET /results?pattern=claims/*", "").want(fmt.Sprintf(`{"results":[{"repeated_step":"ask","result_warnings":[%q]}]}`, warning))
+
+		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"done"}`)
+		held = c.call(200, "POST /claims", `{"key":"claims/a"}`)
+		c.call(200, held.leaseRoute("complete"), `{"result":2}`)
+		c.call(200, "GET /results?pattern=claims/*", "").want(`{"results":[{"result":2,"repeated_step":null,"result_warnings":null}]}`)
 	})
 }

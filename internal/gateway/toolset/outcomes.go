@@ -288,7 +288,8 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	if mark := cmp.Or(item.ResultMark, item.InputMark); mark != nil {
 		line += " [" + marktext.Sentence(mark) + "]"
 	}
-	for _, warning := range marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps}) {
+	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})
+	for _, warning := range append(ofInput, marktext.ResultWarnings(item.RepeatedStep)...) {
 		line += " [" + warning + "]"
 	}
 	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)

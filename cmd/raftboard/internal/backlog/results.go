@@ -247,10 +247,12 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 	return count != ""
 }
 
-// warnOfMark prefers the mark of the result, which usually repeats that of the input. It also says what the input lacked.
+// warnOfMark prefers the mark of the result, which usually repeats that of the input. It also says what the input lacked,
+// and whether the job repeated a step.
 func (a *app) warnOfMark(item *wirepb.ItemResult) {
 	a.console.WarnOfMark(cmp.Or(item.ResultMark, item.InputMark))
-	for _, warning := range marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps}) {
+	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})
+	for _, warning := range append(ofInput, marktext.ResultWarnings(item.RepeatedStep)...) {
 		a.console.WarnOfLoss("warning: %s: %s", item.Key, warning)
 	}
 }
