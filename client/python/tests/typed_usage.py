@@ -5,6 +5,10 @@ from typing import assert_type
 from raftboard import AsyncBoard, AsyncLease, Board, Entry, Event, Lock, Message, Result, Retried, Rule, Steered
 
 
+def page(number: int = 1) -> str:
+    return str(number)
+
+
 def blocking(board: Board) -> None:
     assert_type(board.get("draft"), Entry | None)
     assert_type(next(board.entries("facts/*")), Entry)
@@ -13,6 +17,8 @@ def blocking(board: Board) -> None:
         assert_type(lease.complete(1), Result)
         assert_type(lease.step("plan", lambda: ["a"], returns=list[str]), list[str])
         assert_type(lease.step("letter", chr, 97, returns=str), str)
+        lease.step("default", page)
+        lease.step("empty", list)
         lease.step("letter", chr, "a")  # type: ignore[arg-type]
         assert_type(lease.retried, Retried | None)
         with lease.lock("src") as lock:
