@@ -25,7 +25,7 @@ func Schema(board string, namespaces []*boardpb.Namespace) string {
 Rules:
 - Read first, and list before you assume that a key is missing.
 - Append where you can. Write with the version you read only where a draft is shared; after a conflict read again, merge, and write again.
-- Cite a finding that is known instead of repeating it: give a tool "cites":["key@version"], or a command --cite key@version.
+- Cite a finding that is known instead of repeating it: add "cites":["key@version"] to the write. A reference in the text is no citation.
 - Hand over a reference and one line, not the content.
 `)
 	return out.String()
