@@ -89,11 +89,12 @@ export class Board {
    * It retries three conflicts with other writers, and reports and throws the fourth.
    */
   async mutate<T>(key: string, change: Change<T>, options: MutateOptions = {}): Promise<api.Written & { value: T }> {
-    return inTurn(`${this.#session.board} ${key}`, options.signal, () => this.#mutate(key, change, options));
+    return this.#mutate(key, change, options, 1);
   }
 
-  async #mutate<T>(key: string, change: Change<T>, options: MutateOptions): Promise<api.Written & { value: T }> {
-    for (let attempts = 1; ; attempts++) {
+  /** A retry keeps its turn. If the call has gone ahead without one, the retry lines up again, or those in line would always beat it. */
+  #mutate<T>(key: string, change: Change<T>, options: MutateOptions, attempts: number): Promise<api.Written & { value: T }> {
+    return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
       const { entry, version } = await this.#read<T>(key, options);
       const [value, attachments] = [await change(entry?.value), entry?.attachments];
       try {
@@ -109,8 +110,9 @@ export class Board {
           throw new RaftboardError({ ...error.details, hint: CONTENDED });
         }
         await pause(Math.random() * backoff(attempts), options.signal);
+        return this.#mutate(key, change, options, attempts + 1);
       }
-    }
+    });
   }
 
   /** Ranks entries, inputs, results, messages and shared files by plain words. */

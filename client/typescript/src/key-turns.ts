@@ -10,7 +10,7 @@ interface Line {
   standstill: NodeJS.Timeout;
 }
 
-type Turn = { key: string; over: boolean };
+type Turn = { line: Line; over: boolean };
 
 const lines = new Map<string, Line>();
 const outerTurns = new AsyncLocalStorage<Turn[]>();
@@ -19,11 +19,11 @@ const outerTurns = new AsyncLocalStorage<Turn[]>();
 export async function inTurn<T>(key: string, signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> {
   signal?.throwIfAborted();
   const outer = outerTurns.getStore()?.filter((turn) => !turn.over) ?? [];
-  if (outer.some((turn) => turn.key === key)) return task(); // It would wait for its own caller.
   const existing = lines.get(key);
+  if (outer.some((turn) => turn.line === existing)) return task(); // Its caller has the turn.
   const line = existing ?? openLine(key);
   if (existing) await waitIn(line, signal);
-  const turn = { key, over: false };
+  const turn = { line, over: false };
   let answered = true;
   try {
     return await outerTurns.run([...outer, turn], task);

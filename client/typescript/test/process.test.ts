@@ -95,14 +95,18 @@ describe("one process", { concurrency: 12, timeout: 180_000 }, () => {
     t.diagnostic(`${errors.length} of 1,000 calls threw`);
   });
 
-  test("a mutate that hangs holds up others only for a while, and one that waits can be aborted", async () => {
+  test("a mutate that hangs delays the others but makes none fail, and one that waits can be aborted", async () => {
     const { board } = await freshBoard(node);
     const stop = new AbortController();
     void board.mutate("draft", never);
-    const [aborted, patient] = [board.mutate("draft", increment, { signal: stop.signal }), board.mutate("draft", increment)];
+    const aborted = board.mutate("draft", increment, { signal: stop.signal });
+    const patient = Array.from({ length: 24 }, async () => {
+      for (let i = 0; i < 5; i++) await board.mutate("draft", increment);
+    });
     stop.abort();
     await assert.rejects(aborted, { name: "AbortError" });
-    assert.equal((await patient).value, 1);
+    await Promise.all(patient);
+    assert.equal((await board.get("draft"))?.value, 120);
   });
 
   test("a nested mutate does not wait behind its caller", async () => {
