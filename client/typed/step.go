@@ -15,7 +15,8 @@ import (
 //
 // The result always passes through JSON, so every attempt sees the same. If that drops or changes a part of it, such as an
 // unexported field or an int in an any, a worker with WorkOptions.Strict parks the item, and another one warns.
-// A field with the tag json:"-" is left out without a warning.
+// A field with the tag json:"-" is left out without a warning. An unchanged answer from the SDK of OpenAI or Anthropic
+// is stored as the provider sent it, which its method RawJSON tells.
 func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
 	what := fmt.Sprintf("the result of the step %q", name)
 	stored, err := job.Lease.Step(ctx, name, func(context.Context) ([]byte, error) {
@@ -40,6 +41,9 @@ func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (
 
 // encodeStep returns both an encoding and an error if the value can be stored only in part.
 func encodeStep[T any](what string, value T) ([]byte, error) {
+	if text := roundtrip.Original(value); text != nil {
+		return text, nil
+	}
 	text, err := encode(what, value)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package typed_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log"
 	"strings"
@@ -39,6 +40,40 @@ func TestAStrictWorkerParksAfterOneRunWhatJSONDoesNotKeep(t *testing.T) {
 		} else if reason := a.Err.Error(); !strings.Contains(reason, "JSON") || !strings.Contains(reason, words) {
 			t.Errorf("%s has the reason %q", key, reason)
 		}
+	}
+}
+
+// toolCall is like a union in the SDKs of OpenAI and Anthropic, which cannot decode what encoding/json makes of it.
+type toolCall struct {
+	OfString string
+	raw      string
+}
+
+func (c *toolCall) RawJSON() string { return c.raw }
+
+func (c *toolCall) UnmarshalJSON(text []byte) error {
+	c.raw = string(text)
+	_ = json.Unmarshal(text, &c.OfString) // it may be another variant
+	return nil
+}
+
+func TestAModelsAnswerIsStoredAsItWasSentUnlessTheJobHasChangedIt(t *testing.T) {
+	t.Parallel()
+	ctx, board := t.Context(), boardtest.New(t)
+	answers := map[string]*toolCall{"claims/sent": {"a", `"a"`}, "claims/changed": {"b", `"a"`}, "claims/none": nil}
+	for key := range answers {
+		wantError(t, typed.Post(ctx, board, key, 0), nil)
+	}
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true, OnItem: func(a client.Attempt) {
+		if parked := a.Outcome == client.AttemptParked; parked != (a.Key == "claims/changed") {
+			t.Errorf("an attempt ended with %v", a)
+		}
+	}}
+	_ = typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[int]) (*toolCall, error) {
+		return typed.Step(ctx, job, "ask", func() (*toolCall, error) { return answers[job.Key], nil })
+	})
+	if got, err := typed.Get[toolCall](ctx, board, "claims/sent"); got.Value.OfString != "a" {
+		t.Errorf("got %v, %v", got, err)
 	}
 }
 

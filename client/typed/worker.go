@@ -107,7 +107,12 @@ func attempt[In, Out any](ctx context.Context, lease *client.Lease, strict bool,
 	return encodeResult(lease, value, strict)
 }
 
-func encodeResult(lease *client.Lease, value any, strict bool) ([]byte, error) {
+func encodeResult[T any](lease *client.Lease, value T, strict bool) ([]byte, error) {
+	if strict { // the readers of another worker's results may rely on the form that encoding/json gives them
+		if text := roundtrip.Original(value); text != nil {
+			return text, nil
+		}
+	}
 	text, err := encode("the result", value)
 	if err != nil {
 		return nil, client.Permanent(err)
