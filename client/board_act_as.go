@@ -23,6 +23,7 @@ func (b *Board) As(name string) *Board {
 // named returns the client for a name. A session belongs to one principal, so names cannot share one.
 func (c *Client) named(name string) *Client {
 	cfg := c.cfg
+	cfg.FindNodes = c.knownNodes // the configured nodes may be gone by now
 	// Any text must reach the node in a header and be judged there. An empty one would mean the default name.
 	quoted := strconv.QuoteToASCII(name)
 	cfg.As = cmp.Or(quoted[1:len(quoted)-1], quoted)

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"raftboard/internal/login/profile"
 	"raftboard/internal/network/egress"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/platform"
@@ -28,8 +29,8 @@ type Config struct {
 	// Endpoints are gRPC addresses of nodes, host:port, asked in this order. One is
 	// enough to start: answers name the leader, and a client in use asks for the members
 	// now and then, so it outlives the nodes named here. They stay the last resort, when
-	// no member answers; only a client that was idle while all of them were replaced
-	// depends on them. A DNS name that follows the nodes serves that too.
+	// no member answers. After its first call, a client stays connected even while it is idle,
+	// and so hears of new nodes.
 	Endpoints []string
 	// As is the name the client states to a server with --auth off, and whom an operator
 	// acts as where credentials are checked. User is who it is with --auth off if As is empty.
@@ -67,6 +68,14 @@ type Config struct {
 	// who checks only err cannot lose a write. The call still returns the Result, and the Error carries it.
 	// Set it in new programs. The comments of the methods describe outcomes as they are without it.
 	Strict bool
+	// OnMembers hears where the nodes are, at first and after each change. With it, the client connects within a second of
+	// Dial even if it makes no call. FindNodes is asked for such a list by Dial and when an endpoint fails, so that a program can
+	// keep the list for its next start or pass it to another process. A list without the client's ClusterID is ignored.
+	// Both may be nil, and must be quick and safe for concurrent use. ProfileConfig needs neither.
+	OnMembers func(Membership)
+	FindNodes func() Membership
+
+	login *profile.Profile // set by ProfileConfig
 }
 
 // DefaultConfig is a client of a node on this machine.
@@ -166,11 +175,13 @@ func Dial(cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	cfg.settleLogin()
 	c := newClient(cfg)
 	if err := c.open(); err != nil {
 		c.cancel()
 		return nil, err
 	}
+	c.followCluster()
 	return c, nil
 }
 

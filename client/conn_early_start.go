@@ -19,13 +19,16 @@ import (
 
 // transportCredentials start an endpoint's first connection early if the client has a token and shows no certificate.
 // A server refuses a certificate only after the handshake, and the outcome of a write sent by then would be unknown.
-func (c *Client) transportCredentials(failed func(error)) credentials.TransportCredentials {
-	if !c.tokens().given() {
-		return certs.Client(c.cfg.TLS, failed)
+func (e *endpoint) transportCredentials(failed func(error)) credentials.TransportCredentials {
+	if e.c.cfg.TLS == nil {
+		return certs.Client(nil, failed)
+	}
+	if !e.c.tokens().given() {
+		return certs.Client(e.tlsConfig, failed)
 	}
 	waits := new(atomic.Bool)
 	return earlyStart{certs.Client(func() (*tls.Config, error) {
-		config, err := c.cfg.TLS()
+		config, err := e.tlsConfig()
 		if err != nil {
 			return nil, err
 		}

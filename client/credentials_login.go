@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -20,6 +21,7 @@ import (
 // ProfileConfig returns the endpoints, authorities and token that `raftboard login` saved under a name. The name "" means
 // the profile of RAFTBOARD_PROFILE, or else the current one. Dial never reads a profile by itself.
 // A running client takes over a new login to the same cluster. After a logout or a login to another, it keeps what it has.
+// Unless you replace the endpoints or the token, it also saves the addresses of new nodes in the profile.
 func ProfileConfig(name string) (Config, error) {
 	store := profile.UserStore()
 	named := cmp.Or(name, strings.TrimSpace(os.Getenv(profile.Variable)))
@@ -42,7 +44,7 @@ func ProfileConfig(name string) (Config, error) {
 		return Config{}, fmt.Errorf("client: the profile %s: %w", name, err)
 	}
 	cfg := DefaultConfig()
-	cfg.Endpoints = p.Endpoints
+	cfg.Endpoints, cfg.login = slices.Clone(p.Endpoints), &p
 	if cfg.TLS, err = p.FollowTLS(files.Fresh("")); err == nil {
 		cfg.TokenFunc, err = p.FollowToken()
 	}
@@ -99,5 +101,5 @@ func (cl *Cluster) Membership(ctx context.Context, local bool) (Membership, erro
 	if err != nil {
 		return Membership{}, err
 	}
-	return Membership{ClusterID: members.ClusterId, Endpoints: memberAddresses(members)}, nil
+	return cl.c.routes.membershipOf(members), nil
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
+	"raftboard/internal/network/samecluster"
 	"raftboard/internal/network/transfer"
 	wirepb "raftboard/transport/pb"
 )
@@ -84,6 +85,9 @@ const receiveWindow = 512 << 10
 func newEndpoint(c *Client, addr string) (*endpoint, error) {
 	e := &endpoint{c: c, addr: addr, joining: newTurn()}
 	failed := func(err error, barred bool) {
+		if !e.configured {
+			err = samecluster.Explain(err)
+		}
 		e.mu.Lock()
 		e.dialed, e.barred = err, barred
 		e.mu.Unlock()
@@ -104,11 +108,13 @@ func (e *endpoint) newConn(meter *transfer.Meter, failed func(err error, barred 
 func (e *endpoint) dial(meter *transfer.Meter, failed func(err error, barred bool), opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	c, addr := e.c, e.addr
 	return grpc.NewClient("passthrough:///"+url.PathEscape(addr), append(opts, // an IPv6 zone has a %
-		grpc.WithTransportCredentials(meter.Under(c.transportCredentials(func(err error) { failed(err, true) }))),
+		grpc.WithTransportCredentials(meter.Under(e.transportCredentials(func(err error) { failed(err, true) }))),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			nc, err := c.cfg.Dialer(ctx, addr)
 			if err != nil {
 				failed(err, false)
+			} else if e.configured && leavesMachine(addr, nc) {
+				c.routes.elsewhere.Store(true)
 			}
 			return nc, err
 		}),

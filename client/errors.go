@@ -14,6 +14,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/errcode"
+	"raftboard/internal/login/profile"
 	"raftboard/internal/network/egress"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
@@ -222,6 +223,8 @@ func (r *router) unheard(proposed boardpb.Proposed, cause error, what string) *E
 	} else if advice := egress.Advice(r.dialErrors()); advice != "" && proposed == boardpb.Proposed_PROPOSED_NO {
 		e.Result.Hint = "nothing was done: " + advice
 		e.Result.Message = strings.ReplaceAll(e.Result.Message, " ("+advice+")", "") // a proxy's error has it for each node
+	} else if r.c.cfg.login != nil && r.dialErrors() != nil && proposed == boardpb.Proposed_PROPOSED_NO {
+		e.Result.Hint = "nothing was done: " + profile.MovedHint
 	}
 	return e
 }

@@ -28,6 +28,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/network/transfer": true, "raftboard/internal/worker/joblog": true, "raftboard/internal/worker/redraw": true, "raftboard/internal/fsm/logtail": true, "raftboard/internal/worker/secrets": true, "raftboard/internal/messages/recipient": true,
 		"raftboard/internal/worker/steps":    true,
 		"raftboard/internal/testing/planted": true} // of the fault tests: empty without their build tag
+	own["raftboard/internal/network/samecluster"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {

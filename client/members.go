@@ -21,7 +21,7 @@ import (
 // the leaders it met would one day know none that is left. So a client in use asks a node
 // that just spoke to it for the list of members, beside its calls: at first, after a change
 // of leader, after an endpoint failed, and every membersEvery. An idle one asks nothing.
-// From 0.5.0 on, nodes also announce each change on open sessions and watches.
+// From 0.5.0 on, nodes also announce each change on open sessions and watches, so an idle client keeps one open.
 const (
 	membersEvery   = 10 * time.Second
 	membersAgain   = time.Second      // at the earliest; later each time when no list comes,
@@ -97,6 +97,7 @@ func (r *router) takeAnnounced(from *endpoint, list *wirepb.MembersResponse) {
 		from.health.nodeID = list.NodeId
 	}
 	r.take(list)
+	r.stayConnected()
 }
 
 // take makes the members of a list the endpoints that are asked first. What was learned
@@ -109,13 +110,14 @@ func (r *router) take(resp *wirepb.MembersResponse) bool {
 		return false
 	}
 	l.cluster, l.applied = resp.ClusterId, resp.Applied
+	r.noteMembers(resp)
 	r.learn(resp.Leader)
 	for _, ep := range r.all {
 		ep.member = false
 	}
 	var missing []string
 	for _, m := range list {
-		if !r.mark(m) && usable(m.GrpcAddr) && !slices.Contains(missing, m.GrpcAddr) {
+		if !r.mark(m) && r.mayLearn(m.GrpcAddr) && !slices.Contains(missing, m.GrpcAddr) {
 			missing = append(missing, m.GrpcAddr)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"raftboard/internal/login/profile"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -16,6 +17,12 @@ import (
 type router struct {
 	c   *Client
 	far atomic.Bool // a connection has taken slowHandshake or longer
+
+	elsewhere      atomic.Bool           // a configured endpoint is on another machine
+	clusterID      atomic.Value          // a string: the cluster that learned endpoints must belong to
+	staying        sync.Once             // see stayConnected
+	membersChanged chan struct{}         // wakes tellMembers; nil without Config.OnMembers
+	saver          *profile.AddressSaver // nil without a saved login
 
 	mu      sync.Mutex
 	all     []*endpoint // members before the others; each as configured, then as learned
@@ -28,6 +35,9 @@ type router struct {
 	asked   int           // index of the last witness
 	awake   *endpoint     // the last witness that answered
 	elected chan struct{} // closed, and replaced, when a leader follows the known one
+
+	members  *wirepb.MembersResponse // the newest list that had other addresses
+	searched time.Time               // when Config.FindNodes was last asked
 }
 
 // health is what the router remembers of an endpoint; guarded by router.mu.
@@ -180,6 +190,7 @@ const (
 
 // failed notes that an endpoint was of no use, and what it said of the leader.
 func (r *router) failed(ep *endpoint, kind failureKind, cause error, leader *wirepb.Leader) {
+	r.findNodes()
 	first, most := 50*time.Millisecond, time.Second
 	if kind == failedSilent {
 		first, most = time.Second, 30*time.Second
@@ -227,7 +238,7 @@ func (r *router) learn(leader *wirepb.Leader) {
 	}
 	ep := r.find(leader.GrpcAddr, leader.NodeId)
 	if ep == nil {
-		if r.closed || !usable(leader.GrpcAddr) || !r.room() {
+		if r.closed || !r.mayLearn(leader.GrpcAddr) || !r.room() {
 			return
 		}
 		fresh, err := newEndpoint(r.c, leader.GrpcAddr)

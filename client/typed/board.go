@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/internal/login/nodesfile"
 	"raftboard/internal/login/profile"
 	"raftboard/transport/certs"
 )
@@ -30,6 +31,8 @@ type Board struct {
 //
 // RAFTBOARD_ENDPOINTS replaces the addresses. Connect refuses to mix a login with the variables of another
 // credential or authority, because a token could then reach the wrong cluster.
+//
+// The board follows the cluster when its nodes are replaced, and keeps the addresses of a saved login current.
 func Connect(ctx context.Context) (*Board, error) {
 	endpoints := strings.Fields(strings.ReplaceAll(variable("ENDPOINTS"), ",", " "))
 	cfg, err := findLogin(ctx, endpoints)
@@ -38,7 +41,9 @@ func Connect(ctx context.Context) (*Board, error) {
 	}
 	if len(endpoints) > 0 {
 		cfg.Endpoints = endpoints
+		nodesfile.Follow(&cfg)
 	}
+	cfg.OnMembers = func(client.Membership) {} // so that it follows the cluster even before its first call
 	if timeout := variable("TIMEOUT"); timeout != "" {
 		if cfg.Timeout, err = time.ParseDuration(timeout); err != nil {
 			return nil, fmt.Errorf("RAFTBOARD_TIMEOUT needs a duration such as 30s: %w", err)

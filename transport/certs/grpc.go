@@ -9,6 +9,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
+
+	"raftboard/internal/network/samecluster"
 )
 
 // client is what a gRPC connection is dialled with.
@@ -89,7 +91,7 @@ type server struct {
 func Server(files *Files, failed func(from net.Addr, err error)) credentials.TransportCredentials {
 	s := &server{TransportCredentials: insecure.NewCredentials(), files: files, failed: failed}
 	if files != nil {
-		s.TransportCredentials = credentials.NewTLS(files.ProxiedPort())
+		s.TransportCredentials = credentials.NewTLS(forOwnCluster(files.ProxiedPort()))
 	}
 	return s
 }
@@ -100,6 +102,9 @@ func (s *server) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, 
 			failed: func(err error) { s.failed(raw.RemoteAddr(), err) }})
 	}
 	conn, info, err := s.TransportCredentials.ServerHandshake(Look(raw, true, true))
+	if checked, is := raw.(*samecluster.Conn); is && checked.Refused {
+		err = samecluster.ErrOther
+	}
 	if err != nil {
 		if tells(err) {
 			s.failed(raw.RemoteAddr(), err)

@@ -49,7 +49,7 @@ func NewServer(w *wire.Wire, local *member.Local, auth callers, panics panicRepo
 		grpc.MaxRecvMsgSize(limits.MaxMessageBytes), grpc.MaxSendMsgSize(limits.MaxMessageBytes), grpc.MaxHeaderListSize(limits.MaxHeaderBytes),
 		grpc.StaticStreamWindowSize(limits.ReceiveWindow), grpc.StaticConnWindowSize(limits.ReceiveWindow),
 		grpc.InTapHandle(auth.AtTheDoor), grpc.MaxConcurrentStreams(maxStreams),
-		grpc.Creds(w.GrpcPort()), grpc.ForceServerCodecV2(watch.ReadyCodec{CodecV2: transfer.Codec{CodecV2: encoding.GetCodecV2("proto")}}),
+		grpc.Creds(w.GrpcPort(local.Identity)), grpc.ForceServerCodecV2(watch.ReadyCodec{CodecV2: transfer.Codec{CodecV2: encoding.GetCodecV2("proto")}}),
 		grpc.ChainUnaryInterceptor(s.recoverUnary, w.AdmitUnary),
 		grpc.ChainStreamInterceptor(s.recoverStream, w.AdmitStream, s.drainLibraryStreams),
 		grpc.ConnectionTimeout(limits.HandshakeTimeout), // even Stop waits for a silent connection, by default for two minutes

@@ -145,9 +145,9 @@ func (w *Wire) Trouble(what, addr string, err error) {
 }
 
 // GrpcPort is what the gRPC port answers with.
-func (w *Wire) GrpcPort() credentials.TransportCredentials {
+func (w *Wire) GrpcPort(identity func() (clusterID, clusterName string)) credentials.TransportCredentials {
 	refused := func(from net.Addr, err error) { w.Trouble("refused a connection to the gRPC port", from.String(), err) }
-	return bbrCredentials{certs.Server(w.Files, refused), w}
+	return bbrCredentials{clusterCredentials{certs.Server(w.Files, refused), identity}, w}
 }
 
 // toPeer is what the gRPC port of another node is dialled with.

@@ -40,17 +40,26 @@ func (rem *Remote) LearnName(ctx context.Context) error {
 
 // ConnectionEnv lets another process reach the same board under the same name. It spells out what the profile gave, and
 // turns profiles off, so that a later login or switch cannot send a worker's commands to another cluster.
-func (g *Globals) ConnectionEnv() []string {
+// The caller has called StartGuard.
+func (rem *Remote) ConnectionEnv(ctx context.Context) []string {
+	return rem.shared.Load().currentEnv(ctx, rem.g.identityEnv())
+}
+
+// QuickConnectionEnv waits for the nodes' URLs only if none is configured, because others may be waiting for the caller's lock.
+func (rem *Remote) QuickConnectionEnv(ctx context.Context) []string {
+	if shared := rem.shared.Load(); len(shared.urls.configured) > 0 {
+		return shared.handOut(rem.g.identityEnv())
+	}
+	return rem.ConnectionEnv(ctx)
+}
+
+func (g *Globals) identityEnv() []string {
 	as := cmp.Or(g.As, g.impliedName)
 	if as == "" && !g.HasCredential() { // HTTP does not know the system's user
 		as, _ = g.WhoAmI() // the connection has checked it
 	}
-	env := append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as, impliedNameVariable+"="+g.impliedName,
-		"RAFTBOARD_ENDPOINTS="+strings.Join(g.Endpoints, ","), profile.Variable+"="+profile.None, g.pinEnv())
-	if urls := g.ProfileURLs(); urls != "" && Getenv("RAFTBOARD_URL") == "" || g.HasStrayURL() {
-		env = append(env, "RAFTBOARD_URL="+urls)
-	}
-	return env
+	return append(append(os.Environ(), g.SecureEnv()...), "RAFTBOARD_BOARD="+g.Board, "RAFTBOARD_AS="+as, impliedNameVariable+"="+g.impliedName,
+		profile.Variable+"="+profile.None, g.pinEnv())
 }
 
 // HasStrayURL tells whether RAFTBOARD_URL cannot be meant for the profile in use, whose cluster has TLS.
@@ -58,23 +67,26 @@ func (g *Globals) HasStrayURL() bool {
 	return g.login.profile != nil && strings.Contains(strings.ToLower(Getenv("RAFTBOARD_URL")), "http://")
 }
 
-// ProfileURLs are those of the profile, with commas, if the command calls the profile's nodes.
-func (g *Globals) ProfileURLs() string {
+// profileURLs are those of the profile, with commas, if the command calls the profile's nodes.
+func (g *Globals) profileURLs() string {
 	if !g.login.endpoints {
 		return ""
 	}
 	return strings.Join(g.login.profile.URLs, ",")
 }
 
-// StartGuard starts the process that cleans up if this one is killed.
-func (con *Console) StartGuard() (guard *job.Guard, stop func(), err error) {
+// StartGuard starts the process that cleans up if this one is killed, and shares the nodes with it and with all children.
+func (rem *Remote) StartGuard(ctx context.Context) (guard *job.Guard, stop func(), err error) {
+	con, stopSharing := rem.console, rem.ShareNodes(ctx)
 	if con.g.HasStrayURL() {
 		con.Warn("warning: RAFTBOARD_URL has no TLS, so it is not for the cluster of the profile %s, and the command does not get it", con.g.login.profile.Name)
 	}
-	if guard, err = job.StartGuard(con.g.ConnectionEnv()); err != nil {
+	if guard, err = job.StartGuard(rem.shared.Load().handOut(rem.g.identityEnv())); err != nil {
+		stopSharing()
 		return nil, nil, fmt.Errorf("starting the process that guards the commands: %w", err)
 	}
 	return guard, func() {
+		defer stopSharing()
 		if err := guard.Close(); err != nil {
 			con.Warn("warning: the process that guards the commands ended early: %v", err)
 		}

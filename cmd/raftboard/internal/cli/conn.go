@@ -14,6 +14,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/login/profile"
 	"raftboard/internal/network/egress"
 	wirepb "raftboard/transport/pb"
 )
@@ -29,6 +30,11 @@ type Remote struct {
 	probe   atomic.Pointer[probe]
 
 	stopFollowing func() // see followMembers
+
+	members atomic.Pointer[client.Membership]    // what the client has last heard
+	saver   atomic.Pointer[profile.AddressSaver] // nil unless the profile follows the members
+	shared  atomic.Pointer[sharedNodes]          // nil until ShareNodes
+	outage  outageNotice
 }
 
 // NewRemote does not connect. The nodes will see version in the client's name.
@@ -120,6 +126,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	if rem.g.Loop != "" {
 		cfg.OnEnded = rem.console.warnEnded
 	}
+	rem.followCluster(&cfg)
 	return cfg, nil
 }
 
@@ -156,13 +163,16 @@ func (rem *Remote) roundTrip() time.Duration {
 
 // reach explains why no endpoint accepts a connection, or returns nil if one does.
 func (rem *Remote) reach(ctx context.Context) error {
-	endpoints := rem.g.Endpoints
+	endpoints := rem.knownEndpoints()
 	p := runProbe(ctx, rem.Dial, endpoints)
 	rem.probe.Store(p)
-	causes := p.causes
-	if causes == nil {
+	if p.causes == nil {
 		return nil
 	}
+	return rem.unreachable(endpoints, p.causes)
+}
+
+func (rem *Remote) unreachable(endpoints []string, causes []error) error {
 	var list []string
 	for i, err := range causes {
 		list = append(list, endpoints[i]+": "+cause(err))
@@ -172,7 +182,7 @@ func (rem *Remote) reach(ctx context.Context) error {
 	case rem.g.DataDir != "":
 		hint = "start the node of " + rem.g.DataDir + " (raftboard serve), or name another with --endpoints HOST:PORT"
 	case rem.g.login.endpoints:
-		hint = "start the nodes of this cluster again (raftboard serve); if they have all moved, run raftboard login with a new string"
+		hint = profile.MovedHint
 	case len(endpoints) > 1:
 		hint = "start the nodes of this cluster again (raftboard serve), or name others with --endpoints HOST:PORT (RAFTBOARD_ENDPOINTS)"
 	}
@@ -215,6 +225,7 @@ func (rem *Remote) Close() {
 		_ = rem.Conn.Close()
 		rem.Conn = nil
 	}
+	rem.outage.end()
 }
 
 // Board is the board of -b.

@@ -49,6 +49,9 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 			if len(args) == 0 {
 				patterns = []string{"**"}
 			}
+			if f.exec != "" {
+				defer a.remote.ShareNodes(ctx)()
+			}
 			shown, lastRev := uint64(0), uint64(0)
 			err := a.watchLoop(ctx, b, f, patterns, func(m client.Message) error {
 				e := m.Event
@@ -183,7 +186,7 @@ func (a *app) watched(ctx context.Context, f watchFlags, m client.Message) error
 			Version: entry.GetVersion()}
 	}
 	if f.exec != "" {
-		return execEvent(ctx, f.exec, o)
+		return a.execEvent(ctx, f.exec, o)
 	}
 	kind := "snapshot"
 	if e.GetKind() != boardpb.Kind_KIND_UNSPECIFIED {
@@ -243,8 +246,9 @@ func eventDetail(e *boardpb.Event) string {
 }
 
 // execEvent runs the command of --exec; its failure ends the watch.
-func execEvent(ctx context.Context, line string, o render.Object) error {
+func (a *app) execEvent(ctx context.Context, line string, o render.Object) error {
 	cmd := platform.Shell(ctx, line)
+	cmd.Env = a.remote.InheritedEnv(ctx)
 	cmd.Stdin = bytes.NewReader(append(render.AppendJSON(nil, o, true), '\n'))
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {

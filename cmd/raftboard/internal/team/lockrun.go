@@ -29,7 +29,7 @@ func (a *app) lockAndRun(ctx context.Context, paths []string, f lockFlags, argv 
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
-	guard, stopGuard, err := a.console.StartGuard()
+	guard, stopGuard, err := a.remote.StartGuard(ctx)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (a *app) runHolding(ctx context.Context, h *holding, guard *job.Guard, argv
 	defer end(nil)
 	go func() { end(h.keep(held)) }()
 
-	env := append(a.g.ConnectionEnv(), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest))
+	env := append(a.remote.QuickConnectionEnv(ctx), "RAFTBOARD_LOOP="+h.loop.ID(), "RAFTBOARD_LOCK_GENERATION="+cli.Num(h.newest))
 	if h.loop.ID() != cli.Getenv("RAFTBOARD_LOOP") { // the lease of an outer worker is not one of this loop
 		env = append(env, "RAFTBOARD_GENERATION=")
 	}

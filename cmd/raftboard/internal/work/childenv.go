@@ -1,7 +1,6 @@
 package work
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
@@ -20,7 +17,7 @@ import (
 
 // childEnv is the environment of a command that works under a lease. The prerequisites go into a
 // file, which cleanUp removes: 1,024 of them can exceed the 128 KiB that Linux allows a variable.
-func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, urls *nodeURLs, requireFinish, releaseParks bool) (env []string, cleanUp func(), err error) {
+func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, requireFinish, releaseParks bool) (env []string, cleanUp func(), err error) {
 	needs, cleanUp := os.DevNull, func() {}
 	if len(held.Needs()) > 0 {
 		if needs, err = writeNeeds(held.Needs()); err != nil {
@@ -29,30 +26,30 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, urls *nodeURLs, requi
 		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
 	}
 	handle := handleOf(held)
-	env = append(a.jobEnv(), "RAFTBOARD_LOOP="+handle.Loop, "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
+	env = append(a.jobEnv(held.Context()), "RAFTBOARD_LOOP="+handle.Loop, "RAFTBOARD_KEY="+held.Key(), "RAFTBOARD_LEASE="+handle.String(),
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", held.Depth()), "RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		"RAFTBOARD_TAKES_COMPLETION=true", // see job.LeaveCompletion; a job's Python client may be newer than its worker
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
 		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
 		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), warningsEnv(held), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
-	return urls.addTo(held.Context(), append(env, dirs.Env()...)), cleanUp, nil
+	return append(env, dirs.Env()...), cleanUp, nil
 }
 
 // batchEnv is the environment of a command that works on a batch. It empties the variables that describe one item,
 // because inherited ones would belong to the item of an outer worker.
-func (a *app) batchEnv(ctx context.Context, leases []*client.Lease, urls *nodeURLs) []string {
+func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 	shallowest := slices.MinFunc(leases, func(a, b *client.Lease) int { return a.Depth() - b.Depth() })
-	return urls.addTo(ctx, append(a.jobEnv(), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
+	return append(a.jobEnv(ctx), "RAFTBOARD_LOOP="+shallowest.Loop().ID(), "RAFTBOARD_KEY=", "RAFTBOARD_LEASE=",
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", shallowest.Depth()), "RAFTBOARD_BATCH_ITEM="+shallowest.Key(),
 		batchVariable+"="+listAttempts(leases), slotEnv(leases[0]),
 		"RAFTBOARD_GENERATION=", "RAFTBOARD_ATTEMPT=", "RAFTBOARD_NEEDS_FILE="+os.DevNull, "RAFTBOARD_REQUIRE_FINISH=false",
-		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", warningsVariable+"=", cli.ReleaseParksVariable+"=false"))
+		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", warningsVariable+"=", cli.ReleaseParksVariable+"=false")
 }
 
 // jobEnv keeps Python from holding back output, which a stopped job would lose. The user's own value comes later, and wins.
-func (a *app) jobEnv() []string {
-	return append([]string{"PYTHONUNBUFFERED=1"}, a.g.ConnectionEnv()...)
+func (a *app) jobEnv(ctx context.Context) []string {
+	return append([]string{"PYTHONUNBUFFERED=1"}, a.remote.ConnectionEnv(ctx)...)
 }
 
 const slotVariable = "RAFTBOARD_SLOT"
@@ -73,48 +70,4 @@ func writeNeeds(needs []*boardpb.Need) (path string, err error) {
 		return "", errors.Join(err, os.Remove(file.Name()))
 	}
 	return cli.FromRoot(file.Name()), nil
-}
-
-// urlsLast is how long a worker uses a list of URLs before it asks again, because it may outlive all of its first nodes.
-const urlsLast = 30 * time.Second
-
-// nodeURLs finds the value of RAFTBOARD_URL for the commands. A nil one leaves the variable as it is.
-type nodeURLs struct {
-	cluster *client.Cluster
-
-	mu    sync.Mutex
-	list  string
-	asked time.Time
-}
-
-// urlsToFind returns nil if the user has set the variable. But if --endpoints overrides
-// RAFTBOARD_ENDPOINTS, the inherited URLs belong to another cluster.
-func (a *app) urlsToFind() *nodeURLs {
-	inherited := strings.ReplaceAll(cli.Getenv("RAFTBOARD_ENDPOINTS"), " ", "")
-	if cli.Getenv("RAFTBOARD_URL") != "" && !a.g.HasStrayURL() && (inherited == "" || inherited == strings.Join(a.g.Endpoints, ",")) {
-		return nil
-	}
-	return &nodeURLs{cluster: a.remote.Conn.Cluster(), list: a.g.ProfileURLs()}
-}
-
-// addTo sets the variable in an environment. An inherited URL belongs to another cluster, so it must go even if none is found.
-func (u *nodeURLs) addTo(ctx context.Context, env []string) []string {
-	if u == nil {
-		return env
-	}
-	env = slices.DeleteFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "RAFTBOARD_URL=") })
-	if list := u.current(ctx); list != "" {
-		env = append(env, "RAFTBOARD_URL="+list)
-	}
-	return env
-}
-
-// current returns the URLs, separated by commas. It keeps the old ones if no node answers.
-func (u *nodeURLs) current(ctx context.Context) string {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if time.Since(u.asked) > urlsLast {
-		u.list, u.asked = cmp.Or(strings.Join(u.cluster.HTTPURLs(ctx), ","), u.list), time.Now()
-	}
-	return u.list
 }

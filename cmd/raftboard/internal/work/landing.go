@@ -36,7 +36,7 @@ the items that build on a dropped one wait until you retry that one, or give --a
 			case may.Force && !resume && !forget:
 				return exitcode.Usagef("add one of them", "--force goes with --resume or --forget")
 			}
-			guard, stopGuard, err := a.console.StartGuard()
+			guard, stopGuard, err := a.remote.StartGuard(ctx)
 			if err != nil {
 				return err
 			}

@@ -100,7 +100,7 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
-	guard, stopGuard, err := a.console.StartGuard()
+	guard, stopGuard, err := a.remote.StartGuard(ctx)
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if err := files.fetch(moving); err != nil {
 		return a.finishUnmoved(ctx, f, lease, err)
 	}
-	env, cleanUp, err := a.childEnv(lease, dirs, a.urlsToFind(), f.requireFinish, true)
+	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
 	if err == nil {
 		defer cleanUp()
 		cmd := exec.Command(argv[0], argv[1:]...)

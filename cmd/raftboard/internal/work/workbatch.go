@@ -113,7 +113,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	if len(keys) > 1 {
 		prefix = fmt.Sprintf("[%s +%d] ", keys[0], len(keys)-1)
 	}
-	env := append(w.batchEnv(running, leases, w.urls), dirs.Env()...)
+	env := append(w.batchEnv(running, leases), dirs.Env()...)
 	env = append(env, strictEnv(w.strict))
 	stopCounts := job.ForwardCounts(dirs.In(), leases[0])
 	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))

@@ -86,6 +86,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_AS, RAFTBOARD_SLOT           the worker's name, and which of its --jobs this is, from 0
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
+  RAFTBOARD_NODES_FILE                   a file with the nodes' current addresses, which clients read
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
   RAFTBOARD_IN, RAFTBOARD_OUT            the directories of this attempt's files, in TMPDIR
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
@@ -195,7 +196,6 @@ type workRun struct {
 	runner      *job.Runner
 	branch      *land.Branch // nil without --git
 	display     *workDisplay
-	urls        *nodeURLs
 	timeLimit   time.Duration
 	loopPerItem bool
 	strict      bool
@@ -210,7 +210,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
-	guard, stopGuard, err := a.console.StartGuard()
+	guard, stopGuard, err := a.remote.StartGuard(ctx)
 	if err != nil {
 		return err
 	}
@@ -224,7 +224,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
-	w := &workRun{app: a, runner: runner, display: display, urls: a.urlsToFind(), timeLimit: opts.TimeLimit,
+	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit,
 		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted}
 	defer sweepDirs()()
 	switch {
@@ -314,7 +314,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	if err := files.fetch(ctx); err != nil {
 		return done, err
 	}
-	env, cleanUp, err := w.childEnv(lease, dirs, w.urls, w.runner.RequireFinish, w.runner.RequireFinish)
+	env, cleanUp, err := w.childEnv(lease, dirs, w.runner.RequireFinish, w.runner.RequireFinish)
 	if err != nil {
 		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}

@@ -60,7 +60,7 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 		return nil, err
 	}
 	git.Board, git.Mask, git.ResumeHint = b, a.g.Mask, a.console.Hint("{landing-resume $branch}", git.Name)
-	git.OwnEnv = a.g.ConnectionEnv()
+	git.OwnEnv = a.remote.ConnectionEnv(ctx)
 	git.RedoHint = func(key string) string { return a.console.Hint("{retry-done $key}", key) }
 	git.WhyHint = func(key string) string { return a.console.Hint("{why $key}", key) }
 	return land.Open(ctx, git)

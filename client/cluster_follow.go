@@ -1,0 +1,93 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/login/profile"
+	wirepb "raftboard/transport/pb"
+)
+
+// followCluster starts what a new client does by itself about the cluster's nodes.
+func (c *Client) followCluster() {
+	r := c.routes
+	r.beginAtFoundNode()
+	if c.cfg.login != nil && c.cfg.login.FollowMembers {
+		r.saver = profile.NewAddressSaver(*c.cfg.login, c.memberEndpoints, c.Cluster().HTTPURLs)
+		c.start(func() { r.saver.Run(c.ctx) })
+	}
+	if c.cfg.OnMembers != nil {
+		r.membersChanged = make(chan struct{}, 1)
+		c.start(r.tellMembers)
+		r.stayConnected()
+	}
+}
+
+func (c *Client) memberEndpoints(ctx context.Context, local bool) ([]string, error) {
+	members, err := c.Cluster().Membership(ctx, local)
+	return members.Endpoints, err
+}
+
+// settleLogin forgets the saved login if the caller has replaced its endpoints or token. Otherwise the client also finds
+// the nodes that other programs have saved there.
+func (c *Config) settleLogin() {
+	login := c.login
+	if login == nil || !slices.Equal(c.Endpoints, login.Endpoints) || c.Token+c.TokenFile != "" {
+		c.login = nil
+	} else if c.FindNodes == nil {
+		c.FindNodes = func() Membership { return Membership{ClusterID: login.ClusterID, Endpoints: login.SavedEndpoints()} }
+	}
+}
+
+// noteMembers passes on a list that the router has taken, if it differs from the last. Called with r.mu held.
+func (r *router) noteMembers(list *wirepb.MembersResponse) {
+	r.clusterID.Store(list.ClusterId)
+	if list.Members[0].MaxLevel >= announcingLevel {
+		r.stayConnected()
+	}
+	sameAddresses := func(a, b *boardpb.Node) bool { return a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl }
+	if slices.EqualFunc(r.members.GetMembers(), list.Members, sameAddresses) {
+		return
+	}
+	r.members = list
+	r.saver.Heard()
+	select {
+	case r.membersChanged <- struct{}{}:
+	default:
+	}
+}
+
+func (r *router) tellMembers() {
+	for {
+		select {
+		case <-r.membersChanged:
+			r.c.cfg.OnMembers(r.knownMembers())
+		case <-r.c.ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *router) knownMembers() Membership {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.members == nil {
+		return Membership{}
+	}
+	return r.membershipOf(r.members)
+}
+
+func (r *router) membershipOf(list *wirepb.MembersResponse) Membership {
+	endpoints := slices.DeleteFunc(memberAddresses(list), func(addr string) bool { return !r.mayLearn(addr) })
+	return Membership{ClusterID: list.ClusterId, Endpoints: endpoints}
+}
+
+// knownNodes is Config.FindNodes for the clients of Board.As.
+func (c *Client) knownNodes() Membership {
+	known := c.routes.knownMembers()
+	if known.ClusterID == "" && c.cfg.FindNodes != nil {
+		return c.cfg.FindNodes()
+	}
+	return known
+}

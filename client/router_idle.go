@@ -1,0 +1,93 @@
+package client
+
+import (
+	"slices"
+	"time"
+)
+
+// The pauses before an idle client opens a session. A client in use has opened its own by then.
+const (
+	idleFirstPause = time.Second
+	idleLastPause  = 10 * time.Second
+)
+
+// announcingLevel is the highest feature level of 0.5.0, whose nodes were the first to announce their members.
+const announcingLevel = 5
+
+// stayConnected keeps a stream open from now on, so that an idle client hears of new nodes before the last old one is gone.
+func (r *router) stayConnected() {
+	r.staying.Do(func() { r.c.start(r.keepSession) })
+}
+
+// keepSession leaves the health of the endpoints alone, so that it never changes where a call goes.
+func (r *router) keepSession() {
+	var last *session
+	for misses := 0; r.c.rest(r.c.ctx, backoff(misses, idleFirstPause, idleLastPause)) == nil; {
+		s, busy := r.openStream()
+		if s == nil && busy {
+			continue
+		}
+		if s == nil && !last.staysRefused() {
+			s = r.openAnySession(misses)
+		}
+		if misses++; s == nil {
+			continue
+		}
+		select {
+		case <-s.done:
+		case <-r.c.ctx.Done():
+			return
+		}
+		if last = s; s.wasAnswered() {
+			misses = 0
+		}
+	}
+}
+
+// openStream returns an open session, or else tells whether a watch or a call is under way.
+func (r *router) openStream() (open *session, busy bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, ep := range r.all {
+		ep.mu.Lock()
+		if ep.current != nil && !ep.current.over() {
+			open = ep.current
+		}
+		busy = busy || ep.open > 0
+		ep.mu.Unlock()
+	}
+	return open, busy
+}
+
+// openAnySession begins at the leader, which calls will want too. After each miss it begins one endpoint further on,
+// because a node may take a session and then end it.
+func (r *router) openAnySession(misses int) *session {
+	r.findNodes()
+	r.mu.Lock()
+	all, first := slices.Clone(r.all), r.home
+	if r.leader != nil {
+		first = max(0, slices.Index(all, r.leader))
+	}
+	r.mu.Unlock()
+	for i := range all {
+		if s, err := all[(first+misses+i)%len(all)].session(r.c.ctx, connectTimeout); err == nil {
+			return s
+		}
+	}
+	return nil
+}
+
+func (s *session) wasAnswered() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.heard
+}
+
+// staysRefused keeps an idle client from showing a revoked token to the nodes again and again.
+func (s *session) staysRefused() bool {
+	if s == nil {
+		return false
+	}
+	refused := s.refused(s.cause())
+	return refused != nil && !s.ep.c.tokens().replaced(s.token, refused)
+}

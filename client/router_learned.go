@@ -1,0 +1,81 @@
+package client
+
+import (
+	"cmp"
+	"crypto/tls"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"raftboard/internal/login/profile"
+	"raftboard/internal/network/samecluster"
+)
+
+// findAgain bounds how often Config.FindNodes is asked while endpoints fail.
+const findAgain = 100 * time.Millisecond
+
+// findNodes adds the endpoints that Config.FindNodes knows, and returns the first of them, or nil.
+func (r *router) findNodes() (first *endpoint) {
+	r.mu.Lock()
+	due := r.c.cfg.FindNodes != nil && time.Since(r.searched) >= findAgain
+	if due {
+		r.searched = time.Now()
+	}
+	r.mu.Unlock()
+	if !due {
+		return nil
+	}
+	found := r.c.cfg.FindNodes()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed || found.ClusterID == "" || r.list.cluster != "" && r.list.cluster != found.ClusterID {
+		return nil
+	}
+	r.clusterID.Store(found.ClusterID)
+	for _, addr := range found.Endpoints {
+		if r.find(addr, "") == nil && usable(addr) && r.room() {
+			if ep, err := newEndpoint(r.c, addr); err == nil {
+				r.all = append(r.all, ep)
+			}
+		}
+		first = cmp.Or(first, r.find(addr, ""))
+	}
+	return first
+}
+
+// beginAtFoundNode spares a new client the wait for configured nodes that are long gone.
+func (r *router) beginAtFoundNode() {
+	first := r.findNodes()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.home = max(0, slices.Index(r.all, first))
+}
+
+// mayLearn refuses a loopback address of another machine, which means something else on this one.
+func (r *router) mayLearn(addr string) bool {
+	foreignLoopback := profile.IsLoopback(addr) && r.elsewhere.Load() && !slices.ContainsFunc(r.c.cfg.Endpoints, profile.IsLoopback)
+	return usable(addr) && !foreignLoopback
+}
+
+// leavesMachine looks at the connection, because a host name may stand for this machine.
+func leavesMachine(addr string, conn net.Conn) bool {
+	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
+	local, _ := conn.LocalAddr().(*net.TCPAddr)
+	if remote == nil || local == nil || profile.IsLoopback(addr) {
+		return false
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	throughProxy := port != strconv.Itoa(remote.Port)
+	return throughProxy || !remote.IP.IsLoopback() && !remote.IP.Equal(local.IP)
+}
+
+// tlsConfig is Config.TLS, but a learned endpoint must be of the client's cluster. A configured one need not be, because
+// a recovery changes the cluster's ID.
+func (e *endpoint) tlsConfig() (*tls.Config, error) {
+	config, err := e.c.cfg.TLS()
+	if id, _ := e.c.routes.clusterID.Load().(string); err == nil && !e.configured && id != "" {
+		config = samecluster.Demand(config, id)
+	}
+	return config, err
+}

@@ -1,0 +1,190 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftboard/client"
+	"raftboard/internal/login/nodesfile"
+	"raftboard/internal/login/profile"
+)
+
+// urlsLast is how long a list of URLs is used before the nodes are asked again, because one of them may have gone down.
+const urlsLast = 30 * time.Second
+
+// sharedNodes tells children where the nodes are: new ones in their variables, and running ones in a file.
+type sharedNodes struct {
+	rem     *Remote
+	cluster *client.Cluster
+	path    string
+	userURL string // RAFTBOARD_URL, if the user has set it for this cluster
+	wake    chan struct{}
+	doubted atomic.Bool // the nodes may have changed since they were asked for their URLs
+
+	asking sync.Mutex
+	asked  time.Time
+
+	mu              sync.Mutex
+	endpoints, urls addresses
+	sharesURLs      bool // false if userURL is that of a proxy
+	file, written   nodesfile.Nodes
+	warned, closed  bool
+}
+
+// ShareNodes keeps the addresses for children current until stop is called. The caller has connected.
+func (rem *Remote) ShareNodes(ctx context.Context) (stop func()) {
+	s := newSharedNodes(rem)
+	rem.shared.Store(s)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // children go on working after an interruption
+	var running sync.WaitGroup
+	running.Go(func() { s.keepCurrent(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+		s.update(func() { s.closed = true })
+		_ = os.Remove(s.path) // a child may have removed it
+	}
+}
+
+func newSharedNodes(rem *Remote) *sharedNodes {
+	g := rem.g
+	s := &sharedNodes{rem: rem, cluster: rem.Conn.Cluster(), wake: make(chan struct{}, 1),
+		path: FromRoot(filepath.Join(os.TempDir(), "raftboard-nodes-"+rand.Text()+".json"))}
+	// If --endpoints overrides RAFTBOARD_ENDPOINTS, the inherited URLs belong to another cluster.
+	if !g.HasStrayURL() && (Getenv("RAFTBOARD_ENDPOINTS") == "" || g.inheritsEndpoints()) {
+		s.userURL = Getenv("RAFTBOARD_URL")
+	}
+	s.endpoints = addresses{configured: g.Endpoints}
+	s.urls = addresses{configured: splitList(cmp.Or(s.userURL, g.profileURLs())), direct: s.userURL == ""}
+	s.file.Configured = g.Endpoints
+	if outer, nested := nodesfile.Inherited(g.Endpoints); nested {
+		s.file.Configured, s.file.ClusterID = outer.Configured, outer.ClusterID
+		s.endpoints.found = outer.Endpoints
+		s.sharesURLs = len(outer.URLs) > 0 && slices.Contains(outer.InheritedURLs, s.userURL)
+	}
+	return s
+}
+
+func (g *Globals) inheritsEndpoints() bool {
+	return slices.Equal(splitList(Getenv("RAFTBOARD_ENDPOINTS")), g.Endpoints)
+}
+
+// keepCurrent also brings back a file that a cleaner of the temporary directory has removed.
+func (s *sharedNodes) keepCurrent(ctx context.Context) {
+	for ctx.Err() == nil {
+		s.findURLs(ctx)
+		select {
+		case <-s.wake:
+		case <-time.After(urlsLast):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// membersChanged and doubtURLs do nothing in a command without children.
+func (s *sharedNodes) membersChanged() {
+	if s == nil {
+		return
+	}
+	s.update(func() {})
+	s.doubtURLs()
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (s *sharedNodes) doubtURLs() {
+	if s != nil {
+		s.doubted.Store(true)
+	}
+}
+
+func (s *sharedNodes) findURLs(ctx context.Context) {
+	s.asking.Lock()
+	defer s.asking.Unlock()
+	if !s.doubted.Swap(false) && time.Since(s.asked) < urlsLast {
+		return
+	}
+	found := s.cluster.HTTPURLs(ctx)
+	if ctx.Err() != nil { // the search was cut short
+		s.doubtURLs()
+		return
+	}
+	s.asked = time.Now()
+	s.update(func() {
+		s.urls.take(found)
+		s.sharesURLs = s.sharesURLs || s.urls.direct || sharePort(s.urls.configured, found)
+	})
+}
+
+// update makes a change, and writes the file if that is out of date.
+func (s *sharedNodes) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	members := s.rem.knownMembers()
+	s.endpoints.take(members.Endpoints)
+	change()
+	s.file.ClusterID = cmp.Or(members.ClusterID, s.file.ClusterID)
+	s.file.Endpoints = profile.Behind(s.endpoints.current(), s.endpoints.found)
+	if s.sharesURLs {
+		s.file.URLs = s.urls.found
+	}
+	if _, missing := os.Stat(s.path); s.closed || missing == nil && reflect.DeepEqual(s.file, s.written) {
+		return
+	}
+	err := s.file.Write(s.path)
+	if err == nil {
+		s.written = s.file
+	} else if !s.warned {
+		s.rem.console.Warn("warning: running commands will not hear of new nodes; set TMPDIR to a directory that you can write: %v", err)
+	}
+	s.warned = err != nil
+}
+
+// handOut puts the current addresses into an environment, and notes them in the file.
+func (s *sharedNodes) handOut(env []string) []string {
+	var endpoints, urls string
+	s.update(func() {
+		endpoints, urls = strings.Join(s.endpoints.current(), ","), strings.Join(s.urls.current(), ",")
+		// A script may use the user's value as a single URL, so it stays as it is for as long as it leads somewhere.
+		if s.userURL != "" && (!s.urls.direct || len(s.urls.stillValid()) > 0) {
+			urls = s.userURL
+		}
+		s.file.InheritedEndpoints = profile.Behind(s.file.InheritedEndpoints, []string{endpoints})
+		if urls != "" {
+			s.file.InheritedURLs = profile.Behind(s.file.InheritedURLs, []string{urls})
+		}
+	})
+	env = slices.DeleteFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "RAFTBOARD_URL=") })
+	if urls != "" {
+		env = append(env, "RAFTBOARD_URL="+urls)
+	}
+	return append(env, "RAFTBOARD_ENDPOINTS="+endpoints, nodesfile.Variable+"="+s.path)
+}
+
+// currentEnv is handOut after a look for nodes that are new or down. A user who has given the URL need not wait for that.
+func (s *sharedNodes) currentEnv(ctx context.Context, env []string) []string {
+	if s.userURL == "" {
+		s.findURLs(ctx)
+	}
+	return s.handOut(env)
+}
+
+// InheritedEnv is for a child that gets this process's variables and not its flags. Only addresses from those variables are
+// brought up to date, because a child that uses a profile finds the new ones there. The caller has called ShareNodes.
+func (rem *Remote) InheritedEnv(ctx context.Context) []string {
+	if !rem.g.inheritsEndpoints() {
+		return os.Environ()
+	}
+	return rem.shared.Load().currentEnv(ctx, os.Environ())
+}

@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/login/nodesfile"
+	"raftboard/internal/login/profile"
+)
+
+// followCluster lets the client find the nodes that its worker or its profile knows, and passes on what it learns itself.
+func (rem *Remote) followCluster(cfg *client.Config) {
+	if p := rem.g.login.profile; rem.g.login.endpoints {
+		cfg.FindNodes = func() client.Membership {
+			return client.Membership{ClusterID: p.ClusterID, Endpoints: p.SavedEndpoints()}
+		}
+	} else {
+		nodesfile.Follow(cfg)
+	}
+	cfg.OnMembers = func(members client.Membership) {
+		rem.members.Store(&members)
+		rem.saver.Load().Heard()
+		rem.shared.Load().membersChanged()
+	}
+	verbose := cfg.OnState
+	cfg.OnState = func(state client.State) {
+		if verbose != nil {
+			verbose(state)
+		}
+		if state.Kind == client.StateConnected {
+			rem.outage.end()
+			return
+		}
+		rem.shared.Load().doubtURLs()
+		rem.outage.begin(rem.explainOutage)
+	}
+}
+
+func (rem *Remote) knownMembers() client.Membership {
+	if members := rem.members.Load(); members != nil {
+		return *members
+	}
+	return client.Membership{}
+}
+
+// knownEndpoints begins with the one that the client tries first.
+func (rem *Remote) knownEndpoints() []string {
+	inherited, _ := nodesfile.Inherited(rem.g.Endpoints)
+	return profile.Behind(profile.Behind(inherited.Endpoints, rem.g.Endpoints), rem.knownMembers().Endpoints)
+}
+
+// explainOutage says why a command still waits, if that is because it can reach no node.
+func (rem *Remote) explainOutage(ctx context.Context) (explained bool) {
+	endpoints := rem.knownEndpoints()
+	p := runProbe(ctx, rem.Dial, endpoints)
+	defer p.stop()
+	if p.causes == nil || ctx.Err() != nil {
+		return false
+	}
+	err := rem.unreachable(endpoints, p.causes)
+	_, next := exitcode.Explain(err)
+	rem.console.Warn("warning: waiting, because %v; %s", err, next)
+	return true
+}
+
+// outageNotice explains a lost connection once. It first lets the commands that do not wait fail with their own error.
+type outageNotice struct {
+	mu     sync.Mutex
+	cancel func() // nil unless a notice is due or was given
+}
+
+func (n *outageNotice) begin(explain func(context.Context) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.cancel != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	timer := time.AfterFunc(noLeader+time.Second, func() {
+		if !explain(ctx) && ctx.Err() == nil {
+			n.end()
+		}
+	})
+	n.cancel = func() {
+		timer.Stop()
+		cancel()
+	}
+}
+
+func (n *outageNotice) end() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.cancel != nil {
+		n.cancel()
+		n.cancel = nil
+	}
+}

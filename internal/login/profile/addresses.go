@@ -1,0 +1,137 @@
+package profile
+
+import (
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// MovedHint is the next step when no address of a saved login answers.
+const MovedHint = "start the nodes of this cluster again (raftboard serve); if they have all moved, run raftboard login with a new string"
+
+const (
+	followWithin = 3 * time.Second  // bounds each step of a look at the members, and so what a short command waits for it
+	followEvery  = time.Minute      // nodes before 0.5.0 announce no changes
+	urlsAgain    = 10 * time.Minute // the longest pause before a node that gave no URL is asked again
+)
+
+// SavedEndpoints reads the endpoints again. It returns none if the profile is gone, or now belongs to another cluster.
+func (p Profile) SavedEndpoints() []string {
+	now, _ := p.reread()
+	return now.Endpoints
+}
+
+func (p Profile) reread() (now Profile, same bool) {
+	now = Profile{Name: p.Name, Dir: p.Dir}
+	if now.readSettings() != nil || now.ClusterID != p.ClusterID {
+		return Profile{}, false
+	}
+	return now, true
+}
+
+// AddressSaver keeps the addresses in a profile current, so that it outlives the machines that it was made with.
+type AddressSaver struct {
+	used      Profile
+	endpoints func(ctx context.Context, local bool) ([]string, error)
+	urls      func(context.Context) []string
+
+	wake  chan struct{}
+	heard atomic.Int64 // counts the different lists of members
+	saved int64        // up to which of them the profile is current; the first list is no change
+	looked bool // Save has had an answer
+}
+
+// NewAddressSaver takes the calls that ask the cluster for its endpoints and its URLs.
+func NewAddressSaver(used Profile, endpoints func(ctx context.Context, local bool) ([]string, error), urls func(context.Context) []string) *AddressSaver {
+	return &AddressSaver{used: used, endpoints: endpoints, urls: urls, wake: make(chan struct{}, 1), saved: 1}
+}
+
+// Heard tells Run of the first list of members, or of a changed one. It does not wait, and does nothing on a nil saver.
+func (s *AddressSaver) Heard() {
+	if s == nil {
+		return
+	}
+	s.heard.Add(1)
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run saves after each call of Heard, and from then on now and then, until ctx ends.
+func (s *AddressSaver) Run(ctx context.Context) {
+	var again <-chan time.Time
+	for retry := time.Second; ; {
+		select {
+		case <-s.wake:
+			if s.looked && s.heard.Load() <= s.saved { // a short command has asked already
+				again = time.After(followEvery)
+				continue
+			}
+		case <-again:
+		case <-ctx.Done():
+			return
+		}
+		if s.Save(ctx) {
+			again, retry = time.After(followEvery), time.Second
+		} else { // a change of members often comes with an election
+			again, retry = time.After(retry), min(2*retry, followEvery)
+		}
+	}
+}
+
+// Save looks at the members once, and reports whether that is settled. It must not be called beside Run.
+func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
+	caller := ctx
+	ctx, cancel := context.WithTimeout(ctx, 3*followWithin)
+	defer cancel()
+	step := time.AfterFunc(followWithin, cancel)
+	defer step.Stop()
+	heard := max(s.heard.Load(), s.saved)
+	endpoints, err := s.endpoints(ctx, true)
+	if err != nil {
+		return false
+	}
+	s.looked = true
+	p, same := s.used.reread() // another command may have written it since
+	// A node that is still joining soon has a URL, but one that is down costs a second each time. So the pauses double.
+	lacksURLs := len(p.URLs) < len(endpoints) && p.Age() > min(time.Since(p.Changed)/2, urlsAgain)
+	outdated := heard > s.saved || lacksURLs || !slices.Equal(Behind(endpoints, p.Fixed), p.Endpoints)
+	if !same || !outdated || !p.Writable() {
+		return true
+	}
+	step.Reset(followWithin)
+	// One node's list may be out of date, as that of a removed node is.
+	if endpoints, err = s.endpoints(ctx, false); err != nil || len(endpoints) == 0 {
+		return false
+	}
+	step.Reset(followWithin)
+	urls := s.urls(ctx)
+	if len(urls) < len(endpoints) { // a member that is down keeps its URL
+		urls = Behind(urls, urlsOnHosts(p.URLs, endpoints))
+	}
+	// A search that the program's end has cut short lacks URLs.
+	if caller.Err() != nil || p.Readdress(Behind(endpoints, p.Fixed), urls) != nil {
+		return false
+	}
+	s.saved = heard
+	return true
+}
+
+// Behind puts the addresses that stay behind those that were found, and repeats none.
+func Behind(found, fixed []string) []string {
+	return slices.Concat(found, slices.DeleteFunc(slices.Clone(fixed), func(addr string) bool { return slices.Contains(found, addr) }))
+}
+
+func urlsOnHosts(urls, endpoints []string) []string {
+	return slices.DeleteFunc(slices.Clone(urls), func(text string) bool {
+		u, err := url.Parse(text)
+		return err != nil || !slices.ContainsFunc(endpoints, func(addr string) bool {
+			host, _, _ := net.SplitHostPort(addr)
+			return host == u.Hostname()
+		})
+	})
+}
