@@ -11,7 +11,7 @@ import (
 
 // WithOnWait makes a claim call notify before it begins to wait, with the answer that says what is in
 // its way. The context is for one wait: a claim that is repeated with it, for example in a new loop,
-// continues that wait and does not call notify again.
+// continues that wait and does not call notify again. [Loop.Step] calls it too, with the first refusal that it waits out.
 func WithOnWait(ctx context.Context, notify func(inTheWay *boardpb.Result)) context.Context {
 	return context.WithValue(ctx, waitKey, &awaited{notify: notify})
 }

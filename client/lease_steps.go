@@ -206,6 +206,8 @@ func (s jobStep) insist(ctx context.Context, call func() error) error {
 		}
 		if w != nil {
 			w.report(err)
+		} else if s.lease == nil {
+			awaitedIn(ctx).begin(resultOf(err))
 		}
 		if n == 0 && errors.Is(err, ErrLimitBoardBytes) {
 			_, _ = s.loop.b.Report(ctx, &boardpb.AttemptReport{Key: s.ref.Key, Generation: s.ref.Generation,

@@ -61,6 +61,9 @@ If the job fails, its steps in the background have a minute to finish.`,
 			if err != nil {
 				return err
 			}
+			ctx = client.WithOnWait(ctx, func(refusal *boardpb.Result) {
+				a.console.Warn("the step %s waits: %s", args[0], refusal.GetMessage())
+			})
 			return a.step(ctx, held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
 		}})
 	return c
