@@ -19,7 +19,6 @@ import (
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
 	"raftboard/internal/errors/partway"
-	"raftboard/internal/login/nodesfile"
 	"raftboard/internal/system/release"
 )
 
@@ -98,7 +97,6 @@ func endOnHangup(cmd *cobra.Command, end context.CancelFunc) {
 // It frees the items only after it has killed their commands. If no node answers, the leases run out instead.
 func guardMain() int {
 	defer job.SweepDirs()
-	defer func() { _ = os.Remove(os.Getenv(nodesfile.Variable)) }() // the worker may have failed to write it
 	for _, loop := range job.RunGuard(os.Stdin) {
 		err := run(context.Background(), []string{"loop", "close", loop, "--abandoned"})
 		if err != nil { // feature level 1 has only the plain close

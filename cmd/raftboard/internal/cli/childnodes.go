@@ -3,9 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,6 +12,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/internal/login/nodesfile"
 	"raftboard/internal/login/profile"
 )
@@ -25,7 +24,7 @@ const urlsLast = 30 * time.Second
 type sharedNodes struct {
 	rem     *Remote
 	cluster *client.Cluster
-	path    string
+	dir     *job.NodesDir
 	userURL string // RAFTBOARD_URL, if the user has set it for this cluster
 	wake    chan struct{}
 	doubted atomic.Bool // the nodes may have changed since they were asked for their URLs
@@ -51,14 +50,13 @@ func (rem *Remote) ShareNodes(ctx context.Context) (stop func()) {
 		cancel()
 		running.Wait()
 		s.update(func() { s.closed = true })
-		_ = os.Remove(s.path) // a child may have removed it
+		s.dir.Remove()
 	}
 }
 
 func newSharedNodes(rem *Remote) *sharedNodes {
 	g := rem.g
-	s := &sharedNodes{rem: rem, cluster: rem.Conn.Cluster(), wake: make(chan struct{}, 1),
-		path: FromRoot(filepath.Join(os.TempDir(), "raftboard-nodes-"+rand.Text()+".json"))}
+	s := &sharedNodes{rem: rem, cluster: rem.Conn.Cluster(), wake: make(chan struct{}, 1), dir: job.NewNodesDir(FromRoot(os.TempDir()))}
 	// If --endpoints overrides RAFTBOARD_ENDPOINTS, the inherited URLs belong to another cluster.
 	if !g.HasStrayURL() && (Getenv("RAFTBOARD_ENDPOINTS") == "" || g.inheritsEndpoints()) {
 		s.userURL = Getenv("RAFTBOARD_URL")
@@ -139,10 +137,10 @@ func (s *sharedNodes) update(change func()) {
 	if s.sharesURLs {
 		s.file.URLs = s.urls.found
 	}
-	if _, missing := os.Stat(s.path); s.closed || missing == nil && reflect.DeepEqual(s.file, s.written) {
+	if _, missing := os.Stat(s.dir.File()); s.closed || missing == nil && reflect.DeepEqual(s.file, s.written) {
 		return
 	}
-	err := s.file.Write(s.path)
+	err := cmp.Or(s.dir.Make(), s.file.Write(s.dir.File()))
 	if err == nil {
 		s.written = s.file
 	} else if !s.warned {
@@ -169,7 +167,7 @@ func (s *sharedNodes) handOut(env []string) []string {
 	if urls != "" {
 		env = append(env, "RAFTBOARD_URL="+urls)
 	}
-	return append(env, "RAFTBOARD_ENDPOINTS="+endpoints, nodesfile.Variable+"="+s.path)
+	return append(env, "RAFTBOARD_ENDPOINTS="+endpoints, nodesfile.Variable+"="+s.dir.File())
 }
 
 // currentEnv is handOut after a look for nodes that are new or down. A user who has given the URL need not wait for that.

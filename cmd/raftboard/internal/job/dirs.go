@@ -80,9 +80,10 @@ func (d *Dirs) Remove() error {
 // What it cannot remove stays for the next sweep.
 func SweepDirs() {
 	entries, _ := os.ReadDir(os.TempDir()) // a worker needs none for items without files
-	prefix := dirsPrefix()
+	prefix, ofNodes := dirsPrefix(), nodesPrefix()
 	for _, entry := range entries {
 		rest, ours := strings.CutPrefix(entry.Name(), prefix)
+		ours = ours || strings.HasPrefix(entry.Name(), ofNodes)
 		top := filepath.Join(os.TempDir(), entry.Name())
 		if !ours || !entry.IsDir() || platform.IsEmptyDir(top) { // an empty one is about to be locked
 			continue

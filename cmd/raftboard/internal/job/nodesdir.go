@@ -1,0 +1,42 @@
+package job
+
+import (
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// NodesDir holds the file with the nodes' addresses. SweepDirs removes it if its process was killed.
+type NodesDir struct {
+	path string
+	lock *os.File // as in Dirs
+}
+
+func nodesPrefix() string { return strings.Replace(dirsPrefix(), "-files-", "-nodes-", 1) }
+
+// NewNodesDir only chooses the name within the temporary directory.
+func NewNodesDir(temp string) *NodesDir {
+	return &NodesDir{path: filepath.Join(temp, nodesPrefix()+rand.Text())}
+}
+
+// File is the path of the file.
+func (d *NodesDir) File() string { return filepath.Join(d.path, "nodes.json") }
+
+// Make creates the directory unless it exists.
+func (d *NodesDir) Make() error {
+	err := os.Mkdir(d.path, 0o700)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err == nil {
+		_ = d.lock.Close()          // of a directory that somebody has removed
+		d.lock, _ = lockDir(d.path) // where there are no locks, other workers do not sweep
+	}
+	return err
+}
+
+// Remove leaves what it cannot delete to the next sweep.
+func (d *NodesDir) Remove() { _ = (&Dirs{top: d.path, lock: d.lock}).Remove() }
