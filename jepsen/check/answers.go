@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobsteps"
 	"raftboard/jepsen/internal/paidwork"
 )
 
@@ -23,7 +24,8 @@ func Answers(ops []history.Op, a *Order) (found []Finding) { return answers(ops,
 func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 	first, again := identities(a)
 	for i := range ops {
-		if op := &ops[i]; !op.Kind.Reads() {
+		// A step sends no command, one or several, so judgeSteps finds them by their values.
+		if op := &ops[i]; !op.Kind.Reads() && op.Kind != jobsteps.Step {
 			found = append(found, answer(op, a, first, overHTTP)...)
 		}
 	}
@@ -45,6 +47,9 @@ func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP
 		}
 		if overHTTP && gatewayStep(op, r.Command) {
 			continue
+		}
+		if r.Command.GetReport() != nil && op.Kind != paidwork.Report {
+			continue // the call that ends an attempt also sends the rest of its log
 		}
 		attempts[identityOf(r)] = true
 		if r.OK() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobsteps"
 )
 
 // Demanded is what a run must have met to be worth a verdict (G7), by its workload and its
@@ -69,6 +70,9 @@ func Demanded(run history.Run) Demand {
 	case "triggers":
 		d.Kinds = []history.Kind{history.Append, history.Txn, history.AddTrigger}
 		d.States = []State{FiredAtOnce, FiredExisting, RefusedTxn, UnmatchedWrite, CitedCause}
+	case "steps":
+		d.Kinds = []history.Kind{history.ClaimNext, jobsteps.Step, history.Complete}
+		d.States = []State{jobsteps.ResumedAfterExpiry, jobsteps.RanAfterForgetting, jobsteps.Fenced, jobsteps.ResumedResult}
 	}
 	for _, nemesis := range strings.Split(run.Nemesis, ",") {
 		d.Faults = append(d.Faults, faultsOf(nemesis))

@@ -32,6 +32,7 @@
 //	Inboxes    each message reaches its inboxes once and in order (U7)
 //	Locks      locks on paths, with a second notion of which paths overlap (K1 to K6)
 //	Triggers   one item for each matching write, and no other (P1 to P5)
+//	judgeSteps a job gets exactly the steps that its item has (J1 to J4)
 //	Sometimes  what the run really met (G7)
 //	Harness    the harness recorded everything, by the clock of the nodes (G7)
 //

@@ -215,6 +215,10 @@ func (acc *account) done(c *boardpb.Command, op any, r *boardpb.Result) {
 		acc.cancel(c.Board, o.CancelItems)
 	case *boardpb.Command_RetryItems:
 		acc.retry(c.Board, o.RetryItems)
+	case *boardpb.Command_StoreSteps:
+		if w := acc.guarded(c, o.StoreSteps.Key, o.StoreSteps.Generation, "J2", "step"); w != nil {
+			acc.renew(w, nil)
+		}
 	case *boardpb.Command_EditItems:
 		acc.edit(c.Board, o.EditItems)
 	case *boardpb.Command_BoardDelete:

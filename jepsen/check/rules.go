@@ -11,8 +11,10 @@ type Rule struct {
 // Rules lists all codes. The letter is a subject: G the nodes and the run as a whole, D digests,
 // R registers and single answers, S repeats, A appended lists, T transactions, L leases, Q
 // queued work, F feeds, H reads that are stale or fresh, E shared files that are edited, U what was
-// uttered on desks, B members, I authors, K locks on paths, P what triggers post.
-func Rules() []Rule { return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules()) }
+// uttered on desks, B members, I authors, K locks on paths, P what triggers post, J the steps of jobs.
+func Rules() []Rule {
+	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules())
+}
 
 func boardRules() []Rule {
 	return []Rule{
@@ -140,6 +142,16 @@ func triggerRules() []Rule {
 		{"P3", "an item names the ref, key and author of its write, and its poster is who added the trigger"},
 		{"P4", "the verifiers' items get results, and each result cites the item's cause"},
 		{"P5", "the feed has one post for each item of a trigger, at its rev, and no other"},
+	}
+}
+
+// stepRules are those of the steps of jobs.
+func stepRules() []Rule {
+	return []Rule{
+		{"J1", "an acknowledged step is stored, and later attempts get its value without running it"},
+		{"J2", "only the live holder of an item stores or forgets its steps"},
+		{"J3", "a result is made of the steps that its item had when it was completed"},
+		{"J4", "a step does not return once it is forgotten, or its item is done"},
 	}
 }
 

@@ -44,6 +44,10 @@ func Sometimes(h *history.History, a *Order) map[State]int {
 		met, _ := Locks(h, a)
 		maps.Copy(n, met)
 	}
+	if h.Run.Load() == "steps" {
+		met, _ := judgeSteps(h, a)
+		maps.Copy(n, met)
+	}
 	if h.Run.Load() == "triggers" {
 		met, _ := Triggers(h, a)
 		maps.Copy(n, met)

@@ -92,6 +92,9 @@ func (e *evidence) ofWorkload() []Finding {
 		return e.locks()
 	case "triggers":
 		return e.triggers()
+	case "steps":
+		_, found := judgeSteps(e.History, e.order)
+		return found
 	}
 	return []Finding{invalid("no checker knows the workload %q", e.Run.Workload)}
 }

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobsteps"
 	"raftboard/jepsen/internal/paidwork"
 )
 
@@ -325,6 +326,11 @@ func stateWords() map[check.State]string {
 		check.HeldForAssignee:    "only its assignee kept a claim from an item",
 		check.HeldByOpenQueue:    "only an open queue kept a last step from starting",
 		check.BlockedAgain:       "a last step had been ready, and an item that was posted later kept it from starting",
+
+		jobsteps.ResumedAfterExpiry: "a job skipped a step that a worker had stored before it fell silent",
+		jobsteps.RanAfterForgetting: "a job ran a step again that its holder or a retry had forgotten",
+		jobsteps.Fenced:             "a worker tried to store a step of an item that had gone on to another attempt",
+		jobsteps.ResumedResult:      "an item was completed with steps that different attempts had stored",
 
 		check.LockServed:        "a request for paths waited in line, and got them",
 		check.FiredAtOnce:       "a trigger posted the item of a write in the same commit",

@@ -53,6 +53,7 @@ func rows() []string {
 		"transcript   o # o # # o . . . o . o . .",
 		"locks        o # # # # o o o # o o # o o",
 		"triggers     o # o # # o o o o o . # o .",
+		"steps        o # o # # o o o o o . # o .",
 		"lease-http   o # o o # o . . o o . o . .",
 		"work-http    o # o # o o . . o o . o . .",
 		"retry-http   o o # # o o . . o o . o . .",

@@ -34,7 +34,8 @@ type Mutant struct {
 
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
-	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(), triggers(), landing())
+	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(),
+		triggers(), steps(), landing())
 }
 
 // ByName finds one.
@@ -278,6 +279,16 @@ func triggers() []Mutant {
 	return []Mutant{
 		{Name: "M62", What: "a trigger that goes through what exists also takes the writes that it has fired for", Where: "fsm/internal/trigger/existing.go",
 			Workloads: list("triggers"), Nemeses: list("kill"), Fires: list("P1"), Driver: Sim},
+	}
+}
+
+// steps are the bugs of the steps of jobs.
+func steps() []Mutant {
+	return []Mutant{
+		{Name: "M66", What: "the steps of an item go when its lease expires", Where: "fsm/state/worker_steps.go",
+			Workloads: list("steps"), Nemeses: list("kill"), Fires: list("J1"), Driver: Sim},
+		{Name: "M67", What: "an earlier holder can store a step while another holds the item", Where: "fsm/board/worker_steps.go",
+			Workloads: list("steps"), Nemeses: list("kill"), Fires: list("J2"), Driver: Sim},
 	}
 }
 

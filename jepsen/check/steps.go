@@ -1,0 +1,135 @@
+package check
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobsteps"
+)
+
+// attemptName is one grant of a key.
+type attemptName struct {
+	key        string
+	generation uint64
+}
+
+// storedStep is a step that the board has accepted. A forgotten one has no value.
+type storedStep struct {
+	value string
+	by    attemptName
+}
+
+// stepCheck is a plain model of the steps on a board.
+type stepCheck struct {
+	steps     map[string]map[string]storedStep      // by key and name
+	inherited map[attemptName]map[string]storedStep // what each attempt found when it began
+	accepted  map[storedStep]bool
+	expired   map[attemptName]bool
+	met       map[State]int
+	found     []Finding
+}
+
+// judgeSteps compares what jobs got from their steps with the steps that the board accepted (J1, J3 and J4).
+// J2 is part of Leases, which knows who holds an item. An attempt must use each name once, and before it forgets that name.
+func judgeSteps(h *history.History, a *Order) (map[State]int, []Finding) {
+	c := &stepCheck{steps: map[string]map[string]storedStep{}, inherited: map[attemptName]map[string]storedStep{},
+		accepted: map[storedStep]bool{}, expired: map[attemptName]bool{}, met: map[State]int{}}
+	windows, _ := Leases(a)
+	grants := map[place]attemptName{}
+	for _, w := range windows {
+		attempt := attemptName{w.Key, w.Generation}
+		grants[w.granted] = attempt
+		c.expired[attempt] = w.Cause == causeExpired
+	}
+	for i := range a.Records {
+		r := &a.Records[i]
+		if attempt, granted := grants[placeOf(r)]; granted {
+			c.inherited[attempt] = maps.Clone(c.steps[attempt.key])
+		}
+		if r.OK() {
+			c.follow(r, a.leases.selected[placeOf(r)].keys)
+		} else if r.Command.GetStoreSteps() != nil && r.Result.Code == boardpb.Code_CODE_STALE_LEASE {
+			c.met[jobsteps.Fenced]++
+		}
+	}
+	for i := range h.Ops {
+		if op := &h.Ops[i]; op.Kind == jobsteps.Step {
+			c.judgeCall(op)
+		}
+	}
+	return c.met, c.found
+}
+
+// follow applies an accepted command to the model. selectedKeys are the items that a retry has taken.
+func (c *stepCheck) follow(r *history.Applied, selectedKeys []string) {
+	switch {
+	case r.Command.GetStoreSteps() != nil:
+		c.store(r.Command.GetStoreSteps())
+	case r.Command.GetComplete() != nil:
+		c.judgeResult(r)
+		delete(c.steps, r.Command.GetComplete().Key)
+	case r.Command.GetRetryItems().GetForgetSteps():
+		for _, key := range selectedKeys {
+			for name := range c.steps[key] {
+				c.steps[key][name] = storedStep{}
+			}
+		}
+	}
+}
+
+func (c *stepCheck) store(o *boardpb.StoreSteps) {
+	if c.steps[o.Key] == nil {
+		c.steps[o.Key] = map[string]storedStep{}
+	}
+	for _, sent := range o.Steps {
+		step := storedStep{string(sent.Value), attemptName{o.Key, o.Generation}}
+		c.steps[o.Key][sent.Name] = step
+		c.accepted[step] = true
+	}
+}
+
+// judgeResult expects a list of the steps' values, in the order of their names.
+func (c *stepCheck) judgeResult(r *history.Applied) {
+	o := r.Command.GetComplete()
+	var values []string
+	attempts := map[attemptName]bool{}
+	for _, name := range slices.Sorted(maps.Keys(c.steps[o.Key])) {
+		if step := c.steps[o.Key][name]; step.value != "" {
+			values = append(values, step.value)
+			attempts[step.by] = true
+		}
+	}
+	if want := "[" + strings.Join(values, ",") + "]"; string(o.Result) != want {
+		c.found = append(c.found, violation("J3", "%s is done with %s, and its stored steps are %s", o.Key, o.Result, want).causedBy(r))
+	} else if len(attempts) > 1 {
+		c.met[jobsteps.ResumedResult]++
+	}
+}
+
+func (c *stepCheck) judgeCall(op *history.Op) {
+	attempt := attemptName{op.Key, op.Args.Generation}
+	before, known := c.inherited[attempt][op.Args.Place]
+	ran, wasStored := op.Args.Value != "", before.value != ""
+	say := func(checker, what string) {
+		f := violation(checker, "in generation %d of %s, the step %s %s", attempt.generation, op.Key, op.Args.Place, what)
+		c.found = append(c.found, f.of(op.ID))
+	}
+	switch {
+	case ran && wasStored:
+		say("J1", "ran again, although the board had accepted "+before.value)
+	case op.Outcome != history.OK:
+	case ran && !c.accepted[storedStep{op.Result.Value, attempt}]:
+		say("J1", "returned "+op.Result.Value+", which the board never accepted")
+	case !ran && !wasStored:
+		say("J4", "returned "+op.Result.Value+" without running, although it was forgotten or never stored")
+	case !ran && op.Result.Value != before.value:
+		say("J1", "returned "+op.Result.Value+" instead of the stored "+before.value)
+	case !ran && c.expired[before.by]:
+		c.met[jobsteps.ResumedAfterExpiry]++
+	case ran && known:
+		c.met[jobsteps.RanAfterForgetting]++
+	}
+}

@@ -1,0 +1,98 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+)
+
+// steps is W16: workers run jobs of several steps, and most attempts end early, so that others resume them.
+// A planner retries the items that have ended, so each key lives through many sets of steps.
+type steps struct{ Workers, Items int }
+
+const stepsRetryEvery = 500 * time.Millisecond
+
+// Name implements Workload.
+func (steps) Name() string { return "steps" }
+
+// Watched implements Workload. Steps leave no events.
+func (steps) Watched() bool { return false }
+
+// Settings of the board that W16 needs.
+func (steps) Settings() *boardpb.BoardSettings {
+	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
+		{Pattern: items, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items whose jobs have steps"},
+	}}
+}
+
+// stepsRun is what the planner and the workers share.
+type stepsRun struct {
+	env       Env
+	planner   *client.Board
+	holders   sync.Map     // the last stepHolder of each key
+	takeovers atomic.Int64 // attempts that have run to their end after an earlier lease expired
+}
+
+// Run implements Workload.
+func (s steps) Run(ctx context.Context, e Env) error {
+	c, err := e.Cluster.Dial("planner", 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }()
+	run := &stepsRun{env: e, planner: c.Board(e.Board)}
+	if err := run.post(ctx, s.Items); err != nil {
+		return err
+	}
+	var group sync.WaitGroup
+	defer group.Wait()
+	working, workersDone := context.WithCancel(ctx)
+	defer workersDone()
+	group.Go(func() { run.retryEnded(working, ctx) })
+	return e.clients(ctx, "worker", s.Workers, func(load context.Context, i int, name string, b *client.Board) {
+		w := &stepWorker{stepsRun: run, name: name, board: b, dice: e.dice(i), pace: e.pace(s.Workers)}
+		// No lease expires in the grace after an election, so a short run must go on after its load.
+		for ctx.Err() == nil && (load.Err() == nil || run.takeovers.Load() < int64(s.Workers)) {
+			w.attempt(ctx)
+			w.pause(ctx)
+		}
+		closeLoop(context.WithoutCancel(ctx), w.loop)
+	})
+}
+
+func (r *stepsRun) post(ctx context.Context, count int) error {
+	post := &boardpb.Enqueue{}
+	for i := range count {
+		post.Items = append(post.Items, &boardpb.Item{Key: fmt.Sprintf("claims/%d", i), Value: []byte("1")})
+	}
+	for {
+		err := r.steer(ctx, history.Post, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}})
+		if err == nil || !rest(ctx, time.Second) {
+			return err
+		}
+	}
+}
+
+// retryEnded brings back the done and cancelled items, and forgets their steps every second time.
+func (r *stepsRun) retryEnded(working, hard context.Context) {
+	ended := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_CANCELLED}
+	for forget := false; rest(working, stepsRetryEvery); forget = !forget {
+		retry := &boardpb.RetryItems{Items: &boardpb.Selection{Pattern: items, Statuses: ended}, ForgetSteps: forget}
+		_ = r.steer(hard, history.Retry, &boardpb.Command{Op: &boardpb.Command_RetryItems{RetryItems: retry}}) // the history has the outcome
+	}
+}
+
+func (r *stepsRun) steer(ctx context.Context, kind history.Kind, cmd *boardpb.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, callPatience)
+	defer cancel()
+	_, err := r.env.call(ctx, history.Op{Client: "planner", Kind: kind}, func(ctx context.Context) (*boardpb.Result, error) {
+		return r.planner.Do(ctx, cmd)
+	})
+	return err
+}

@@ -1,0 +1,173 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobsteps"
+)
+
+const (
+	stepsPerJob = 4
+	stepLease   = 3 * time.Second
+)
+
+// These are the ways in which an attempt ends early. A worker takes them in turn, and completes an item between two of them.
+const (
+	byFallingSilent = iota
+	byForgettingAStep
+	byCancelling
+	byFailing
+	earlyEndings
+)
+
+// stepWorker is a worker of W16. No two runs of a step give the same value, so a value tells which run made it.
+type stepWorker struct {
+	*stepsRun
+	name     string
+	board    *client.Board
+	dice     *rand.Rand
+	pace     time.Duration
+	loop     *client.Loop
+	attempts int
+}
+
+// stepHolder can speak for an attempt, also after that has ended.
+type stepHolder struct {
+	loop *client.Loop
+	ref  *boardpb.LeaseRef
+}
+
+func stepName(i int) string { return fmt.Sprintf("step-%d", i) }
+
+func (w *stepWorker) pause(ctx context.Context) {
+	rest(ctx, time.Duration(1+w.dice.Int64N(int64(w.pace))))
+}
+
+// attempt claims an item, if it can, and runs some or all of its steps.
+func (w *stepWorker) attempt(ctx context.Context) {
+	lease := w.claim(ctx)
+	if lease == nil {
+		return
+	}
+	defer lease.LetGo()
+	// The earlier holder wakes up now, and hands in a step as if it had only been paused.
+	earlier, _ := w.holders.Swap(lease.Key(), stepHolder{w.loop, lease.For()})
+	if h, found := earlier.(stepHolder); found && h.ref.Generation < lease.Generation() {
+		w.store(ctx, h, &boardpb.StepValue{Name: stepName(w.dice.IntN(stepsPerJob)), Value: []byte(`"too late"`)})
+	}
+	turn := w.attempts
+	w.attempts++
+	if turn%2 == 1 {
+		w.complete(ctx, lease)
+	} else if w.runSteps(ctx, lease, 1+w.dice.IntN(stepsPerJob-1)) != nil {
+		w.endEarly(ctx, lease, turn/2%earlyEndings)
+	}
+}
+
+func (w *stepWorker) claim(ctx context.Context) (lease *client.Lease) {
+	if w.loop == nil {
+		loop, err := w.board.OpenLoop(ctx, client.LoopOptions{TTL: loopTTL, Label: w.name})
+		if err != nil {
+			return nil
+		}
+		w.loop = loop
+	}
+	op := history.Op{Client: w.name, Loop: w.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: items}}
+	_, err := w.env.call(ctx, op, func(ctx context.Context) (res *boardpb.Result, err error) {
+		lease, res, err = w.loop.ClaimNext(ctx, items, client.ClaimOptions{Duration: stepLease, Timeout: shortly(w.dice)})
+		return res, err
+	})
+	if errors.Is(err, client.ErrLoopEnded) {
+		w.loop = nil
+	}
+	return lease
+}
+
+// runSteps returns the values of the first steps of the job, or nil if one of them fails.
+func (w *stepWorker) runSteps(ctx context.Context, lease *client.Lease, count int) (values []string) {
+	for i := range count {
+		value, err := w.step(ctx, lease, stepName(i))
+		if err != nil {
+			return nil
+		}
+		values = append(values, value)
+		w.pause(ctx)
+	}
+	return values
+}
+
+func (w *stepWorker) step(ctx context.Context, lease *client.Lease, name string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, shortly(w.dice))
+	defer cancel()
+	rec := w.env.Log.Begin(history.Op{Client: w.name, Loop: w.loop.ID(), Kind: jobsteps.Step, Board: w.env.Board, Key: lease.Key(),
+		Args: history.Args{Generation: lease.Generation(), Place: name}})
+	made := ""
+	got, err := lease.Step(ctx, name, func(context.Context) ([]byte, error) {
+		made = fmt.Sprintf("%q", rec.CallID())
+		return []byte(made), nil
+	})
+	w.env.Log.End(rec, func(op *history.Op) {
+		op.Args.Value = made
+		if err != nil { // even after a refusal, an earlier try may have stored it
+			op.Outcome, op.Result.Error = history.Info, err.Error()
+			return
+		}
+		op.Outcome, op.Result.Answer, op.Result.Value = history.OK, "ok", string(got)
+	})
+	return string(got), err
+}
+
+// complete runs the whole job, whose result is the list of its steps' values.
+func (w *stepWorker) complete(ctx context.Context, lease *client.Lease) {
+	values := w.runSteps(ctx, lease, stepsPerJob)
+	if values == nil {
+		return
+	}
+	result := "[" + strings.Join(values, ",") + "]"
+	w.send(ctx, history.Complete, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
+		return lease.Complete(ctx, []byte(result), "")
+	})
+	if earlier := lease.Previous(); len(earlier) > 0 && earlier[0].EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED {
+		w.takeovers.Add(1)
+	}
+}
+
+func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int) {
+	switch how {
+	case byFallingSilent:
+		return
+	case byCancelling:
+		w.send(ctx, history.Cancel, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
+			return w.planner.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
+		})
+		return
+	case byForgettingAStep:
+		w.store(ctx, stepHolder{w.loop, lease.For()}, &boardpb.StepValue{Name: stepName(0)})
+	case byFailing:
+	}
+	w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
+		return lease.Fail(ctx, "it is this attempt's turn", 0)
+	})
+}
+
+func (w *stepWorker) store(ctx context.Context, h stepHolder, step *boardpb.StepValue) {
+	op := &boardpb.StoreSteps{Key: h.ref.Key, Generation: h.ref.Generation, Steps: []*boardpb.StepValue{step}}
+	w.send(ctx, jobsteps.Store, h.ref, func(ctx context.Context) (*boardpb.Result, error) {
+		return h.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
+	})
+}
+
+// send records one call about a lease. If the call is lost, the lease expires.
+func (w *stepWorker) send(ctx context.Context, kind history.Kind, ref *boardpb.LeaseRef, do func(context.Context) (*boardpb.Result, error)) {
+	ctx, cancel := context.WithTimeout(ctx, shortly(w.dice))
+	defer cancel()
+	_, _ = w.env.call(ctx, history.Op{Client: w.name, Kind: kind, Key: ref.Key, Args: history.Args{Generation: ref.Generation}}, do)
+}
