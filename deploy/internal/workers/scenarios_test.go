@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"raftboard/client"
+	"raftboard/deploy/internal/replace"
 	boardpb "raftboard/fsm/pb"
 )
 
 const (
 	allCalls  = "1 2 3 4 5 6 result"
+	ready     = boardpb.ItemStatus_ITEM_STATUS_READY
 	done      = boardpb.ItemStatus_ITEM_STATUS_DONE
 	parked    = boardpb.ItemStatus_ITEM_STATUS_PARKED
 	cancelled = boardpb.ItemStatus_ITEM_STATUS_CANCELLED
@@ -25,34 +27,49 @@ type scenario struct {
 	name    string
 	at      string // the provider holds this call until trouble has returned, or has released it
 	answer  string // to that call, in place of the usual one
-	ttl     string // in seconds
+	options string // TTL and DRAIN_TIMEOUT in seconds, and STRICT, as variables
 	relayed bool   // one node without TLS behind a relay, in place of a secured cluster
 	trouble func(*stage)
+
+	style      string // how the job writes its steps: plain, blocking, objects or one-name
+	quickItems int    // that the worker finishes beforehand
+	oneAddress bool   // the workers are told only of the first node
 
 	calls    string // that the provider gets in all
 	attempts uint64
 	status   boardpb.ItemStatus
 	reason   string // a regular expression
 	drains   bool   // the worker exits, and leaves its second item alone
-	repeats  bool   // the command line and Python try the item three times, because released programs may rely on that
+
+	shellRetries bool // the command line ends the same way after three runs, as its releases promise without --strict
 }
 
 func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 	large, unencodable := strings.Repeat("x", 600_000), "\xff"
 	const tooLarge, noJSON = `too.large|600\d\d\d bytes`, `JSON|UTF-8`
 	for _, c := range []scenario{
-		{name: "killed in step 4", at: "4", ttl: "8", trouble: replaceWorkers, calls: "1 2 3 4 4 5 6 result", attempts: 2, status: done},
+		{name: "killed in step 4", at: "4", options: "TTL=8", trouble: replaceWorkers, calls: "1 2 3 4 4 5 6 result", attempts: 2, status: done},
 		{name: "cancel", at: "4", trouble: cancelItems, calls: "1 2 3 4", attempts: 1, status: cancelled},
 		{name: "SIGTERM", at: "4", trouble: terminate, calls: allCalls, attempts: 1, status: done, drains: true},
 		{name: "lost answer to a step", at: "4", relayed: true, trouble: loseAnswers("answer-4"), calls: allCalls, attempts: 1, status: done},
 		{name: "lost answer to the result", at: "result", relayed: true, trouble: loseAnswers("result-of"), calls: allCalls, attempts: 1, status: done},
 		{name: "killed leader", at: "4", trouble: killLeader, calls: allCalls, attempts: 1, status: done},
 		{name: "outage in a step", at: "4", trouble: outage, calls: allCalls, attempts: 1, status: done},
-		{name: "outage that outlasts the lease", at: "result", ttl: "8", trouble: outage, calls: allCalls, attempts: 1, status: done},
+		{name: "outage that outlasts the lease", at: "result", options: "TTL=8", trouble: outage, calls: allCalls, attempts: 1, status: done},
 		{name: "step too large", at: "4", answer: large, calls: "1 2 3 4", attempts: 1, status: parked, reason: tooLarge},
 		{name: "result too large", at: "result", answer: large, calls: allCalls, attempts: 1, status: parked, reason: tooLarge},
 		{name: "step cannot be encoded", at: "4", answer: unencodable, calls: "1 2 3 4", attempts: 1, status: parked, reason: noJSON},
-		{name: "result cannot be encoded", at: "result", answer: unencodable, calls: allCalls, attempts: 1, status: parked, reason: noJSON, repeats: true},
+		{name: "result cannot be encoded", at: "result", answer: unencodable, calls: allCalls, attempts: 1, status: parked, reason: noJSON, shellRetries: true},
+		{name: "strict result cannot be encoded", at: "result", options: "STRICT=1", answer: unencodable, calls: allCalls, attempts: 1, status: parked, reason: noJSON},
+		{name: "replaced nodes", at: "4", trouble: replaceNodes, calls: allCalls, attempts: 1, status: done},
+		{name: "the only address dies", at: "4", oneAddress: true, trouble: killFirstNode, calls: allCalls, attempts: 1, status: done},
+		{name: "blocking job", at: "4", style: "blocking", quickItems: 20, trouble: answerLate, calls: allCalls, attempts: 1, status: done},
+		{
+			name: "steps that are not plain JSON", at: "4", style: "objects", options: "TTL=8", trouble: replaceWorkers,
+			calls: "1 2 3 4 4 5 6 result", attempts: 2, status: done,
+		},
+		{name: "one name for all steps", at: "1", style: "one-name", options: "STRICT=1", calls: "1", attempts: 1, status: parked, reason: "its own name"},
+		{name: "deadline for draining", at: "4", options: "DRAIN_TIMEOUT=1", trouble: outlastDraining, calls: "1 2 3 4", attempts: 1, status: ready, drains: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -62,7 +79,7 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 				c.trouble(s)
 			}
 			s.release()
-			s.awaitEach("end its first item", func(w *worker) bool { return s.item(w.first).GetLease().Status().Unclaimable() })
+			s.awaitEach("end its first item", func(w *worker) bool { return w.exited() || s.item(w.first).GetLease().Status().Unclaimable() })
 			s.awaitEach("go on or exit", func(w *worker) bool { return w.exited() || s.item(w.second).GetLease().Status() == done })
 			for _, w := range s.workers {
 				s.judge(w)
@@ -74,11 +91,12 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 func (s *stage) judge(w *worker) {
 	item := s.item(w.first)
 	l, calls := item.GetLease(), s.callsOf(w.first)
-	want := s.scenario
-	if s.repeats && w.name != "go" && w.name != "typescript" {
-		want.attempts, want.calls = 3, s.calls+" result result"
+	endedRight := l.Status() == s.status && regexp.MustCompile(s.reason).MatchString(l.Reason)
+	paidRight := l.Generation == s.attempts && calls == s.calls
+	if s.shellRetries && w.name == "shell" {
+		paidRight = l.Generation == 3 && calls == s.calls+" result result"
 	}
-	if l.Status() != s.status || l.Generation != want.attempts || calls != want.calls || !regexp.MustCompile(s.reason).MatchString(l.Reason) {
+	if !endedRight || !paidRight {
 		s.t.Errorf("%s: the item is %v (%s) after %d attempts and the calls %s\n%s", w.name, l.Status(), l.Reason, l.Generation, calls, w.output())
 	}
 	const result = `"result-of-answer-1answer-2answer-3answer-4answer-5answer-6"`
@@ -119,6 +137,30 @@ func terminate(s *stage) {
 	}
 }
 
+// outlastDraining holds the provider's answers until the workers have given their items back.
+func outlastDraining(s *stage) {
+	terminate(s)
+	s.awaitEach("give its item back without counting the attempt", func(w *worker) bool {
+		l := s.item(w.first).GetLease()
+		return l.Status() == ready && l.GetAttempts() == 0
+	})
+}
+
+// answerLate takes longer than the shortest lease that the board gives a worker with quick items.
+func answerLate(s *stage) { s.outlast(13 * time.Second) }
+
+func (s *stage) outlast(trouble time.Duration) {
+	over := time.Now().Add(trouble)
+	s.awaitEach("outlast the trouble", func(*worker) bool { return time.Now().After(over) })
+}
+
+func replaceNodes(s *stage) {
+	s.check(replace.AllNodes(s.t.Context(), s.cluster, s.nodes))
+	s.board = s.cluster.Client.Board("default")
+}
+
+func killFirstNode(s *stage) { s.cluster.Nodes[0].Kill() }
+
 func killLeader(s *stage) {
 	leader, err := s.cluster.Leader(s.t.Context())
 	s.check(err)
@@ -131,8 +173,7 @@ func outage(s *stage) {
 		n.Kill()
 	}
 	s.release()
-	over := time.Now().Add(12 * time.Second)
-	s.awaitEach("outlast the outage", func(*worker) bool { return time.Now().After(over) })
+	s.outlast(12 * time.Second)
 	for _, n := range s.cluster.Nodes {
 		s.check(s.cluster.Restart(n))
 	}

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,13 +22,13 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// constant: how each worker starts, with its pattern as $0 and the seconds of its lease as $1.
+// constant: how each worker starts, with its pattern as $0. It has no options but those of the scenario's variables.
 var commands = map[string]string{
-	"shell":        `raftboard work "$0" --ttl "$1s" -- sh job.sh`,
-	"go":           `worker "$0" "$1"`,
-	"python":       `env PYTHONPATH=from-wheel python blocking.py "$0" "$1"`,
-	"python-async": `env PYTHONPATH=from-git python asynchronous.py "$0" "$1"`,
-	"typescript":   `node worker.js "$0" "$1"`,
+	"shell":        `raftboard work "$0" ${TTL:+--ttl=${TTL}s} ${DRAIN_TIMEOUT:+--drain-timeout=${DRAIN_TIMEOUT}s} ${STRICT:+--strict} -- sh job.sh`,
+	"go":           `worker "$0"`,
+	"python":       `env PYTHONPATH=from-wheel python blocking.py "$0"`,
+	"python-async": `env PYTHONPATH=from-git python asynchronous.py "$0"`,
+	"typescript":   `node worker.js "$0"`,
 }
 
 // A stage is a cluster, a provider and one worker of each kind.
@@ -36,6 +37,7 @@ type stage struct {
 	t       *testing.T
 	dir     string
 	cluster *localcluster.Cluster
+	nodes   localcluster.Options
 	board   *client.Board
 	relay   relay
 	workers []*worker
@@ -52,12 +54,17 @@ func newStage(t *testing.T, c scenario) *stage {
 	s.release = sync.OnceFunc(func() { close(s.released) })
 	env, provider := s.startCluster(), httptest.NewServer(s)
 	t.Cleanup(func() { s.release(); provider.Close() })
+	post := func(key, style string) {
+		_, err := s.board.Post(t.Context(), key, fmt.Appendf(nil, "%q", style+" "+provider.URL+"/"+key))
+		s.check(err)
+	}
 	for name := range commands {
 		w := &worker{name: name, first: "claims/" + name + "/first", second: "claims/" + name + "/second"}
-		for _, key := range []string{w.first, w.second} {
-			_, err := s.board.Post(t.Context(), key, fmt.Appendf(nil, "%q", provider.URL+"/"+key))
-			s.check(err)
+		for i := range s.quickItems {
+			post(fmt.Sprintf("claims/%s/early-%d", name, i), "quick")
 		}
+		post(w.first, cmp.Or(s.style, "plain"))
+		post(w.second, "plain")
 		s.start(w, env)
 		s.workers = append(s.workers, w)
 	}
@@ -72,6 +79,7 @@ func (s *stage) startCluster() (env []string) {
 		grpc, web = s.relay.listen(s.t), s.relay.listen(s.t)
 		o.Nodes, o.TLS, o.Auth, o.Flags = 1, false, "off", []string{"--advertise-grpc", grpc.Addr().String()}
 	}
+	s.nodes = o
 	var err error
 	s.cluster, err = localcluster.Start(s.t.Context(), o)
 	s.t.Cleanup(s.cluster.Close)
@@ -84,7 +92,12 @@ func (s *stage) startCluster() (env []string) {
 	if s.board = s.cluster.Client.Board("default"); s.relayed {
 		return []string{"RAFTBOARD_ENDPOINTS=" + grpc.Addr().String(), "RAFTBOARD_URL=http://" + web.Addr().String()}
 	}
-	return s.login("ann")
+	env = s.login("ann")
+	if s.oneAddress {
+		only := s.cluster.Nodes[0]
+		env = append(env, "RAFTBOARD_ENDPOINTS="+only.GRPC, "RAFTBOARD_URL=https://"+only.HTTP)
+	}
+	return env
 }
 
 func (s *stage) login(name string) (env []string) {
@@ -177,7 +190,8 @@ type worker struct {
 func (s *stage) start(w *worker, env []string) {
 	log, err := os.CreateTemp(s.dir, w.name)
 	s.check(err)
-	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, commands[w.name], "claims/"+w.name+"/*", cmp.Or(s.ttl, "120"))
+	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, commands[w.name], "claims/"+w.name+"/*")
+	w.cmd.Env = slices.Concat(w.cmd.Env, []string{"TTL=", "DRAIN_TIMEOUT="}, strings.Fields(s.options))
 	w.cmd.Stdout, w.cmd.Stderr = log, log
 	s.check(cmp.Or(w.cmd.Start(), log.Close()))
 	go func() { _ = w.cmd.Wait(); close(w.ended) }()

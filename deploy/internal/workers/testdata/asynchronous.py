@@ -1,14 +1,25 @@
 import asyncio
 import sys
 
-from blocking import ask, stop
+from blocking import Answer, ask, ask_for_object, options
 
 import raftboard
 
 
+async def step(lease, style, name, url):
+    if style == "objects":
+        return (await lease.step(name, asyncio.to_thread, ask_for_object, url, returns=Answer)).text
+    if style == "blocking":
+        return await lease.step(name, ask, url)
+    return await lease.step("ask" if style == "one-name" else name, asyncio.to_thread, ask, url)
+
+
 async def job(lease):
-    answers = [await lease.step(n, lambda n=n: asyncio.to_thread(ask, f"{lease.input}/{n}")) for n in "123456"]
-    return await asyncio.to_thread(ask, f"{lease.input}/result?{''.join(answers)}")
+    style, url = lease.input.split()
+    if style == "quick":
+        return "quick"
+    answers = [await step(lease, style, n, f"{url}/{n}") for n in "123456"]
+    return await asyncio.to_thread(ask, f"{url}/result?{''.join(answers)}")
 
 
-asyncio.run(raftboard.AsyncBoard().work(sys.argv[1], job, ttl=int(sys.argv[2]), max_attempts=3, stop=stop))
+asyncio.run(raftboard.connect_async().work(sys.argv[1], job, **options))

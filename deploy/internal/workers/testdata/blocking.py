@@ -1,9 +1,23 @@
-import signal
+import os
 import sys
-import threading
+from dataclasses import dataclass
+from datetime import date
 from urllib.request import urlopen
 
 import raftboard
+
+variables = {"ttl": "TTL", "drain_timeout": "DRAIN_TIMEOUT"}
+options = {option: int(os.environ[variable]) for option, variable in variables.items() if os.environ[variable]}
+
+
+@dataclass
+class Answer:
+    parts: tuple[str, ...]
+    day: date
+
+    @property
+    def text(self):
+        return "-".join(self.parts) if self.day == date(2020, 1, 2) else "the date was lost"
 
 
 def ask(url):
@@ -11,12 +25,20 @@ def ask(url):
     return object() if text == b"\xff" else text.decode()
 
 
+def ask_for_object(url):
+    return Answer(tuple(ask(url).split("-")), date(2020, 1, 2))
+
+
 def job(lease):
-    answers = [lease.step(n, lambda n=n: ask(f"{lease.input}/{n}")) for n in "123456"]
-    return ask(f"{lease.input}/result?{''.join(answers)}")
+    style, url = lease.input.split()
+    if style == "quick":
+        return "quick"
+    if style == "objects":
+        answers = [lease.step(n, ask_for_object, f"{url}/{n}", returns=Answer).text for n in "123456"]
+    else:
+        answers = [lease.step("ask" if style == "one-name" else n, ask, f"{url}/{n}") for n in "123456"]
+    return ask(f"{url}/result?{''.join(answers)}")
 
 
-stop = threading.Event()
-signal.signal(signal.SIGTERM, lambda *_: (stop.set(), print("stopping", flush=True)))
 if __name__ == "__main__":
-    raftboard.Board().work(sys.argv[1], job, ttl=int(sys.argv[2]), max_attempts=3, stop=stop)
+    raftboard.connect().work(sys.argv[1], job, **options)

@@ -1,6 +1,17 @@
 set -e
-read -r url
+read -r style url
+[ "$style" != quick ] || exec echo quick
+
+step() {
+  case $style in
+  objects) # The output looks like JSON, but only its exact text has the answer on the second line.
+    raftboard step "$1" -- sh -c 'printf "{\n  \"text\":  \"%s\"\n}\n" "$(curl -fsS "$0")"' "$url/$1" | sed -n '2s/.*:  "\(.*\)"/\1/p' ;;
+  one-name) raftboard step ask -- curl -fsS "$url/$1" ;;
+  *) raftboard step "$1" -- curl -fsS "$url/$1" ;;
+  esac
+}
+
 for n in 1 2 3 4 5 6; do
-  answers=$answers$(raftboard step "$n" -- curl -fsS "$url/$n")
+  answers=$answers$(step "$n")
 done
 curl -fsS "$url/result?$answers"

@@ -1,39 +1,67 @@
-// Package main is the Go worker of the scenarios. Its arguments are its pattern and the seconds of its lease.
+// Package main is the Go worker of the scenarios. Its argument is its pattern.
 package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log"
 	"math"
 	"net/http"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
 	"raftboard/client/typed"
 )
 
+type object struct {
+	Text map[int][]byte
+	At   time.Time
+}
+
+func step(ctx context.Context, job *typed.Job[string], style, name, url string) (any, error) {
+	switch style {
+	case "objects":
+		answer, err := typed.Step(ctx, job, name, func() (object, error) {
+			text, err := ask(ctx, url)
+			now := time.Now()
+			return object{map[int][]byte{now.Nanosecond(): fmt.Append(nil, text)}, now}, err
+		})
+		return string(answer.Text[answer.At.Nanosecond()]), err
+	case "one-name":
+		name = "ask"
+	}
+	return typed.Step(ctx, job, name, func() (any, error) { return ask(ctx, url) })
+}
+
 func run(ctx context.Context, job *typed.Job[string]) (any, error) {
+	style, url, _ := strings.Cut(job.Input, " ")
+	if style == "quick" {
+		return "quick", nil
+	}
 	answers := ""
 	for _, n := range "123456" {
-		answer, err := typed.Step(ctx, job, string(n), func() (any, error) { return ask(ctx, job.Input+"/"+string(n)) })
+		answer, err := step(ctx, job, style, string(n), url+"/"+string(n))
 		if err != nil {
 			return nil, err
 		}
 		answers += answer.(string)
 	}
-	return ask(ctx, job.Input+"/result?"+answers)
+	return ask(ctx, url+"/result?"+answers)
 }
 
 func main() {
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { log.Print("stopping") })
-	ttl, _ := time.ParseDuration(os.Args[2] + "s")
+	options := typed.WorkOptions{Pattern: os.Args[1], Strict: os.Getenv("STRICT") != ""}
+	options.Duration, _ = time.ParseDuration(os.Getenv("TTL") + "s")
+	options.DrainTimeout, _ = time.ParseDuration(os.Getenv("DRAIN_TIMEOUT") + "s")
 	board, err := typed.Connect(ctx)
 	if err == nil {
-		err = typed.Work(ctx, board, typed.WorkOptions{Pattern: os.Args[1], Duration: ttl}, run)
+		err = typed.Work(ctx, board, options, run)
 	}
 	if err != nil {
 		log.Fatal(err)

@@ -1,15 +1,39 @@
+import { execFileSync } from "node:child_process";
 import { connect } from "raftboard";
 
-async function ask(job, path) {
-  const text = await (await fetch(`${job.input}/${path}`, { signal: job.signal })).text();
+class Answer {
+  constructor(text) {
+    this.parts = text.split("-");
+  }
+
+  get text() {
+    return this.parts.join("-");
+  }
+}
+
+async function ask(job, url) {
+  const text = await (await fetch(url, { signal: job.signal })).text();
   return text === "\ufffd" ? Number.NaN : text;
 }
 
-async function run(job) {
-  let answers = "";
-  for (const n of "123456") answers += await job.step(n, () => ask(job, n));
-  return ask(job, `result?${answers}`);
+async function step(job, style, name, url) {
+  if (style === "objects") return (await job.step(name, async () => new Answer(await ask(job, url)))).text;
+  if (style === "blocking") return job.step(name, () => execFileSync("curl", ["-fsS", url], { encoding: "utf8" }));
+  return job.step(style === "one-name" ? "ask" : name, ask, job, url);
 }
 
+async function run(job) {
+  const [style, url] = job.input.split(" ");
+  if (style === "quick") return "quick";
+  let answers = "";
+  for (const n of "123456") answers += await step(job, style, n, `${url}/${n}`);
+  return ask(job, `${url}/result?${answers}`);
+}
+
+const { TTL, DRAIN_TIMEOUT, STRICT } = process.env;
+const options = {};
+if (TTL) options.ttlMs = TTL * 1000;
+if (DRAIN_TIMEOUT) options.drainTimeoutMs = DRAIN_TIMEOUT * 1000;
+if (STRICT) options.strict = true;
 const board = await connect();
-await board.work(process.argv[2], run, { ttlMs: process.argv[3] * 1000 });
+await board.work(process.argv[2], run, options);
