@@ -18,6 +18,12 @@ type steps struct{ Workers, Items int }
 
 const stepsRetryEvery = 500 * time.Millisecond
 
+// Workers fall silent only on these items. Elections put off every expiry, so otherwise the faults would soon meet an empty queue.
+const (
+	silentItemPrefix = "claims/silent-"
+	silentItems      = 12
+)
+
 // Name implements Workload.
 func (steps) Name() string { return "steps" }
 
@@ -69,7 +75,11 @@ func (s steps) Run(ctx context.Context, e Env) error {
 func (r *stepsRun) post(ctx context.Context, count int) error {
 	post := &boardpb.Enqueue{}
 	for i := range count {
-		post.Items = append(post.Items, &boardpb.Item{Key: fmt.Sprintf("claims/%d", i), Value: []byte("1")})
+		prefix := "claims/"
+		if i < silentItems {
+			prefix = silentItemPrefix
+		}
+		post.Items = append(post.Items, &boardpb.Item{Key: fmt.Sprint(prefix, i), Value: []byte("1")})
 	}
 	for {
 		err := r.steer(ctx, history.Post, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}})

@@ -143,7 +143,9 @@ func (w *stepWorker) complete(ctx context.Context, lease *client.Lease) {
 func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int) {
 	switch how {
 	case byFallingSilent:
-		return
+		if strings.HasPrefix(lease.Key(), silentItemPrefix) {
+			return
+		}
 	case byCancelling:
 		w.send(ctx, history.Cancel, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
 			return w.planner.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
