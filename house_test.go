@@ -192,7 +192,7 @@ func ofStateMachine(dir string) bool {
 
 // sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
 func sharedWithClients(dir string) bool {
-	return within(dir, "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput")
+	return within(dir, "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo")
 }
 
 func TestImportsGoOneWay(t *testing.T) {

@@ -31,7 +31,7 @@ func TestOutputIsJSONOnlyIfTheBoardAcceptsIt(t *testing.T) {
 			t.Errorf("%q becomes %q, %v; want %q", stdout, got, err, want)
 		}
 	}
-	for stdout, want := range map[string]error{"\xff": ErrNotText, "a\x00": errNotText, strings.Repeat(`"`, state.MaxValueBytes/2): ErrTooLarge} {
+	for stdout, want := range map[string]error{"\xff": ErrNotText, "a\x00": ErrNotText, strings.Repeat(`"`, state.MaxValueBytes/2): ErrTooLarge} {
 		if _, err := resultOf([]byte(stdout), false); !errors.Is(err, want) {
 			t.Errorf("%.10q gives %v, want %v", stdout, err, want)
 		}

@@ -1,0 +1,13 @@
+# Edits to the command-line scripts of this release and of earlier ones. Each needs a reason.
+
+# A new cluster is at the highest level that its binary knows.
+s/^stdout '^FEATURE LEVEL 5\$'$/stdout '^FEATURE LEVEL [6-9]$'/
+s/^stdout '"level":5,/stdout '"level":[6-9],/
+s/^until 'level=5' /until 'level=[6-9]' /
+s/knows the feature levels 1 to 5, not 99/knows the feature levels 1 to \\d, not 99/
+
+# These scripts read a node's own files with the old binary, which can do so only while the level is held.
+/--max-feature-level/!{
+/^serve serving .* --backup-keep 1000 --backup-dir copies$/s/$/ --max-feature-level 5/
+/^serve 'serving' --data-dir d .* --tls-cert n1.crt /s/$/ --max-feature-level 5/
+}
