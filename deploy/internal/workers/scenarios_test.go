@@ -42,6 +42,7 @@ type scenario struct {
 	drains   bool   // the worker exits, and leaves its second item alone
 
 	shellRetries bool // the command line ends the same way after three runs, as its releases promise without --strict
+	shellResumes bool // its default lease is shorter than the outage, so it makes the same calls in two attempts
 }
 
 func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
@@ -54,7 +55,7 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 		{name: "lost answer to a step", at: "4", relayed: true, trouble: loseAnswers("answer-4"), calls: allCalls, attempts: 1, status: done},
 		{name: "lost answer to the result", at: "result", relayed: true, trouble: loseAnswers("result-of"), calls: allCalls, attempts: 1, status: done},
 		{name: "killed leader", at: "4", trouble: killLeader, calls: allCalls, attempts: 1, status: done},
-		{name: "outage in a step", at: "4", trouble: outage, calls: allCalls, attempts: 1, status: done},
+		{name: "outage in a step", at: "4", trouble: outage, calls: allCalls, attempts: 1, status: done, shellResumes: true},
 		{name: "outage that outlasts the lease", at: "result", options: "TTL=8", trouble: outage, calls: allCalls, attempts: 1, status: done},
 		{name: "step too large", at: "4", answer: large, calls: "1 2 3 4", attempts: 1, status: parked, reason: tooLarge},
 		{name: "result too large", at: "result", answer: large, calls: allCalls, attempts: 1, status: parked, reason: tooLarge},
@@ -95,6 +96,9 @@ func (s *stage) judge(w *worker) {
 	paidRight := l.Generation == s.attempts && calls == s.calls
 	if s.shellRetries && w.name == "shell" {
 		paidRight = l.Generation == 3 && calls == s.calls+" result result"
+	}
+	if s.shellResumes && w.name == "shell" {
+		paidRight = l.Generation == 2 && calls == s.calls
 	}
 	if !endedRight || !paidRight {
 		s.t.Errorf("%s: the item is %v (%s) after %d attempts and the calls %s\n%s", w.name, l.Status(), l.Reason, l.Generation, calls, w.output())
@@ -167,13 +171,13 @@ func killLeader(s *stage) {
 	leader.Kill()
 }
 
-// outage lasts longer than any client lets one call take, and than the short lease.
+// outage lasts longer than any client lets one call take, and than the command line's default lease.
 func outage(s *stage) {
 	for _, n := range s.cluster.Nodes {
 		n.Kill()
 	}
 	s.release()
-	s.outlast(12 * time.Second)
+	s.outlast(16 * time.Second)
 	for _, n := range s.cluster.Nodes {
 		s.check(s.cluster.Restart(n))
 	}

@@ -21,6 +21,7 @@ type StepDir string
 
 const (
 	runningSteps = "steps-running"  // has a locked file for each call that is under way
+	pendingSteps = "steps-pending"  // has a file for each result that the board has not taken yet
 	stepNames    = "steps-names"    // has a journal for each name
 	stepWarnings = "steps-warnings" // has a line for each warning that the worker is to show
 	stepsStopped = "steps-stopped"  // exists once the command has failed

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/steps"
 )
@@ -19,11 +20,11 @@ import (
 const callBegan, callReturned, callFailed = "began", "returned", "failed"
 
 // Ledger opens the names of the attempt that has a lease. In a batch, each item has its own.
-func (d StepDir) Ledger(lease string) (steps.Ledger, error) {
+func (d StepDir) Ledger(lease *boardpb.LeaseRef) (steps.Ledger, error) {
 	if d == NoDir {
 		return nil, ErrNoDirs
 	}
-	for _, name := range []string{runningSteps, stepNames} {
+	for _, name := range []string{runningSteps, pendingSteps, stepNames} {
 		if err := os.Mkdir(d.path(name), 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, err
 		}
@@ -33,7 +34,11 @@ func (d StepDir) Ledger(lease string) (steps.Ledger, error) {
 
 type stepLedger struct {
 	dir   StepDir
-	lease string
+	lease *boardpb.LeaseRef
+}
+
+func (d StepDir) journalOf(lease *boardpb.LeaseRef, name string) string {
+	return d.path(stepNames, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, lease.Key, lease.Generation, name))))
 }
 
 func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
@@ -44,8 +49,7 @@ func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
 	for errors.Is(platform.Lock(marker), platform.ErrLocked) { // the worker is looking at it
 		time.Sleep(time.Millisecond)
 	}
-	journal := fmt.Sprintf("%x", sha256.Sum256([]byte(l.lease+" "+name)))
-	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, journal: l.dir.path(stepNames, journal)}
+	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, journal: l.dir.journalOf(l.lease, name)}
 	use, err := call.begin()
 	if err != nil {
 		call.Close()

@@ -72,6 +72,7 @@ If the job fails, its steps in the background have a minute to finish.`,
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
 	var output []byte
 	ran, stopNotice := false, func() bool { return false }
+	dropPending := func() {}
 	ctx = steps.WithAttempt(ctx, a.attemptOfStep(held))
 	value, err := loop.Step(ctx, held.Ref(), name, func(ctx context.Context) (_ []byte, err error) {
 		before := filesOfJob()
@@ -79,11 +80,17 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		if output, err = a.outputOfStep(ctx, name, argv); err == nil && !slices.Equal(before, filesOfJob()) {
 			return nil, errChangedFiles
 		}
+		if err == nil { // without this copy, the step is still stored unless an outage outlasts the lease
+			dropPending, _ = job.StepDirOf(cli.Getenv("RAFTBOARD_IN")).KeepPending(held.Ref(), &boardpb.StepValue{Name: name, Value: output})
+		}
 		stopNotice = time.AfterFunc(10*time.Second, func() {
 			a.console.Suggest("the step $name waits to be stored, because the board is full or does not answer: {why $key}", name, held.Key)
 		}).Stop
 		return output, err
 	})
+	if wasStopped := err != nil && ctx.Err() != nil; !wasStopped {
+		dropPending()
+	}
 	if stopNotice(); errors.Is(err, errChangedFiles) {
 		a.console.Warn("the step %s %v", name, err)
 		value, err = output, nil

@@ -20,7 +20,7 @@ func strictEnv(strict bool) string {
 // attemptOfStep connects a step to its worker, and to the other steps of its job.
 func (a *app) attemptOfStep(held lease.Handle) steps.Attempt {
 	dir := job.StepDirOf(cli.Getenv("RAFTBOARD_IN"))
-	ledger, err := dir.Ledger(held.String())
+	ledger, err := dir.Ledger(held.Ref())
 	if err != nil { // as in a container; the board still tells which names this attempt has stored
 		a.console.Warn("warning: this step may miss that another one has its name, because it cannot write beside $RAFTBOARD_IN: %v", err)
 		ledger = &steps.Memory{}

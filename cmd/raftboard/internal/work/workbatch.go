@@ -120,6 +120,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	stopCounts()
 	failure = w.blame(failure)
 	for _, item := range given {
+		w.storePendingSteps(dirs.In(), item.Lease)
 		answer, answered := answers[item.Lease.Key()]
 		if answer.Ignored != "" {
 			w.display.sayLost(prefix + answer.Ignored)

@@ -338,6 +338,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place
 	runner := w.runnerFor(files.in)
 	runner.Dir = place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)
+	w.storePendingSteps(files.in, lease)
 	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
 	return done, w.explain(lease, err)
 }

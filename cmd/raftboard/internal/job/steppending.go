@@ -1,0 +1,47 @@
+package job
+
+import (
+	"errors"
+	"os"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// KeepPending saves a step's result while the step waits for the board. If an outage makes the worker stop the job, the
+// worker stores the result in its place. Call drop once that is no longer wanted.
+func (d StepDir) KeepPending(lease *boardpb.LeaseRef, step *boardpb.StepValue) (drop func(), err error) {
+	drop = func() {}
+	if d == NoDir {
+		return drop, ErrNoDirs
+	}
+	data, err := proto.Marshal(&boardpb.StoreSteps{Key: lease.Key, Generation: lease.Generation, Steps: []*boardpb.StepValue{step}})
+	if err != nil {
+		return drop, err
+	}
+	file, err := os.CreateTemp(d.path(pendingSteps), "")
+	if err != nil {
+		return drop, err
+	}
+	_, err = file.Write(data)
+	return func() { _ = os.Remove(file.Name()) }, errors.Join(err, file.Close())
+}
+
+// Pending returns the results that the steps of an attempt have left unstored, without those that shared a name.
+func (d StepDir) Pending(lease *boardpb.LeaseRef) (left []*boardpb.StoreSteps) {
+	files, _ := os.ReadDir(d.path(pendingSteps)) // only a step makes it
+	for _, file := range files {
+		op := &boardpb.StoreSteps{}
+		data, err := os.ReadFile(d.path(pendingSteps, file.Name()))
+		if err != nil || proto.Unmarshal(data, op) != nil || len(op.Steps) != 1 {
+			continue // the step was killed while it wrote, and runs again
+		}
+		isOwn := op.Key == lease.Key && op.Generation == lease.Generation
+		calls := stepCall{journal: d.journalOf(lease, op.Steps[0].Name)}
+		if isOwn && !calls.Shared() {
+			left = append(left, op)
+		}
+	}
+	return left
+}
