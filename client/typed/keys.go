@@ -70,22 +70,23 @@ func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, err
 		if next, err = fn(current); err != nil {
 			return nil, err
 		}
-		return encode("the value for "+key, next)
+		text, loss, err := encodeValue("the value for "+key, next)
+		warnOfLoss("the value for "+key, loss)
+		return text, err
 	})
 	if err != nil {
 		return stored, err
 	}
-	warnOfLoss("the value for "+key, next)
 	return next, nil
 }
 
 // Append adds a value to a key such as findings/api, and returns its ref. cites are the refs that it rests on.
 func Append[T any](ctx context.Context, b *Board, key string, value T, cites ...string) (ref string, err error) {
-	text, err := encode("the value for "+key, value)
+	text, loss, err := encodeValue("the value for "+key, value)
 	if err != nil {
 		return "", err
 	}
-	warnOfLoss("the value for "+key, value)
+	warnOfLoss("the value for "+key, loss)
 	res, err := b.board.Append(ctx, key, text, client.AppendOptions{Cites: cites})
 	if err != nil {
 		return "", err

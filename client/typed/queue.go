@@ -34,12 +34,13 @@ func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 	list := make([]*boardpb.Item, len(items))
 	warned := false
 	for i, item := range items {
-		value, err := encode("the input of "+item.Key, item.Input)
+		value, loss, err := encodeValue("the input of "+item.Key, item.Input)
 		if err != nil {
 			return err
 		}
 		if !warned {
-			warned = warnOfLoss("the input of "+item.Key, item.Input)
+			warnOfLoss("the input of "+item.Key, loss)
+			warned = loss != nil
 		}
 		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds()}
 	}

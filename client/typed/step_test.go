@@ -77,6 +77,25 @@ func TestAModelsAnswerIsStoredAsItWasSentUnlessTheJobHasChangedIt(t *testing.T) 
 	}
 }
 
+func TestNoWriteGarblesAModelsAnswer(t *testing.T) {
+	t.Parallel()
+	ctx, board, answer := t.Context(), boardtest.New(t), &toolCall{"a", `"a"`}
+	wantError(t, typed.Post(ctx, board, "claims/a", answer), nil)
+	_, err := typed.Append(ctx, board, "findings/a", answer)
+	wantError(t, err, nil)
+	_, err = typed.Mutate(ctx, board, "draft", func(*toolCall) (*toolCall, error) { return answer, nil })
+	wantError(t, err, nil)
+	opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}
+	wantError(t, typed.Work(ctx, board, opts, func(_ context.Context, job *typed.Job[*toolCall]) (*toolCall, error) {
+		return job.Input, nil
+	}), nil)
+	for _, key := range []string{"claims/a", "findings/a", "draft"} {
+		if got, err := typed.Get[toolCall](ctx, board, key); got.Value.OfString != "a" {
+			t.Errorf("%s has %v, %v", key, got, err)
+		}
+	}
+}
+
 // It is not parallel, because it replaces the output of the default logger.
 func TestWhatMayBeWrongButIsNoErrorIsLogged(t *testing.T) {
 	ctx, board := t.Context(), boardtest.New(t)

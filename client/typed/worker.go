@@ -113,11 +113,11 @@ func encodeResult[T any](lease *client.Lease, value T, strict bool) ([]byte, err
 			return text, nil
 		}
 	}
-	text, err := encode("the result", value)
+	text, loss, err := encodeValue("the result", value)
 	if err != nil {
 		return nil, client.Permanent(err)
 	}
-	if loss := roundtrip.Dropped(value); loss != nil {
+	if loss != nil {
 		err := notKept("the result", loss)
 		if strict {
 			return nil, client.Permanent(err)

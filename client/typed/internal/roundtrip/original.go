@@ -13,7 +13,7 @@ type remembering interface{ RawJSON() string }
 // Original returns the JSON from which a value was decoded. It returns nil if the value does not have it, or has changed since.
 func Original[T any](value T) []byte {
 	source, remembers := any(value).(remembering)
-	if !remembers || reflect.ValueOf(value).IsZero() {
+	if !remembers || reflect.ValueOf(value).IsZero() || wrapsAnswer(reflect.TypeOf(value)) {
 		return nil
 	}
 	text := []byte(source.RawJSON())
@@ -25,4 +25,34 @@ func Original[T any](value T) []byte {
 		return nil
 	}
 	return text
+}
+
+func isAnswer(t reflect.Type) bool {
+	return reflect.PointerTo(pointedAt(t)).Implements(reflect.TypeFor[remembering]())
+}
+
+// wrapsAnswer recognizes a struct that has RawJSON only from a field that it embeds, which may be nil.
+func wrapsAnswer(t reflect.Type) bool {
+	if t = pointedAt(t); t.Kind() != reflect.Struct {
+		return false
+	}
+	for field := range t.Fields() {
+		if field.Anonymous && isAnswer(field.Type) {
+			return true
+		}
+	}
+	return false
+}
+
+// garbled checks that an answer can be read back from what encoding/json makes of it.
+func garbled(answer reflect.Value) *Loss {
+	decoded := reflect.New(answer.Type())
+	text, err := json.Marshal(receiver(answer).Interface())
+	if err == nil {
+		err = json.Unmarshal(text, decoded.Interface())
+	}
+	if err != nil || (walk{decoded: true}).compare(answer, decoded.Elem()) != nil {
+		return &Loss{Problem: "cannot be read back once it is encoded anew; store its RawJSON() as a json.RawMessage, or only the fields that you need"}
+	}
+	return nil
 }

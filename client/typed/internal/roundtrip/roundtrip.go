@@ -64,6 +64,9 @@ func (w walk) compare(was, now reflect.Value) *Loss {
 	if encodesItself(was) {
 		return w.compareOwnEncoding(was, now)
 	}
+	if !w.decoded && was.CanInterface() && isAnswer(was.Type()) && !wrapsAnswer(was.Type()) {
+		return garbled(was)
+	}
 	w.ownDecoder = w.ownDecoder || decodesItself(was.Type())
 	return w.compareParts(was, now)
 }
@@ -102,7 +105,7 @@ func (w walk) compareFields(was, now reflect.Value) *Loss {
 		field := was.Type().Field(i)
 		var loss *Loss
 		switch {
-		case isLeftOut(field), was.Field(i).IsZero():
+		case isLeftOut(field), isLock(field.Type), was.Field(i).IsZero():
 		case field.IsExported(), isEmbeddedStruct(field):
 			loss = w.compare(was.Field(i), now.Field(i))
 		case !w.ownDecoder && !isProtobuf(was.Type()):

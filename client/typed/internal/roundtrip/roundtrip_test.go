@@ -70,6 +70,7 @@ func TestWhatComesBackRaisesNoAlarm(t *testing.T) {
 		"an embedded time":      lossOf(t, struct{ time.Time }{time.Now()}),
 		"an address":            lossOf(t, netip.IPv6Loopback()),
 		"raw JSON":              lossOf(t, json.RawMessage(`{ "a": 1 }`)),
+		"a mutex":               lossOf(t, struct{ mu *sync.Mutex }{mu: &sync.Mutex{}}),
 		"an empty list":         lossOf(t, page{Tags: []string{}}),
 		"embedded structs":      lossOf(t, &guarded{page: page{Text: "a"}, Location: time.UTC}),
 		"the answer of a model": lossOf(t, &answer{Text: "a", JSON: struct{ raw string }{"{}"}, union: 1}),
@@ -109,5 +110,35 @@ func TestALossIsNamedWithItsPath(t *testing.T) {
 func TestAValueForAnotherReaderMayChangeItsTypes(t *testing.T) {
 	if loss := roundtrip.Dropped(map[string]any{"n": 1, "page": page{Text: "a"}, "key": secret("hunter2")}); loss != nil {
 		t.Error(loss)
+	}
+}
+
+// Union cannot decode what encoding/json makes of its variant.
+type Union struct {
+	OfString string
+	raw      string
+}
+
+func (u *Union) RawJSON() string { return u.raw }
+
+func (u *Union) UnmarshalJSON(text []byte) error {
+	u.raw = string(text)
+	_ = json.Unmarshal(text, &u.OfString) // it may be another variant
+	return nil
+}
+
+func TestAGarbledAnswerInsideAnotherValueIsALoss(t *testing.T) {
+	if loss := roundtrip.Dropped([]Union{{"", "1"}, {"a", `"a"`}}); loss == nil || loss.Path != "[1]" {
+		t.Errorf("got %v", loss)
+	}
+}
+
+func TestAStructMayEmbedAnAnswerThatIsNil(t *testing.T) {
+	value := struct {
+		*Union
+		Name string
+	}{Name: "a"}
+	if text, loss := roundtrip.Original(value), roundtrip.Dropped(value); text != nil || loss != nil {
+		t.Errorf("got %s, %v", text, loss)
 	}
 }

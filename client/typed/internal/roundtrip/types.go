@@ -5,6 +5,7 @@ import (
 	"encoding"
 	"encoding/json"
 	"reflect"
+	"sync"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -34,12 +35,22 @@ func isProtobuf(t reflect.Type) bool {
 
 func isLeftOut(field reflect.StructField) bool { return field.Tag.Get("json") == "-" }
 
+// isLock recognizes a mutex, which has no data to lose even while it is held.
+func isLock(t reflect.Type) bool {
+	t = pointedAt(t)
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
+}
+
 func isEmbeddedStruct(field reflect.StructField) bool {
-	t := field.Type
+	return field.Anonymous && pointedAt(field.Type).Kind() == reflect.Struct
+}
+
+// pointedAt returns what a pointer points at, and any other type as it is.
+func pointedAt(t reflect.Type) reflect.Type {
 	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
+		return t.Elem()
 	}
-	return field.Anonymous && t.Kind() == reflect.Struct
+	return t
 }
 
 // hiddenByEmbedding finds a field that is lost because its struct has inherited the encoder of another, as from time.Time.
