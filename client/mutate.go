@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/network/inprocess"
 	"raftboard/internal/testing/planted"
 )
 
@@ -36,22 +37,23 @@ func (l *Loop) Mutate(ctx context.Context, key string, fn func(cur *boardpb.Entr
 
 func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn func(cur *boardpb.Entry) ([]byte, error)) (*boardpb.Result, error) {
 	var last *boardpb.Result
-	if b.Incarnation() == "" { // any answer tells which board this is
+	avoidsConflicts := !inprocess.Contends(ctx)
+	if avoidsConflicts && b.Incarnation() == "" { // any answer tells which board this is
 		if _, _, err := b.current(ctx, key, l); err != nil {
 			return nil, err
 		}
 	}
 	var began time.Time
-	waited := false
+	needsTurn := avoidsConflicts
 	for n := range mutateAttempts {
-		if n > 0 {
+		if n > 0 && avoidsConflicts {
 			if err := b.c.rest(ctx, conflictPause(n, time.Since(began))); errors.Is(err, ErrClosed) {
 				return nil, err // the end of ctx is for the next call to report
 			}
 		}
-		if board := b.Incarnation(); board != "" && !waited { // a new board has none until its first write
+		if board := b.Incarnation(); board != "" && needsTurn { // a new board has none until its first write
 			defer mutateLines.await(ctx, boardKey{board, key})()
-			waited = true
+			needsTurn = false
 		}
 		began = time.Now()
 		cur, version, err := b.current(ctx, key, l)

@@ -2,14 +2,18 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/network/inprocess"
 	"raftboard/transport/clustertest"
 )
 
@@ -63,4 +67,28 @@ func TestMutateGoesAheadWhenTheCallersBeforeItHang(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheCallersOfAFaultTestStillConflict(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := clientOfNewNode(t, true).Board("")
+		var callers sync.WaitGroup
+		outcomes := make([]boardpb.Outcome, 5)
+		for i := range outcomes {
+			callers.Go(func() {
+				res, err := b.Mutate(inprocess.WithContention(t.Context()), "draft", func(cur *boardpb.Entry) ([]byte, error) {
+					time.Sleep(time.Second)
+					return plusOne(cur)
+				})
+				if outcomes[i] = res.GetOutcome(); errors.Is(err, client.ErrConflict) {
+					outcomes[i] = boardpb.Outcome_OUTCOME_CONFLICT
+				}
+			})
+		}
+		callers.Wait()
+		if !slices.Contains(outcomes, boardpb.Outcome_OUTCOME_CONFLICT) {
+			t.Errorf("nobody lost all four tries: %v", outcomes)
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/concurrent"
 	"raftboard/jepsen/history"
 	wirepb "raftboard/transport/pb"
@@ -127,6 +128,7 @@ func (e Env) mutate(ctx context.Context, op history.Op, value func() string, do 
 	rec := e.Log.Begin(op)
 	var last history.Args
 	attempts := 0
+	ctx = inprocess.WithContention(ctx)
 	res, err := do(client.WithCallID(ctx, rec.CallID()), func(cur *boardpb.Entry) ([]byte, error) {
 		attempts++
 		last = history.Args{Value: value(), IfVersion: cur.GetVersion()}
