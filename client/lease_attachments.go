@@ -193,8 +193,11 @@ func (w *worker) excuse(lease *Lease, err error) error {
 	if diskFull(err) {
 		w.cache.Clear()
 	}
-	if w.opts.UntilEmpty && (errors.Is(err, ErrLimitBoardBytes) || errcode.LacksStore(resultOf(err))) { // only a person can end these
+	if w.opts.UntilEmpty && errors.Is(err, ErrLimitBoardBytes) { // only a person can end this
 		return fmt.Errorf("%w: %w", ErrStopWork, err)
+	}
+	if w.opts.UntilEmpty && errcode.LacksStore(resultOf(err)) {
+		err = noStoreError{err}
 	}
 	delay, begins := w.b.outage.add(lease.grantedAt)
 	if begins {

@@ -38,7 +38,7 @@ func withOwnTemp(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, test)
 }
 
-func TestAWorkerRunsOneJobUntilTheClusterHasAStore(t *testing.T) {
+func TestNoJobRunsTwiceWhileTheClusterHasNoStore(t *testing.T) {
 	withOwnTemp(t, func(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Configure: func(_ int, c *transport.Config) { c.Attachments = "" }})
 		b := jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
@@ -47,8 +47,29 @@ func TestAWorkerRunsOneJobUntilTheClusterHasAStore(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
 		mustBe(t, b.Work(ctx, client.WorkOptions{Pattern: "jobs/*"}, keepingJob(t, &runs)), nil)
-		if outputs, _ := filepath.Glob(kept.Root() + "/*/files/out"); runs.Load() != 1 || len(outputs) != 1 {
+		if outputs, _ := filepath.Glob(kept.Root() + "/*/files/out"); runs.Load() != 3 || len(outputs) != 3 {
 			t.Errorf("two workers ran %d jobs, and kept %v", runs.Load(), outputs)
+		}
+	})
+}
+
+func TestWithoutAStoreUntilEmptyFinishesTheItemsWithoutFiles(t *testing.T) {
+	withOwnTemp(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Configure: func(_ int, c *transport.Config) { c.Attachments = "" }})
+		b := jobBoardOn(t, cluster, jobSettings(0, 0), "jobs/a", "jobs/b", "jobs/c")
+		b.enqueue(&boardpb.Item{Key: "jobs/blocked", Needs: []string{"jobs/a"}})
+		var runs atomic.Int32
+		var last client.WorkProgress
+		opts := client.WorkOptions{Pattern: "jobs/*", UntilEmpty: true, OnProgress: func(p client.WorkProgress) { last = p }}
+		mustBe(t, b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+			if l.Key() == "jobs/a" {
+				return keepingJob(t, &runs)(ctx, l)
+			}
+			time.Sleep(5 * time.Second) // so that the postponed item comes back in between
+			return client.Done{}, nil
+		}), client.ErrStoreUnavailable, "kept on")
+		if last.Done != 2 || runs.Load() != 1 {
+			t.Errorf("%d items are done, and the job with a file ran %d times", last.Done, runs.Load())
 		}
 	})
 }

@@ -221,6 +221,8 @@ type worker struct {
 	mu       sync.Mutex // also held during callbacks
 	progress WorkProgress
 	err      error
+
+	needStore map[string]error // by key, the refusals of the items that wait for a store; guarded by mu
 }
 
 // stop drains the worker. The first reason to stop decides what Work returns.

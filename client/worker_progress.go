@@ -43,6 +43,7 @@ func (w *worker) attemptEnded(a Attempt) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.progress.Running--
+	w.noteNeedOfStore(a)
 	switch a.Outcome {
 	case AttemptDone:
 		w.progress.Done++
@@ -108,7 +109,11 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})
 	case err != nil:
 		w.stop(err)
-	case p.Left() > 0 || p.Running > 0 || p.Queue.GetOpen():
+	case p.Running > 0 || p.Queue.GetOpen():
+	case p.Left() > 0:
+		if err := w.restNeedsStore(p); err != nil {
+			w.stop(err)
+		}
 	case parked+stuck > 0:
 		w.stop(&StuckError{Pattern: w.opts.Pattern, Parked: parked, Stuck: stuck, Causes: p.Queue.GetParked()})
 	default:

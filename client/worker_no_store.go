@@ -1,0 +1,41 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// noStoreError marks an attempt that a worker with UntilEmpty has postponed because the cluster has no store.
+// Only a person can change that, so the worker finishes the other items and then stops.
+type noStoreError struct{ error }
+
+func (e noStoreError) Unwrap() error { return e.error }
+
+// noteNeedOfStore keeps track of the items whose last attempt has ended so. The caller holds w.mu.
+func (w *worker) noteNeedOfStore(a Attempt) {
+	refusal, needsStore := errors.AsType[noStoreError](a.Err)
+	if !needsStore || a.Outcome != AttemptPostponed {
+		delete(w.needStore, a.Key)
+		return
+	}
+	if w.needStore == nil {
+		w.needStore = map[string]error{}
+	}
+	w.needStore[a.Key] = refusal.error
+}
+
+// restNeedsStore returns the worker's error once only those items are left, and the ones that they block.
+func (w *worker) restNeedsStore(p WorkProgress) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	counts := p.Queue.GetCounts()
+	unblocked := counts.GetReady() + counts.GetDelayed() + counts.GetHeld()
+	hasOtherWork := unblocked > uint64(len(w.needStore))+p.Queue.GetForOthers()
+	if len(w.needStore) == 0 || hasOtherWork {
+		return nil
+	}
+	first := slices.Min(slices.Collect(maps.Keys(w.needStore)))
+	return fmt.Errorf("%w: %w", ErrStopWork, w.needStore[first])
+}
