@@ -170,7 +170,7 @@ func (a *app) stepsCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "steps KEY", Short: "List the stored steps from which an item's next attempt resumes",
 		Long: `-o json adds their results. An item that is done has no steps. To run them again, give retry --forget-steps.`,
 		Example: `raftboard post claims/half 1
-raftboard run --strict --claim claims/half -- sh -c 'raftboard step plan -- echo a; exit 1' || true
+raftboard run --strict --claim claims/half -- sh -c 'raftboard step plan -- echo a; false' || true
 raftboard steps claims/half`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {

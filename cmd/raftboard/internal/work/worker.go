@@ -86,7 +86,7 @@ variables, except that with --batch the facts about an item are in its line:
   RAFTBOARD_AS, RAFTBOARD_SLOT           the worker's name, and which of its --jobs this is, from 0
   RAFTBOARD_LOOP, RAFTBOARD_GENERATION   the session that holds the lease, and the grant's number
   RAFTBOARD_URL, RAFTBOARD_LEASE         the nodes' URLs and the lease's handle, for HTTP calls
-  RAFTBOARD_NODES_FILE                   a file with the nodes' current addresses, which clients read
+  RAFTBOARD_NODES_FILE                   a file from which clients read the nodes' addresses
   RAFTBOARD_NEEDS_FILE                   a file of prerequisites: key, tab, result's reference
   RAFTBOARD_IN, RAFTBOARD_OUT            the directories of this attempt's files, in TMPDIR
   RAFTBOARD_DEPTH                        how many triggers in a row led to the item
@@ -177,7 +177,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().DurationVar(&opts.Duration, "ttl", workLease, "how long a lease outlasts its last renewal; a crashed machine's items return after it")
 	declareTimeLimit(c.Flags(), &opts.TimeLimit)
 	c.Flags().DurationVar(&opts.DrainTimeout, "drain-timeout", 0,
-		"this long after Ctrl-C or SIGTERM, stop the commands and give their items back (default: let them finish)")
+		"stop the commands and give their items back this long after Ctrl-C or SIGTERM (default: let them finish)")
 	c.Flags().BoolVar(&opts.Strict, "strict", false, strictUsage)
 	c.Flags().BoolVar(&opts.NoLogs, "no-logs", false, noLogsUsage)
 	c.Flags().BoolVar(&runner.KeepFailed, "keep-failed", false, keepFailedUsage)
