@@ -7,6 +7,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 
 import pytest
 from cluster import Cluster
@@ -194,7 +195,8 @@ def test_running_steps_finish_when_a_sibling_fails(board, options, way, join, fa
     async def main():
         loop = asyncio.get_running_loop()
         with once_the_attempt_waits(lambda: loop.call_soon_threadsafe(waiting.set)):
-            await attempt(raftboard.AsyncBoard(**options), way, job)
+            client = raftboard.AsyncBoard if join is asyncio.gather else raftboard.connect_async
+            await attempt(client(**options), way, job)
 
     together, waiting, late = asyncio.Barrier(5), asyncio.Event(), []
     asyncio.run(main())
@@ -239,3 +241,68 @@ def test_a_step_that_fails_its_own_lease_does_not_wait_for_itself(board, caplog)
     with board.claim("claims/a") as lease, pytest.raises(raftboard.LeaseLost):
         lease.step("a", lambda: lease.fail("no").outcome)
     assert "running steps" not in caplog.text
+
+
+@pytest.mark.parametrize("client", [raftboard.AsyncBoard, raftboard.connect_async])
+def test_a_job_sees_the_context_variables_that_its_steps_set(board, options, client):
+    async def spend(fails):
+        spent.set(spent.get() + 1)
+        if fails:
+            raise ValueError("no")
+
+    async def job(lease):
+        await lease.step("a", spend, False)
+        with suppress(ValueError):
+            await lease.step("b", spend, True)
+        return spent.get()
+
+    spent = ContextVar("spent", default=0)
+    asyncio.run(attempt(client(**options), "work", job))
+    assert board.get("claims/a").value == 2
+
+
+def test_a_step_may_lock_what_its_job_has_locked(board, options):
+    async def job(lease):
+        async def edit():
+            async with lease.lock("notes.txt", wait=0):
+                return "edited"
+
+        async with lease.lock("notes.txt"):
+            return await lease.step("edit", edit)
+
+    asyncio.run(attempt(raftboard.connect_async(**options), "claim", job))
+    assert board.get("claims/a").value == "edited"
+
+
+def test_without_strictness_a_step_runs_in_the_task_of_its_job(board, options):
+    async def job(lease):
+        task = asyncio.current_task()
+        return await lease.step("a", lambda: asyncio.current_task() is task)
+
+    asyncio.run(attempt(raftboard.AsyncBoard(**options), "work", job))
+    assert board.get("claims/a").value is True
+
+
+def test_a_step_does_not_outlive_the_lock_around_it(board, options):
+    async def edit():
+        await together.wait()
+        await answer
+
+    async def bad():
+        await together.wait()
+        raise ValueError("no")
+
+    async def branch(lease):
+        async with lease.lock("notes.txt"):
+            await lease.step("edit", edit)
+
+    async def job(lease):
+        nonlocal answer
+        answer = asyncio.Future()
+        with suppress(ExceptionGroup):
+            await in_a_group(branch(lease), bad())
+        return answer.cancelled()
+
+    together, answer = asyncio.Barrier(2), None
+    asyncio.run(attempt(raftboard.connect_async(**options), "work", job))
+    assert board.get("claims/a").value is True

@@ -18,6 +18,7 @@ from ._step_ledger import StepCall
 from ._step_tasks import in_own_task
 from ._step_values import loss_by_refusal, loss_in, place_without_json
 from ._steps import GRAPH_PREFIX, read, report_repeat, store
+from ._strict_locks import is_inside_lock
 from ._values import from_json
 
 Args = TypeVarTuple("Args")
@@ -35,7 +36,7 @@ async def run_step(
     call, returned = hold.steps.enter(name), False
     try:
         step = _Step(hold, run, call, partial(function, *args), returns)
-        value = await (step.value() if isinstance(run, BlockingRunner) else in_own_task(step.value, hold.steps, call))
+        value = await (in_own_task(step.value, hold.steps, call) if _may_outlive_caller(hold, run) else step.value())
         returned = True
         return value
     finally:
@@ -43,6 +44,12 @@ async def run_step(
             call.orphan.add_done_callback(lambda _: hold.steps.leave(call, returned=False))
         else:
             hold.steps.leave(call, returned=returned)
+
+
+def _may_outlive_caller(hold: Hold, run: Runner) -> bool:
+    """Programs for 0.5.0 may rely on a step running in their own task. A lock ends with the task that has taken it."""
+    is_async = not isinstance(run, BlockingRunner)
+    return is_async and hold.session.config.strict and not is_inside_lock()
 
 
 @dataclass

@@ -5,6 +5,7 @@ import inspect
 import sys
 import traceback
 from collections.abc import Awaitable, Callable
+from contextvars import copy_context
 from typing import Any
 
 from ._step_ledger import StepCall, StepLedger
@@ -47,12 +48,15 @@ async def in_own_task(work: Callable[[], Awaitable[Any]], ledger: StepLedger, ca
             ledger.failures += 1
             return None, error
 
-    task = asyncio.create_task(outcome())
+    context = copy_context()
+    task = asyncio.create_task(outcome(), context=context)
     try:
         await _Waiter(task, ledger, call)
     finally:
         if not task.done():
             call.orphan = task
+    for variable, setting in context.items():  # The caller sees what the work has set, as after a plain `await`.
+        variable.set(setting)
     value, error = task.result()
     if error is not None:
         raise error

@@ -34,6 +34,10 @@ class _LeftOut(int):
 LEFT_OUT = _LeftOut()
 
 
+def is_inside_lock() -> bool:
+    return any(not block.ended for block in _enclosing.get())
+
+
 def _covers(directory: str, path: str) -> bool:
     return directory in (".", path) or path.startswith(directory + "/")
 
