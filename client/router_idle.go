@@ -15,7 +15,12 @@ const (
 const announcingLevel = 5
 
 // stayConnected keeps a stream open from now on, so that an idle client hears of new nodes before the last old one is gone.
+// The clients of Board.As leave that to their parent, or each name ever used would hold one of the leader's sessions for good.
 func (r *router) stayConnected() {
+	if parent := r.c.parent; parent != nil {
+		parent.routes.stayConnected()
+		return
+	}
 	r.staying.Do(func() { r.c.start(r.keepSession) })
 }
 
@@ -30,7 +35,8 @@ func (r *router) keepSession() {
 		if s == nil && !last.staysRefused() {
 			s = r.openAnySession(misses)
 		}
-		if misses++; s == nil {
+		misses++
+		if s == nil {
 			continue
 		}
 		select {
@@ -38,7 +44,8 @@ func (r *router) keepSession() {
 		case <-r.c.ctx.Done():
 			return
 		}
-		if last = s; s.wasAnswered() {
+		last = s
+		if s.wasAnswered() {
 			misses = 0
 		}
 	}

@@ -29,7 +29,8 @@ func (r *router) findNodes() (first *endpoint) {
 	found := r.c.cfg.FindNodes()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed || found.ClusterID == "" || r.list.cluster != "" && r.list.cluster != found.ClusterID {
+	otherCluster := r.list.cluster != "" && r.list.cluster != found.ClusterID
+	if r.closed || found.ClusterID == "" || otherCluster {
 		return nil
 	}
 	r.clusterID.Store(found.ClusterID)

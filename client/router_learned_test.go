@@ -88,6 +88,25 @@ func TestAnIdleClientOutlivesAReplacementOfAllNodes(t *testing.T) {
 	})
 }
 
+func TestIdleNamesOfAClientHoldNoSessionsAndStillFollowTheCluster(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1, Configure: func(_ int, cfg *transport.Config) { cfg.Limits.Sessions = 4 }})
+		board := dial(t, cluster, "service", cluster.Addr(0)).Board("")
+		writeAs := func(names ...string) {
+			for _, name := range names {
+				_, err := board.As(name).Append(t.Context(), "facts/a", []byte("1"), client.AppendOptions{})
+				mustWork(t, err)
+			}
+		}
+		writeAs("ann", "bob", "cy")
+		time.Sleep(40 * time.Minute) // longer than a session lasts
+		writeAs("dee", "eve")
+		replace(t, cluster, dial(t, cluster, "op", cluster.Addr(0), "127.0.1.2:8970").Cluster(), 0)
+		writeAs("ann")
+	})
+}
+
 func TestALearnedAddressGetsTheTokenOnlyIfItIsOfTheSameCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, operator := nodeWithLogin(t)

@@ -38,10 +38,10 @@ type AddressSaver struct {
 	endpoints func(ctx context.Context, local bool) ([]string, error)
 	urls      func(context.Context) []string
 
-	wake  chan struct{}
-	heard atomic.Int64 // counts the different lists of members
-	saved int64        // up to which of them the profile is current; the first list is no change
-	looked bool // Save has had an answer
+	wake   chan struct{}
+	heard  atomic.Int64 // counts the different lists of members
+	saved  int64        // up to which of them the profile is current; the first list is no change
+	looked bool         // Save has had an answer
 }
 
 // NewAddressSaver takes the calls that ask the cluster for its endpoints and its URLs.
