@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/user"
 	"strings"
+	"sync"
 	"time"
 
 	"raftboard/client"
@@ -20,6 +21,9 @@ import (
 type Board struct {
 	conn  *client.Client
 	board *client.Board
+
+	quietWait time.Duration // how long a wait lasts before its reason is logged
+	warned    *sync.Map     // the kinds of warning that warnOnce has logged
 }
 
 // Connect opens the board that RAFTBOARD_BOARD names, or the default one. It finds the cluster by the first of these:
@@ -113,7 +117,7 @@ func Dial(cfg client.Config, board string) (*Board, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Board{conn: conn, board: conn.Board(board)}, nil
+	return &Board{conn: conn, board: conn.Board(board), quietWait: defaultQuietWait, warned: &sync.Map{}}, nil
 }
 
 // Client is the same board with all its methods.

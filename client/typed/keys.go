@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -20,35 +21,51 @@ type Entry[T any] struct {
 	Value   T
 	Ref     string // key@version, by which you cite it
 	Author  string
-	Warning string // set if it was invalidated, or rests on something that was
+	Warning string // set if it was invalidated, rests on something that was, or is the input of an item without a result
 }
 
 // Get reads the newest version of a key, or the version of a ref such as findings/api@3, which a [Hit] has.
 // If there is none, the error is client.ErrNotFound.
+// Until an item has a result, its newest version is its input, and Entry.Warning says so.
 func Get[T any](ctx context.Context, b *Board, keyOrRef string) (Entry[T], error) {
-	entry, mark, err := b.entry(ctx, keyOrRef)
+	got, err := b.entry(ctx, keyOrRef)
 	if err != nil {
-		return Entry[T]{}, err
+		return Entry[T]{}, b.explainUndeclared(ctx, err, undeclaredKey(err), asShared)
 	}
-	value, err := decode[T](keyOrRef, entry.Value)
-	return Entry[T]{Value: value, Ref: fmt.Sprint(entry.Key, "@", entry.Version), Author: entry.Author, Warning: marktext.Sentence(mark)}, err
+	stored := got.GetEntry()
+	entry := Entry[T]{Ref: fmt.Sprint(stored.GetKey(), "@", stored.GetVersion()), Author: stored.GetAuthor(), Warning: marktext.Sentence(got.Mark)}
+	if posted := got.Lease.GetPostedVersion(); posted > 0 && posted == stored.GetVersion() {
+		status := strings.ToLower(strings.TrimPrefix(got.Lease.Status().String(), "ITEM_STATUS_"))
+		warning := fmt.Sprintf("Get has read the input of %s, which is %s, and not a result; wait with Client().WaitForQueue, and read typed.Results", keyOrRef, status)
+		b.warnOnce("input for result", warning, keyOrRef)
+		entry.Warning = cmp.Or(entry.Warning, warning)
+	}
+	entry.Value, err = decode[T](keyOrRef, stored.GetValue())
+	appended := got.Mode == boardpb.Mode_MODE_APPEND || stored.GetAppended()
+	if err != nil && appended && reflect.TypeFor[T]().Kind() == reflect.Slice {
+		err = fmt.Errorf("%w; Get reads only the newest of the appended values, so give it the type of one, "+
+			"or read all, a page at a time, with Client().History(ctx, %q, 100, 0, client.ReadOptions{})", err, stored.GetKey())
+	}
+	return entry, err
 }
 
-func (b *Board) entry(ctx context.Context, keyOrRef string) (_ *boardpb.Entry, mark *boardpb.Mark, _ error) {
+// entry gives only the entry and its mark for a ref.
+func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, error) {
 	key, number, _ := strings.Cut(keyOrRef, "@")
 	version, err := strconv.ParseUint(number, 10, 63)
 	if err != nil {
 		got, _, err := b.board.Get(ctx, keyOrRef, client.ReadOptions{})
-		return got.GetEntry(), got.GetMark(), err
+		return got, err
 	}
 	got, _, err := b.board.History(ctx, key, 1, version+1, client.ReadOptions{})
 	if err != nil || len(got.Entries) == 0 || got.Entries[0].Version != version || got.Entries[0].Deleted {
-		return nil, nil, cmp.Or(err, fmt.Errorf("%w: the board does not have %s", client.ErrNotFound, keyOrRef))
+		return nil, cmp.Or(err, fmt.Errorf("%w: the board does not have %s", client.ErrNotFound, keyOrRef))
 	}
+	answer := &wirepb.GetAnswer{Entry: got.Entries[0]}
 	if len(got.Marks) > 0 {
-		mark = got.Marks[0]
+		answer.Mark = got.Marks[0]
 	}
-	return got.Entries[0], mark, nil
+	return answer, nil
 }
 
 // Mutate stores and returns what fn makes of a key's value. For a key without a value, fn gets the zero T.
@@ -75,7 +92,7 @@ func Mutate[T any](ctx context.Context, b *Board, key string, fn func(T) (T, err
 		return text, err
 	})
 	if err != nil {
-		return stored, err
+		return stored, b.explainUndeclared(ctx, err, key, asShared)
 	}
 	return next, nil
 }
@@ -89,7 +106,7 @@ func Append[T any](ctx context.Context, b *Board, key string, value T, cites ...
 	warnOfLoss("the value for "+key, loss)
 	res, err := b.board.Append(ctx, key, text, client.AppendOptions{Cites: cites})
 	if err != nil {
-		return "", err
+		return "", b.explainUndeclared(ctx, err, key, asAppended)
 	}
 	return fmt.Sprint(key, "@", res.Version), nil
 }
@@ -106,7 +123,7 @@ type Hit struct {
 
 	Snippet    string // the best passage; somebody else wrote it, so fence it before a model reads it
 	Score      float64
-	Warning    string // as in Entry
+	Warning    string // set if it was invalidated, or rests on something that was
 	Superseded bool   // a later value or message has replaced it
 }
 
@@ -117,7 +134,7 @@ func Search(ctx context.Context, b *Board, words string, opts SearchOptions) (hi
 		hits = append(hits, Hit{Ref: h.Ref, Key: h.Key, Author: h.Author, Source: h.Source, Snippet: h.Snippet, Score: h.Score,
 			Warning: marktext.Sentence(h.Mark), Superseded: h.Superseded})
 	}
-	return hits, err
+	return hits, b.explainUndeclared(ctx, err, opts.Pattern, asAppended)
 }
 
 // encode leaves < and > as they are, because people and models read values.

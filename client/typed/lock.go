@@ -5,15 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"time"
 
 	"raftboard/client"
 )
 
 // WithLock runs fn while no other caller, in this process or any other, has the lock of a name such as "deploy".
-// It waits in line until ctx ends, or returns client.ErrTimeout after ten minutes. So fn must not take the same lock again.
+// It waits in line until ctx ends, or returns client.ErrTimeout after ten minutes. After 10 s it logs for whom it waits.
+// With the context of fn, a call for the same name, or for a path above or below it, returns client.ErrNotReady at once.
 //
 // If the lock is lost, as in a long outage, the context of fn ends and WithLock returns client.ErrLost.
 func WithLock(ctx context.Context, b *Board, name string, fn func(context.Context) error) error {
+	enclosing, _ := ctx.Value(enclosingLocksKey{}).([]lockHolder)
+	if err := b.refuseNested(ctx, name, enclosing); err != nil {
+		return err
+	}
 	loop, err := b.board.OpenLoop(ctx, client.LoopOptions{Label: "lock"}) // the callers of one loop would share the lock
 	if err != nil {
 		return err
@@ -27,7 +34,11 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 		}
 	}()
 	keep := context.AfterFunc(ctx, letGo)
+	began := time.Now()
+	stopExplaining := b.explainWait(ctx, func() time.Duration { return time.Since(began) },
+		func(ctx context.Context) string { return b.describeLockHolder(ctx, name, loop.ID()) })
 	lock, _, err := loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})
+	stopExplaining()
 	if !keep() {
 		err = ctx.Err()
 	}
@@ -37,9 +48,33 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 	working, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer context.AfterFunc(lock.Context(), func() { stop(context.Cause(lock.Context())) })()
-	err = fn(working)
+	enclosing = append(slices.Clone(enclosing), lockHolder{b.board.Incarnation(), loop.ID()})
+	err = fn(context.WithValue(working, enclosingLocksKey{}, enclosing))
 	if lock.Context().Err() != nil {
 		return errors.Join(err, fmt.Errorf("%w: somebody else may have had the lock %s while the function ran, so check its work", client.ErrLost, name))
 	}
 	return err
+}
+
+// enclosingLocksKey finds in a context the calls of WithLock through which it has passed.
+type enclosingLocksKey struct{}
+
+type lockHolder struct{ board, loop string }
+
+// refuseNested asks the board, which knows what paths overlap and whether an enclosing lock has ended.
+func (b *Board) refuseNested(ctx context.Context, name string, enclosing []lockHolder) error {
+	if len(enclosing) == 0 {
+		return nil
+	}
+	found, err := b.locksNear(ctx, name, "")
+	if err != nil {
+		return fmt.Errorf("waiting for the lock %s: %w", name, err)
+	}
+	for _, held := range found.Locks {
+		if slices.Contains(enclosing, lockHolder{b.board.Incarnation(), held.Loop}) {
+			return fmt.Errorf("%w: WithLock of %q would wait for its own caller, which holds %q; take one lock that covers both, and remove the inner call",
+				client.ErrNotReady, name, held.Path)
+		}
+	}
+	return nil
 }

@@ -33,3 +33,26 @@ func warnOfLoss(what string, loss *roundtrip.Loss) {
 		slog.Warn("raftboard: " + notKept(what, loss).Error())
 	}
 }
+
+// warnOnce logs only the first warning of a kind, so that a long queue or a polling loop does not flood the log.
+func (b *Board) warnOnce(kind, text, item string) {
+	if _, logged := b.warned.LoadOrStore(kind, true); !logged {
+		slog.Warn("raftboard: "+text, "item", item)
+	}
+}
+
+// decodeInput also looks for a field whose name in T differs from that in the input.
+func decodeInput[T any](b *Board, key string, text []byte, strict bool) (T, error) {
+	input, err := decode[T]("the input", text)
+	if err != nil {
+		return input, err
+	}
+	if mismatch := roundtrip.Mismatched[T](text); mismatch != nil {
+		err := fmt.Errorf("the input does not match the type %T: %w", input, mismatch)
+		if strict && mismatch.Certain {
+			return input, err
+		}
+		b.warnOnce(fmt.Sprintf("%T%s %t", input, mismatch.Unset, mismatch.Certain), err.Error(), key)
+	}
+	return input, nil
+}

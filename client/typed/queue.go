@@ -48,7 +48,7 @@ func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 	if err == nil && posted.Different > 0 {
 		return fmt.Errorf("%w: %s is on the board with another input; use a new key, or edit the item", client.ErrExists, items[posted.FirstDifferent].Key)
 	}
-	return err
+	return b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
 }
 
 // Result is what a done item has made.
@@ -73,11 +73,13 @@ func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Res
 			r := Result[T]{Key: item.GetKey(), Ref: item.GetResultRef(), Worker: item.GetWorker(), Warnings: marktext.InputWarnings(notes)}
 			r.RepeatedStep = item.GetRepeatedStep()
 			for _, warning := range marktext.ResultWarnings(r.RepeatedStep) {
+				warning += b.onThisBoard(" with raftboard retry " + r.Key + " --status done --forget-steps")
 				r.Warnings = append(r.Warnings, warning)
 				slog.Warn("raftboard: "+warning, "item", r.Key)
 			}
 			switch {
 			case err != nil:
+				err = b.explainUndeclared(ctx, err, pattern, asItem)
 			case item.ResultGone:
 				err = fmt.Errorf("%w: the board no longer has the result of %s", client.ErrCompacted, r.Key)
 			case item.ResultWithheld:

@@ -34,7 +34,9 @@ type Job[T any] struct {
 // Work runs fn for each item of a pattern, and stores what it returns as the item's result. An error fails the attempt.
 // Wrap it in client.Permanent to park the item, or in client.RetryAfter to postpone it. An input that does not fit In
 // parks the item, as does a result that is too large or cannot be encoded. Set opts.Strict, which also parks it if
-// JSON drops a part of the result, or if a [Step] could give a wrong value.
+// JSON drops a part of the result, if In misnames a field of the input, or if a [Step] could give a wrong value.
+//
+// With UntilEmpty, Work also waits for the items that other workers hold, and logs that after 10 s without a job.
 //
 // When ctx ends, Work lets the running jobs finish and returns nil. The context of fn ends only when the job must stop.
 // [client.Board.Work] has the details.
@@ -63,17 +65,28 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 		case <-time.After(time.Second):
 		}
 	}
-	return b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
-		result, err := attempt(ctx, lease, opts.Strict, fn)
+	jobs := activity{idleSince: time.Now()}
+	if opts.UntilEmpty {
+		stop := b.explainWait(ctx, jobs.idleFor, func(ctx context.Context) string { return b.describeHeldItem(ctx, opts.Pattern) })
+		defer stop()
+	}
+	err := b.board.Work(ctx, opts, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
+		jobs.addJobs(1)
+		defer jobs.addJobs(-1)
+		result, err := attempt(ctx, b, lease, opts.Strict, fn)
 		return client.Done{Result: result}, err
 	})
+	if err == nil && opts.UntilEmpty && !jobs.hadJob {
+		b.noteNearMiss(ctx, opts.Pattern)
+	}
+	return b.explainUndeclared(ctx, err, opts.Pattern, asItem)
 }
 
 func isOutage(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
 }
 
-func attempt[In, Out any](ctx context.Context, lease *client.Lease, strict bool, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
+func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, strict bool, fn func(context.Context, *Job[In]) (Out, error)) ([]byte, error) {
 	job := &Job[In]{Key: lease.Key(), Attempt: int(lease.Attempt()), Note: lease.Retried().GetNote(),
 		Warnings: marktext.InputWarnings(lease.InputNotes()), Lease: lease}
 	for _, need := range lease.Needs() {
@@ -85,7 +98,7 @@ func attempt[In, Out any](ctx context.Context, lease *client.Lease, strict bool,
 	} else if err != nil {
 		return nil, err
 	}
-	if job.Input, err = decode[In]("the input", input); err != nil {
+	if job.Input, err = decodeInput[In](b, job.Key, input, strict); err != nil {
 		return nil, client.Permanent(err)
 	}
 	for _, warning := range job.Warnings {

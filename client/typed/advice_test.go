@@ -1,0 +1,140 @@
+package typed_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"strings"
+	"testing"
+	"time"
+
+	"raftboard/client"
+	"raftboard/client/typed"
+	"raftboard/client/typed/boardtest"
+)
+
+func wantWords(t *testing.T, got any, phrases ...string) {
+	t.Helper()
+	for _, words := range phrases {
+		if !strings.Contains(fmt.Sprint(got), words) {
+			t.Errorf("%q lacks %q", fmt.Sprint(got), words)
+		}
+	}
+}
+
+type cancellingLog struct{ cancel context.CancelCauseFunc }
+
+func (l cancellingLog) Write(line []byte) (int, error) {
+	l.cancel(fmt.Errorf("%s", line))
+	return len(line), nil
+}
+
+// untilLogged returns a context whose cause is the next line of the default logger. Its test cannot be parallel.
+func untilLogged(t *testing.T) context.Context {
+	t.Helper()
+	limited, stop := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(stop)
+	ctx, cancel := context.WithCancelCause(limited)
+	before := log.Writer()
+	t.Cleanup(func() { log.SetOutput(before) })
+	log.SetOutput(cancellingLog{cancel})
+	return ctx
+}
+
+func returnInput[T any](_ context.Context, job *typed.Job[T]) (T, error) { return job.Input, nil }
+
+func doNothing(context.Context) error { return nil }
+
+func TestAWaitSaysWhoIsInTheWay(t *testing.T) {
+	board := boardtest.New(t)
+	board.ExplainWaitsAtOnce()
+	wantError(t, typed.Post(t.Context(), board, "claims/a", 1), nil)
+	other, err := board.Client().OpenLoop(t.Context(), client.LoopOptions{})
+	wantError(t, err, nil)
+	lease, _, err := other.Claim(t.Context(), "claims/a", client.ClaimOptions{})
+	wantError(t, err, nil)
+	_, _, err = lease.Lock([]string{"src"}, 0)
+	wantError(t, err, nil)
+
+	ctx := untilLogged(t)
+	wantError(t, typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, returnInput[int]), nil)
+	wantWords(t, context.Cause(ctx), "claims/a, which test holds", "is free in", "WorkOptions.Duration")
+	ctx = untilLogged(t)
+	wantError(t, typed.WithLock(ctx, board, "src/a", doNothing), context.Canceled)
+	wantWords(t, context.Cause(ctx), `test holds "src"`, "is free in")
+}
+
+func TestAWorkerThatRanNoJobNamesThePatternForNestedItems(t *testing.T) {
+	board := boardtest.New(t)
+	wantError(t, typed.Post(t.Context(), board, "claims/u/1", 1), nil)
+	for pattern, wider := range map[string]string{"claims/*": "claims/**", "claims/u": "claims/u/**"} {
+		ctx := untilLogged(t)
+		wantError(t, typed.Work(ctx, board, typed.WorkOptions{Pattern: pattern, UntilEmpty: true}, returnInput[int]), nil)
+		wantWords(t, context.Cause(ctx), wider)
+	}
+}
+
+func TestAMisnamedInputFieldWarnsOrParks(t *testing.T) {
+	board, logged := boardtest.New(t), untilLogged(t)
+	for strict, want := range map[bool]client.AttemptOutcome{false: client.AttemptDone, true: client.AttemptParked} {
+		var got client.Attempt
+		opts := typed.WorkOptions{Pattern: fmt.Sprint("claims/", strict), UntilEmpty: true, Strict: strict, OnItem: func(a client.Attempt) { got = a }}
+		wantError(t, typed.Post(t.Context(), board, opts.Pattern, map[string]string{"user_prompt": "hi"}), nil)
+		if err := typed.Work(t.Context(), board, opts, returnInput[struct{ UserPrompt string }]); got.Outcome != want {
+			t.Errorf("%s ended with %v, %v", opts.Pattern, got, err)
+		}
+	}
+	wantWords(t, context.Cause(logged), "UserPrompt", `json:"user_prompt"`)
+}
+
+func TestEachCallNamesTheCommandThatDeclaresItsKey(t *testing.T) {
+	t.Parallel()
+	ctx, board, refusals := t.Context(), boardtest.New(t), map[string]error{}
+	wantError(t, increment(ctx, board), nil)
+	_, refusals["counter:mode=shared"] = typed.Mutate(ctx, board, "counter", func(n int) (int, error) { return n, nil })
+	_, refusals["balance:mode=shared"] = typed.Get[int](ctx, board, "balance@1")
+	_, refusals["'diary/**:mode=append'"] = typed.Append(ctx, board, "diary/a", 1)
+	_, refusals["'diary/*:mode=append'"] = typed.Search(ctx, board, "pool", typed.SearchOptions{Pattern: "diary/*"})
+	refusals["'jobs/**:mode=leased'"] = typed.Post(ctx, board, "jobs/a", 1)
+	refusals["'jobs/*:mode=leased'"] = typed.Work(ctx, board, typed.WorkOptions{Pattern: "jobs/*"}, returnInput[int])
+	for _, err := range typed.Results[int](ctx, board, "chores/*") {
+		refusals["'chores/*:mode=leased'"] = err
+	}
+	for setting, err := range refusals {
+		wantWords(t, err, "raftboard board settings "+setting)
+		wantError(t, err, client.ErrUndeclaredNamespace)
+	}
+}
+
+func TestGetSaysWhenItReadsSomethingElseThanWasMeant(t *testing.T) {
+	t.Parallel()
+	ctx, board := t.Context(), boardtest.New(t)
+	_, err := typed.Append(ctx, board, "findings/a", "one")
+	wantError(t, err, nil)
+	_, err = typed.Get[[]string](ctx, board, "findings/a")
+	wantWords(t, err, "only the newest", "History")
+
+	wantError(t, typed.Post(ctx, board, "claims/a", 1), nil)
+	got, err := typed.Get[int](ctx, board, "claims/a")
+	wantError(t, err, nil)
+	wantWords(t, got.Warning, "input of claims/a", "ready")
+	wantError(t, typed.Work(ctx, board, typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, returnInput[int]), nil)
+	for _, ref := range []string{"claims/a", got.Ref} {
+		if got, err := typed.Get[int](ctx, board, ref); err != nil || got.Warning != "" {
+			t.Errorf("%s gives %v, %v", ref, got, err)
+		}
+	}
+}
+
+func TestWithLockRefusesToWaitForItsOwnCaller(t *testing.T) {
+	t.Parallel()
+	board := boardtest.New(t)
+	wantError(t, typed.WithLock(t.Context(), board, "src/a", func(ctx context.Context) error {
+		return typed.WithLock(ctx, board, "src/ab", func(ctx context.Context) error {
+			for _, name := range []string{"src/a", "./src/", "src/a/b", "src/ab", "."} {
+				wantError(t, typed.WithLock(ctx, board, name, doNothing), client.ErrNotReady)
+			}
+			return nil
+		})
+	}), nil)
+}

@@ -1,0 +1,121 @@
+package roundtrip
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Mismatch is an object with a field that its struct drops, while a field of that struct stays unset.
+// Either alone is usual. Both together suggest a wrong name.
+type Mismatch struct {
+	Dropped string // the name in the JSON
+	Unset   string // the path of the Go field, such as .Messages.UserPrompt
+	Certain bool   // the names are nearly the same, or the whole value stays empty
+}
+
+func (m *Mismatch) Error() string {
+	return fmt.Sprintf("the JSON field %.80q is dropped, and value%s stays unset; if they are the same, use an exported field with the tag json:%.80q",
+		m.Dropped, m.Unset, m.Dropped)
+}
+
+// Mismatched checks JSON that was decoded into a T. It prefers a certain mismatch, and returns nil if there is none.
+func Mismatched[T any](text []byte) *Mismatch {
+	var value any
+	_ = json.Unmarshal(text, &value) // the text is empty or valid, and a number that is too large does not stop the decoder
+	return mismatchIn(value, reflect.TypeFor[T](), true)
+}
+
+func mismatchIn(value any, t reflect.Type, whole bool) (found *Mismatch) {
+	if t = pointedAt(t); decodesItself(t) {
+		return nil
+	}
+	object, _ := value.(map[string]any)
+	switch t.Kind() {
+	case reflect.Struct:
+		return mismatchInStruct(object, t, whole)
+	case reflect.Map:
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			found = graver(found, mismatchIn(object[key], t.Elem(), false))
+		}
+	case reflect.Slice, reflect.Array:
+		elements, _ := value.([]any)
+		for _, element := range elements {
+			found = graver(found, mismatchIn(element, t.Elem(), whole && len(elements) == 1))
+		}
+	}
+	return found
+}
+
+func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found *Mismatch) {
+	fields := fieldsOf(t, nil)
+	unset := slices.Clone(fields)
+	var dropped []string
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		takes := func(f reflect.StructField) bool { return isDecoded(f) && strings.EqualFold(jsonName(f), name) }
+		i := slices.IndexFunc(fields, takes)
+		if i < 0 {
+			dropped = append(dropped, name)
+			continue
+		}
+		unset = slices.DeleteFunc(unset, takes)
+		if slices.ContainsFunc(fields[i+1:], takes) { // only the decoder knows which of them it has filled
+			continue
+		}
+		if below := mismatchIn(object[name], fields[i].Type, whole && len(object) == 1); below != nil {
+			below.Unset = "." + fields[i].Name + below.Unset
+			found = graver(found, below)
+		}
+	}
+	nothingFilled := whole && len(dropped) == len(object)
+	for _, name := range dropped {
+		for _, field := range unset {
+			if strings.EqualFold(separators.Replace(name), separators.Replace(jsonName(field))) {
+				return &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: true}
+			}
+			if isDecoded(field) {
+				found = graver(found, &Mismatch{Dropped: name, Unset: "." + field.Name, Certain: nothingFilled})
+			}
+		}
+	}
+	return found
+}
+
+var separators = strings.NewReplacer("_", "", "-", "")
+
+func graver(first, second *Mismatch) *Mismatch {
+	if first == nil || second != nil && second.Certain && !first.Certain {
+		return second
+	}
+	return first
+}
+
+// fieldsOf includes the fields of embedded structs. outer are the structs that embed t, since one may embed itself.
+func fieldsOf(t reflect.Type, outer []reflect.Type) (fields []reflect.StructField) {
+	if slices.Contains(outer, t) {
+		return nil
+	}
+	for field := range t.Fields() {
+		switch {
+		case isLeftOut(field), isLock(field.Type), isProtobuf(t) && !field.IsExported():
+		case isEmbeddedStruct(field) && tagName(field) == "":
+			fields = append(fields, fieldsOf(pointedAt(field.Type), append(outer, t))...)
+		default:
+			fields = append(fields, field)
+		}
+	}
+	return fields
+}
+
+func isDecoded(field reflect.StructField) bool { return field.IsExported() || isEmbeddedStruct(field) }
+
+func jsonName(field reflect.StructField) string { return cmp.Or(tagName(field), field.Name) }
+
+func tagName(field reflect.StructField) string {
+	name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+	return name
+}
