@@ -20,7 +20,7 @@ type router struct {
 
 	elsewhere      atomic.Bool           // a configured endpoint is on another machine
 	clusterID      atomic.Value          // a string: the cluster that learned endpoints must belong to
-	staying        sync.Once             // see stayConnected
+	staying        atomic.Bool           // see stayConnected
 	membersChanged chan struct{}         // wakes tellMembers; nil without Config.OnMembers
 	saver          *profile.AddressSaver // nil without a saved login
 

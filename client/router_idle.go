@@ -11,6 +11,9 @@ const (
 	idleLastPause  = 10 * time.Second
 )
 
+// idleTries takes about an hour. A forgotten client must not dial a dead cluster for ever, so it then waits for its next call.
+const idleTries = 500
+
 // announcingLevel is the highest feature level of 0.5.0, whose nodes were the first to announce their members.
 const announcingLevel = 5
 
@@ -21,13 +24,16 @@ func (r *router) stayConnected() {
 		parent.routes.stayConnected()
 		return
 	}
-	r.staying.Do(func() { r.c.start(r.keepSession) })
+	if r.staying.CompareAndSwap(false, true) {
+		r.c.start(r.keepSession)
+	}
 }
 
 // keepSession leaves the health of the endpoints alone, so that it never changes where a call goes.
 func (r *router) keepSession() {
+	defer r.staying.Store(false)
 	var last *session
-	for misses := 0; r.c.rest(r.c.ctx, backoff(misses, idleFirstPause, idleLastPause)) == nil; {
+	for misses := 0; misses < idleTries && r.c.rest(r.c.ctx, backoff(misses, idleFirstPause, idleLastPause)) == nil; {
 		s, busy := r.openStream()
 		if s == nil && busy {
 			continue
