@@ -34,6 +34,7 @@ func (e *Error) isOutcome() bool {
 func (c *Client) strict(res *boardpb.Result, err error) (*boardpb.Result, error) {
 	if c.cfg.Strict {
 		_, err = requireOK(res, err)
+		adviseOnRefusal(err)
 	}
 	return res, err
 }

@@ -13,6 +13,7 @@ import (
 // keyUse is the mode that a call expects of a key, and the command that writes such a key.
 type keyUse struct{ mode, verb string }
 
+// constant: the uses that the calls of this package make of a key.
 var (
 	asShared   = keyUse{"shared", "set"}
 	asAppended = keyUse{"append", "append"}

@@ -85,7 +85,7 @@ func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found 
 	return found
 }
 
-var separators = strings.NewReplacer("_", "", "-", "")
+var separators = strings.NewReplacer("_", "", "-", "") // constant: what two spellings of one name may differ by
 
 func graver(first, second *Mismatch) *Mismatch {
 	if first == nil || second != nil && second.Certain && !first.Certain {

@@ -343,7 +343,8 @@ func startError(err error) error {
 	switch {
 	case errors.Is(err, transport.ErrClusterUnreachable):
 		return &exitcode.Error{Status: exitcode.Unavailable, Msg: "cannot join: " + err.Error(),
-			Hint: "check that the cluster's nodes run and that this machine reaches their ports; if most of them are lost, follow docs/lost-majority.md"}
+			Hint: "check that the cluster's nodes run and that this machine reaches their ports; " +
+				"if they were replaced, get a new string with raftboard invite --node; if most of them are lost, follow docs/lost-majority.md"}
 	case errors.As(err, &config):
 		return &exitcode.Error{Status: exitcode.Usage, Msg: config.Error(), Hint: config.Hint}
 	case errors.As(err, &dir):

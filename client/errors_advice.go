@@ -1,0 +1,26 @@
+package client
+
+import (
+	"errors"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
+)
+
+// adviseOnRefusal gives a strict client the next step for two refusals of a first write, whose own hints name none.
+func adviseOnRefusal(err error) {
+	refused, ok := errors.AsType[*Error](err)
+	if !ok {
+		return
+	}
+	r := refused.Result
+	misusesVersion := r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "if_version"
+	switch {
+	case r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE && r.Key != "":
+		r.HintWording = hint.New("{schema} shows the namespaces; an operator adds one with {board-settings $namespace}, "+
+			"or with mode=append for Append and mode=leased for a queue", r.Key+":mode=shared")
+		r.Hint = hint.Shell(r.HintWording)
+	case misusesVersion && r.Hint == "":
+		r.Hint = "give the version that you read as IfVersion, without Overwrite, or use Mutate"
+	}
+}
