@@ -14,6 +14,7 @@ import { type Call, PARTING } from "./session.js";
 import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
+import { PendingSteps } from "./unawaited.js";
 
 const FILES_DELAY_MS = 10_000;
 const RUNNING_STEPS_MS = 60_000; // A lease that has adapted to quick items is shorter than a call of a model.
@@ -39,6 +40,7 @@ export class Attempt {
   wasAgent = false;
   #closed = false;
   readonly #steps: Steps;
+  readonly #pending = new PendingSteps();
   /** Why the attempt has ended without waiting for its job. */
   #interruption: Error | undefined;
   #stopWaiting: ((reason: Error) => void) | undefined;
@@ -87,8 +89,11 @@ export class Attempt {
       const result = await new Promise((resolve, reject) => {
         this.#stopWaiting = reject;
         Promise.resolve(currentAttempt.run(this, fn, this.#job())).then(resolve, reject);
-      });
+      }).finally(() => (this.#pending.jobEnded = true));
       if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
+      const unawaited = this.#pending.leftBehind();
+      if (unawaited?.certain) this.#steps.complain(unawaited.message);
+      else if (unawaited) this.#steps.warnOnce(unawaited.message);
       const lostGetters = describeLostGetters(result, "result");
       if (lostGetters) this.#steps.complain(lostGetters);
       const askedAt = now();
@@ -146,7 +151,7 @@ export class Attempt {
       input: grant.input as never,
       step: (name: string, fn: (...args: never[]) => unknown, ...args: never[]) => {
         const step = this.#steps.run(name, fn, args);
-        step.catch(() => {}); // A job that fails may never await its other steps.
+        this.#pending.watch(name, step);
         return step as Promise<never>;
       },
       log: (...parts) => this.journal.log(format(...parts)),

@@ -3,8 +3,11 @@ import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
 import { describeLostGetters } from "./getters.js";
+import { rethrowWithMethod, rethrowWithOptions } from "./hints.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
+import { Lock } from "./lock.js";
+import { checkOptions } from "./options.js";
 import { awaitEnd } from "./queue.js";
 import { type Call, randomName, Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
@@ -13,7 +16,8 @@ import { Worker } from "./worker.js";
 
 const MUTATE_RETRIES = 3;
 const CONTENDED =
-  "nothing was written, because other writers changed the key four times: call mutate again, give each writer its own key, or use append";
+  "nothing was written, because other writers changed the key four times: call mutate again, " +
+  "let every writer take turns with board.lock(key, () => board.mutate(key, change)), give each writer its own key, or use append";
 const LONGEST_WAIT_MS = 3_600_000;
 
 type Abortable = { signal?: AbortSignal };
@@ -35,19 +39,22 @@ export class Board {
   constructor(options: api.ConnectOptions = {}) {
     if (typeof options !== "object") throw new TypeError("give the settings as an object, as in connect({ url })");
     this.#session = new Session(options);
+    checkOptions(this.#session, "connect", options);
     this.#namedAgent = options.agent;
   }
 
   /** Calls any route, with failover and an idempotency key. The path is relative to the board unless it starts with a slash. */
   async request<T = api.Answer>(method: string, path: string, options: api.RequestOptions = {}): Promise<T> {
+    checkOptions(this.#session, "request", options);
     if (path.includes("?")) throw new TypeError("give the parameters as { query: { name: value } }, not in the path");
     const waits = path === "wait" || options.query?.after_rev !== undefined;
     const waitMs = Number(options.query?.wait_ms ?? (options.body as api.Answer)?.wait_ms ?? (waits ? LONGEST_WAIT_MS : 0));
-    return this.#send(method.toUpperCase(), path, { ...options, waitMs });
+    return this.#send<T>(method.toUpperCase(), path, { ...options, waitMs }).catch((error) => rethrowWithMethod(error, path));
   }
 
   /** Reads a key, or "KEY@VERSION". A missing or deleted key gives undefined. */
   async get<T = unknown>(key: string, options: Abortable = {}): Promise<api.Entry<T> | undefined> {
+    checkOptions(this.#session, "get", options);
     return (await this.#read<T>(key, options)).entry;
   }
 
@@ -63,11 +70,13 @@ export class Board {
 
   /** Creates a key, or replaces the version `ifVersion`. */
   async set(key: string, value: unknown, options: api.WriteOptions & { ifVersion?: number | "*" } = {}): Promise<api.Written> {
+    checkOptions(this.#session, "set", options);
     return this.#write("PUT", `keys/${key}`, value, options, { if_version: options.ifVersion ?? 0 });
   }
 
   /** Adds an entry to a key. With `unique`, a value that it already has is not added again. */
   async append(key: string, value: unknown, options: api.WriteOptions & { unique?: boolean } = {}): Promise<api.Written> {
+    checkOptions(this.#session, "append", options);
     return this.#write("POST", `append/${key}`, value, options, { unique: options.unique });
   }
 
@@ -76,7 +85,7 @@ export class Board {
     const query = { summary, source, cite, lease, ...more };
     const body = Buffer.from(encode(value));
     this.#warnOfGetters(path.slice(path.indexOf("/") + 1), value);
-    return this.#send(method, path, { body, query, signal, idempotencyKey });
+    return this.#send<api.Written>(method, path, { body, query, signal, idempotencyKey }).catch(rethrowWithOptions);
   }
 
   #warnOfGetters(key: string, value: unknown): void {
@@ -89,6 +98,7 @@ export class Board {
    * It retries three conflicts with other writers, and reports and throws the fourth.
    */
   async mutate<T>(key: string, change: Change<T>, options: MutateOptions = {}): Promise<api.Written & { value: T }> {
+    checkOptions(this.#session, "mutate", options);
     return this.#mutate(key, change, options, 1);
   }
 
@@ -115,25 +125,47 @@ export class Board {
     });
   }
 
+  /**
+   * Waits for a lock on all the paths, runs `fn`, and unlocks. It excludes every other caller, in this process too.
+   * If the lock is lost, `signal` aborts, and the call throws the code "no_lease" when `fn` has ended.
+   */
+  async lock<T>(
+    paths: string | readonly string[],
+    fn: (signal: AbortSignal) => T | PromiseLike<T>,
+    options: api.LockOptions = {},
+  ): Promise<T> {
+    checkOptions(this.#session, "lock", options);
+    const list = [paths].flat();
+    const hasPaths = list.length > 0 && list.every((path) => path && typeof path === "string");
+    if (!hasPaths || typeof fn !== "function") throw new TypeError("call lock(paths, async (signal) => result, options)");
+    const signal = options.signal ?? this.#attempt()?.lease.job.signal;
+    return new Lock(this.#session, list, { ...options, signal }).run(fn);
+  }
+
   /** Ranks entries, inputs, results, messages and shared files by plain words. */
   async search(text: string, options: Abortable & { pattern?: string; limit?: number; offset?: number } = {}): Promise<api.Hits> {
+    checkOptions(this.#session, "search", options);
     const { signal, ...query } = options;
     return this.#send("GET", "find", { query: { text: text.toWellFormed(), ...query }, signal, waitMs: this.#session.timeoutMs });
   }
 
   /** Posts one item. Its key must be new, unless the item is the same and you give `acceptIdentical`. */
   async post(key: string, value: unknown, options: PostOptions = {}): Promise<api.Posted> {
+    checkOptions(this.#session, "post", options);
     const { lease, signal, idempotencyKey, acceptIdentical, ...item } = options;
     const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
     this.#warnOfGetters(key, value);
-    return this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
+    return this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal, idempotencyKey }).catch(rethrowWithOptions);
   }
 
   /** Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`. */
   async postAll(items: Iterable<api.Item>, options: Abortable & { lease?: string; waitMs?: number } = {}): Promise<api.Posted> {
+    checkOptions(this.#session, "postAll", options);
     const { lease, signal, waitMs = 0 } = options;
     const total = { posted: 0, existing: 0, different: 0 };
-    for (const body of batches(items)) {
+    const list = [...items];
+    for (const item of list) checkOptions(this.#session, "an item of postAll", item);
+    for (const body of batches(list)) {
       for (const { key, value } of body.items) this.#warnOfGetters(key, value);
       for (let failures = 0, deadline = now() + waitMs; ; await pause(backoff(failures++), signal)) {
         try {
@@ -159,8 +191,10 @@ export class Board {
   /** Iterates over the done items by key. With `waitMs`, which may be Infinity, it first waits until no item can end by itself. */
   async *results<Result = unknown, Input = unknown>(
     pattern: string,
-    { waitMs, signal }: Abortable & { waitMs?: number } = {},
+    options: Abortable & { waitMs?: number } = {},
   ): AsyncGenerator<api.ItemResult<Result, Input>> {
+    checkOptions(this.#session, "results", options);
+    const { waitMs, signal } = options;
     const session = this.#session;
     if (waitMs) await awaitEnd(session, pattern, waitMs, { signal, headers: this.#origin() });
     let after: string | undefined;
@@ -179,6 +213,7 @@ export class Board {
 
   /** Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages. */
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
+    checkOptions(this.#session, "work", options);
     return new Worker(this.#session, pattern, fn, options).run();
   }
 
@@ -191,6 +226,7 @@ export class Board {
   async tools<Schema = api.Answer>(
     options: { schema?: (json: api.Answer) => Schema; toolsets?: readonly string[] } = {},
   ): Promise<Record<string, api.Tool<Schema>>> {
+    checkOptions(this.#session, "tools", options);
     const { tools } = await this.#session.send("GET", "tools", { query: { toolsets: options.toolsets?.join() } });
     const creator = this.#attempt(); // A library may call a tool from outside the job's asynchronous context.
     const tool = ({ name, description, input_schema }: api.Answer): api.Tool<Schema> => ({

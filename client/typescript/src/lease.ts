@@ -1,4 +1,4 @@
-// One lease, which is renewed until it ends.
+// One lease on an item or on paths, which is renewed until it ends.
 import { setMaxListeners } from "node:events";
 import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError, StopWork } from "./errors.js";
 import { type Call, PARTING, type Session } from "./session.js";
@@ -65,7 +65,8 @@ export class Lease {
     this.#renewing ??= new AbortController();
     const [askedAt, call] = [now(), { idempotencyKey: "", urgentMs: this.grant.ttl_ms / 6, signal: this.#renewing.signal }];
     try {
-      await this.session.send("POST", `claims/${this.grant.lease}/heartbeat`, call);
+      const { lock, lease } = this.grant;
+      await this.session.send("POST", lock ? `locks/${lock}/heartbeat` : `claims/${lease}/heartbeat`, call);
       this.#renewed(askedAt);
     } catch (error) {
       if (isTransient(error)) this.#schedule("renewal", now() + backoff(1), () => this.#renew());
@@ -90,7 +91,8 @@ export class Lease {
     this.loss ??= error;
     this.stop();
     // A model that has ended the item with a tool may still say its last words.
-    if (!["completed", "failed", "released"].includes(this.cause)) this.job.abort(error);
+    const endedByModel = !this.grant.lock && ["completed", "failed", "released"].includes(this.cause);
+    if (!endedByModel) this.job.abort(error);
   }
 
   stop(): void {

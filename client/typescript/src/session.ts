@@ -3,7 +3,8 @@ import { randomBytes } from "node:crypto";
 import { userInfo } from "node:os";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
-import { failure, RaftboardError } from "./errors.js";
+import { failure, hasCode, RaftboardError } from "./errors.js";
+import { withDeclaration } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Turns } from "./time.js";
@@ -116,7 +117,13 @@ export class Session {
         if (lane) this.#lanes.push(lane);
       }
     };
-    return call.waitMs || call.urgentMs || call.persists ? run() : this.#turns.take(run);
+    try {
+      return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#turns.take(run));
+    } catch (error) {
+      if (!hasCode(error, "undeclared_namespace") || !error.details.key || path.startsWith("/")) throw error;
+      const schema = await this.send("GET", "schema", { ...PARTING, signal: call.signal }).catch(() => undefined);
+      throw withDeclaration(error, this.board, path, schema?.namespaces);
+    }
   }
 
   async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {

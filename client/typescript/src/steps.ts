@@ -91,7 +91,7 @@ export class Steps {
   /** Parks the item if the worker is strict, and otherwise warns once. */
   complain(message: string): void {
     if (this.park) throw this.#parking(new Permanent(message));
-    this.#warnOnce(message);
+    this.warnOnce(message);
   }
 
   /** Explains the error of a job that has called a method which the value of a step has lost. */
@@ -102,7 +102,7 @@ export class Steps {
     if (!owner) return error;
     const message = `${error.message}, and JSON does not keep the methods of ${owner}: ${PLAIN_DATA}`;
     if (this.park) return new Permanent(message, { cause: error });
-    this.#warnOnce(message);
+    this.warnOnce(message);
     return error;
   }
 
@@ -114,7 +114,7 @@ export class Steps {
     return error;
   }
 
-  #warnOnce(message: string): void {
+  warnOnce(message: string): void {
     const kind = message.replace(/\[\d+\]/g, "[]"); // The elements of a long list share one warning.
     if (this.#warned.has(kind)) return;
     this.#warned.add(kind);
@@ -172,7 +172,7 @@ export class Steps {
   }
 
   async #forget(name: string, use: Use): Promise<void> {
-    this.#warnOnce(`several steps named ${name} run side by side, so none is stored and a later attempt runs them again: ${OWN_NAME}`);
+    this.warnOnce(`several steps named ${name} run side by side, so none is stored and a later attempt runs them again: ${OWN_NAME}`);
     await use.storing;
     await this.lease.send("POST", "steps", { body: { forget: [name, nameOfMembers(name)] } }).catch(stopWithoutSteps);
   }

@@ -72,6 +72,15 @@ export interface WriteOptions extends CallOptions, Provenance {
   lease?: string;
 }
 
+export interface LockOptions {
+  /** How long to wait before the call throws the code "timeout". By default there is no limit. */
+  waitMs?: number;
+  /** How long the lock outlives a process that has died. The default is 60 s. */
+  ttlMs?: number;
+  /** Ends the wait, and aborts the signal that your function gets. In a job, the default is `job.signal`. */
+  signal?: AbortSignal;
+}
+
 export interface Written {
   key: string;
   version: number;
@@ -192,7 +201,7 @@ export interface Job<Input = unknown> {
 }
 
 export interface WorkOptions {
-  /** Parks an item whose job repeats the name of a step, or relies on something that JSON cannot keep. Otherwise the worker warns. */
+  /** Parks an item whose job repeats a step's name, does not await a step, or relies on what JSON cannot keep. Otherwise the worker warns. */
   strict?: boolean;
   concurrency?: number;
   /** How long a lease lives after each renewal. The default is the namespace's. */

@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
 import { matcher } from "./backlog.js";
 import { failure, hasCode, isLeaseLost, isTransient, isUnsupported } from "./errors.js";
+import { warnOfHolder, warnOfNestedItems } from "./idle.js";
 import { Journal, Reporter } from "./journal.js";
 import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
@@ -16,6 +17,8 @@ import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 const WAIT_MS = 600_000;
 const PRESENCE_MS = 10_000; // A third of the time for which a loop may be silent.
 const PASSED_OVER_MS = 2000; // The reason may go away sooner than the board expects.
+const QUIET_IDLE_MS = 10_000;
+const REMINDER_MS = 60_000;
 const DEFAULT_ATTEMPTS = 3;
 const SIGNALS = ["SIGTERM", "SIGINT"] as const;
 const isWhole = (value: number, least: number, most: number) => Number.isInteger(value) && value >= least && value <= most;
@@ -33,6 +36,8 @@ export class Worker {
   #claim: Answer = {};
   #error: unknown;
   #counting = false;
+  #explainIdleAt = now() + QUIET_IDLE_MS;
+  #lookedForNested = false;
   #firstSignal: NodeJS.Signals | undefined;
   #deadline: NodeJS.Timeout | undefined;
   #pastDeadline = false;
@@ -153,6 +158,7 @@ export class Worker {
       return attempt.next;
     } finally {
       this.#running.delete(attempt);
+      this.#explainIdleAt = Math.max(this.#explainIdleAt, now() + QUIET_IDLE_MS);
       await attempt.close();
       if (lease.cause === "time_limit") slot.overdue = grant.lease;
       if ((attempt.wasAgent || lease.gaveUp) && !attempt.next) await this.#closeLoop(slot);
@@ -164,6 +170,7 @@ export class Worker {
     const settled = () => asked.grant.lease || asked.grant.field === "left_to_other_slots";
     const rest = () => pause(Math.min(asked.grant.retry_after_ms ?? 100, PASSED_OVER_MS), this.#draining);
     if (!settled()) {
+      await this.#noteNearMiss();
       await this.#stopIfEmpty();
       await this.#waiting.take(async () => {
         for (asked = await this.#ask(slot, WAIT_MS); !settled(); asked = await this.#ask(slot, WAIT_MS)) await rest();
@@ -244,12 +251,30 @@ export class Worker {
     }
   }
 
+  /** A worker that finds nothing at its start may have the wrong pattern. */
+  async #noteNearMiss(): Promise<void> {
+    const hadJob = this.#running.size > 0 || Object.values(this.#summary).some(Boolean);
+    if (hadJob || this.#lookedForNested) return;
+    this.#lookedForNested = true;
+    // The board refuses the question if no namespace has such keys, or the token may not read them.
+    await warnOfNestedItems(this.session, this.pattern, PARTING).catch(() => {});
+  }
+
+  async #explainWait(held: number): Promise<void> {
+    if (!held || this.#running.size || now() < this.#explainIdleAt) return;
+    this.#explainIdleAt = now() + REMINDER_MS;
+    await warnOfHolder(this.session, this.pattern, held, PARTING).catch((error) => {
+      this.session.warn(`the worker waits for items that others hold, and cannot list them: ${error}`);
+    });
+  }
+
   async #stopIfEmpty(): Promise<void> {
     if (!this.options.untilEmpty || this.#running.size || this.#counting) return;
     this.#counting = true;
     const call = { ...this.#untilDrained, headers: CLAIM_HEADERS };
     const queue = await countQueue(this.session, this.pattern, 0, call).finally(() => (this.#counting = false));
-    if (queue.left > (queue.for_others ?? 0) || queue.open) return;
+    if (queue.left > (queue.for_others ?? 0) || queue.open) return this.#explainWait(queue.counts.held);
+    await this.#noteNearMiss();
     if (queue.feeders?.note) this.session.warn(`${this.pattern} is not complete: ${queue.feeders.note}`);
     const message = `${this.pattern} has items that wait until you act: ${queue.counts.parked} parked and ${queue.stuck} blocked`;
     const stuck = failure("stuck", message, `run \`raftboard why ${queue.parked[0]?.key}\``, { ...queue, summary: this.#summary });

@@ -1,0 +1,25 @@
+// Says why a worker gets no job.
+import type { Call, Session } from "./session.js";
+
+/** Names the held item whose lease lasts longest, among the first page. */
+export async function warnOfHolder(session: Session, pattern: string, held: number, call: Call): Promise<void> {
+  const { claims } = await session.send("GET", "claims", { ...call, query: { pattern } });
+  const [last] = [...claims].sort((a, b) => b.expires_in_ms - a.expires_in_ms);
+  if (!last) return;
+  const others = held > 1 ? `, and for ${held - 1} more` : "";
+  const expiry = `if that worker has died, the item is free in ${Math.ceil((last.expires_in_ms ?? 0) / 1000)} s`;
+  const fix = "to shorten this wait in future, pass work a lower ttlMs, such as 30_000";
+  session.warn(`the worker waits for ${last.key}, which ${last.holder} holds${others}: ${expiry}; ${fix}`);
+}
+
+/** Points out unfinished items that lie just below what the pattern matches. */
+export async function warnOfNestedItems(session: Session, pattern: string, call: Call): Promise<void> {
+  if (pattern.endsWith("**")) return;
+  const { counts } = await session.send("GET", "queue", { ...call, query: { pattern: `${pattern}/**` } });
+  const nested = counts.ready + counts.delayed + counts.blocked;
+  if (!nested) return;
+  const wider = `${pattern.replace(/\/\*$/, "")}/**`;
+  session.warn(
+    `"${pattern}" is one level and leaves out ${nested} nested ${nested === 1 ? "item" : "items"}: use "${wider}" for all levels`,
+  );
+}

@@ -1,0 +1,55 @@
+// Notices the steps that a job leaves behind, and keeps their errors from ending the process.
+
+/** `justBegun` means that the job has neither waited for anything since the call, nor handed the step to a Promise.race. */
+type Pending = { name: string; justBegun: boolean };
+
+const lateErrors = new WeakSet<object>();
+
+export class PendingSteps {
+  jobEnded = false;
+  readonly #pending = new Set<Pending>();
+
+  watch(name: string, step: Promise<unknown>): void {
+    const call = { name, justBegun: true };
+    this.#pending.add(call);
+    step.then(
+      () => this.#pending.delete(call),
+      (error) => {
+        this.#pending.delete(call);
+        if (this.jobEnded) excuse(error);
+      },
+    );
+    queueMicrotask(() => process.nextTick(() => (call.justBegun = false))); // This runs after all promises that are ready.
+    // A race against a deadline that has already passed also ends at once. Unlike `await`, it calls this method.
+    const value: typeof step.then = (onValue, onError) => {
+      call.justBegun = false;
+      return Promise.prototype.then.call(step, onValue, onError) as Promise<never>;
+    };
+    // biome-ignore lint/suspicious/noThenProperty: the object is a promise.
+    Object.defineProperty(step, "then", { value, writable: true, configurable: true });
+  }
+
+  /** Describes a step that still runs. Unless the mistake is `certain`, that step may have lost a race. */
+  leftBehind(): { message: string; certain: boolean } | undefined {
+    const calls = [...this.#pending];
+    const call = calls.find((one) => one.justBegun) ?? calls[0];
+    if (!call) return undefined;
+    const fix = "await it, and replace list.forEach(async …) by await Promise.all(list.map(async …))";
+    const exception = call.justBegun ? "" : "unless it has lost a Promise.race, ";
+    return { message: `the job returned while its step ${call.name} was still running: ${exception}${fix}`, certain: call.justBegun };
+  }
+}
+
+/** The step must reject, so that its caller's `finally` runs. But nobody can attach a handler to a promise that forEach has dropped. */
+function excuse(error: unknown): void {
+  if (typeof error !== "object" || !error) return;
+  lateErrors.add(error);
+  process.off("unhandledRejection", onUnhandled).on("unhandledRejection", onUnhandled);
+}
+
+function onUnhandled(error: unknown): void {
+  const programHandlesIt = process.listenerCount("unhandledRejection") > 1;
+  if (lateErrors.has(error as object) || programHandlesIt) return;
+  process.off("unhandledRejection", onUnhandled);
+  Promise.reject(error); // Node.js now treats it as if this listener had never existed.
+}

@@ -1,0 +1,95 @@
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { connect, type Job } from "raftboard";
+import { freshBoard, resultsOf, startNode, startProgram, until } from "./nodes.js";
+
+const node = await startNode();
+const draining = { untilEmpty: true, strict: true, handleSignals: false };
+
+describe("a first program", { concurrency: true }, () => {
+  test("is told for whose item its worker waits", async () => {
+    const { board, options, warnings } = await freshBoard(node);
+    await board.post("claims/a", 1);
+    const bob = await connect({ ...options, as: "bob" });
+    const { lease } = await bob.request("POST", "claims", { body: { next: "claims/*" } });
+    const working = board.work("claims/*", () => 1, draining);
+    await until(() => /waits for claims\/a, which bob holds.*free in \d+ s.*ttlMs/.test(warnings.join()));
+    await bob.request("POST", `claims/${lease}/release`);
+    assert.equal((await working).done, 1);
+    assert.equal(warnings.filter((text) => text.includes("bob holds")).length, 1);
+  });
+
+  for (const strict of [true, false]) {
+    test(`is told of a missing await, and ends only by its own errors, if strict is ${strict}`, async (t) => {
+      const { board, env } = await freshBoard(node);
+      await board.post("claims/a", 1);
+      const code = `const { setImmediate } = await import("node:timers/promises");
+        const ended = [];
+        const job = (j) => {
+          const slow = () => j.signal.aborted || once(j.signal, "abort").then(() => 1);
+          [1, 2].forEach(async (n) => { try { await j.step("s" + n, slow); } finally { ended.push(n); } });
+          return [];
+        };
+        const ending = await board.work("claims/*", job, { untilEmpty: true, strict: ${strict} }).catch((error) => error);
+        do await setImmediate(); while (ended.length < 2);
+        console.log(ending.code ?? "done");
+        Promise.reject(new Error("its own"));`;
+      const { said, warned, exit } = startProgram(t, env, code);
+      assert.match(await warned(), /step s1 was still running: await it/);
+      assert.equal(await said(), strict ? "stuck" : "done");
+      assert.deepEqual(await exit, [1, null]);
+    });
+  }
+
+  test("may race its steps under strict", async () => {
+    const { board, warnings } = await freshBoard(node);
+    await board.post("claims/a", 1);
+    const job = async ({ step, signal }: Job) => {
+      const slow = async () => await step("slow", () => until(() => signal.aborted));
+      const first = await Promise.race([slow(), step("quick", () => 7)]);
+      return Promise.race([step("late", () => 8), first]);
+    };
+    await board.work("claims/*", job, draining);
+    assert.equal((await resultsOf(board))[0]?.result, 7);
+    assert.match(warnings.join(), /unless it has lost a Promise.race/);
+  });
+
+  test("gets hints and warnings in the spelling of TypeScript", async () => {
+    const { board, options, warnings } = await freshBoard(node);
+    await Promise.all([board.post("claims/a", 1), board.set("draft", 1)]);
+    await assert.rejects(board.post("claims/a", 1, { accept_identical: true } as object), /acceptIdentical: true/);
+    await assert.rejects(board.set("draft", 2, { if_version: 1 } as object), /board.mutate.*ifVersion: 1/);
+    await assert.rejects(board.set("draft", 2, { ifVersion: "*" }), /board.mutate.*board.get/);
+    await assert.rejects(board.set("facts/a", 2), /board.append/);
+    await assert.rejects(board.request("DELETE", "locks"), /board.lock/);
+    await board.work("claims/*", () => 1, { until_empty: true, signal: AbortSignal.abort() } as object);
+    await connect({ ...options, timeout: 1 } as object);
+    await board.postAll([{ key: "claims/b", value: 1, delay_ms: 1 } as never]);
+    const spellings = warnings.flatMap((text) => /write (\w+)$/.exec(text)?.[1] ?? []);
+    assert.deepEqual(spellings, ["acceptIdentical", "ifVersion", "untilEmpty", "timeoutMs", "delayMs"]);
+  });
+
+  test("can declare its keys with the commands that the errors name", async () => {
+    const { board, command } = await freshBoard(node, "flat/*:mode=shared");
+    const calls = {
+      "status:mode=shared": () => board.set("status", 1),
+      "counter:mode=shared": () => board.mutate("counter", () => 1),
+      "flat/*/**:mode=shared": () => board.get("flat/a/b"),
+      "diary/**:mode=append": () => board.append("diary/a", 1),
+      "jobs/**:mode=leased": () => board.post("jobs/a", 1),
+      "chores/**:mode=leased": () => board.work("chores/*", () => 1, draining),
+    };
+    for (const [setting, call] of Object.entries(calls)) {
+      await assert.rejects(call, (error) => /raftboard board settings -b \S+ '?([^'`]+)/.exec(String(error))?.[1] === setting);
+    }
+    await command("board", "settings", ...Object.keys(calls));
+    for (const call of Object.values(calls)) await call();
+  });
+
+  test("is told of the nested items that its pattern leaves out", async () => {
+    const { board, warnings } = await freshBoard(node);
+    await board.post("claims/deep/a/1", 1);
+    for (const pattern of ["claims/deep/*", "claims/deep", "claims/other/*"]) await board.work(pattern, () => 1, draining);
+    assert.equal(warnings.filter((text) => text.includes('1 nested item: use "claims/deep/**"')).length, 2);
+  });
+});
