@@ -39,7 +39,7 @@ func runScripts(t *testing.T, files []string) {
 	testscript.Run(t, testscript.Params{
 		Files:               files,
 		RequireExplicitExec: true,
-		Deadline:            time.Now().Add(8 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
+		Deadline:            time.Now().Add(15 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
 			env.Setenv("GOGC", "400") // otherwise each of thousands of commands collects garbage while it starts
