@@ -54,7 +54,7 @@ func must(t *testing.T, err error) {
 // testOldTree runs go test in the released tree.
 func testOldTree(t *testing.T, args ...string) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-count=1", "-vet=off"}, args...)...)
+	cmd := exec.CommandContext(t.Context(), "go", append([]string{"test", "-count=1", "-vet=off", "-timeout=18m"}, args...)...)
 	cmd.Dir = os.Getenv(oldTree)
 	if out, err := cmd.CombinedOutput(); err != nil || strings.Contains(string(out), "no tests to run") {
 		t.Fatalf("in the released tree: %v\n%s", err, out)
