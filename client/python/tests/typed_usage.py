@@ -21,6 +21,7 @@ def blocking(board: Board) -> None:
         lease.step("empty", list)
         lease.step("letter", chr, "a")  # type: ignore[arg-type]
         assert_type(lease.retried, Retried | None)
+        print(lease.needs[0].result)  # type: ignore[attr-defined]
         with lease.lock("src") as lock:
             assert_type(lock, Lock)
     with board.claim_batch("claims/*", 8) as leases:

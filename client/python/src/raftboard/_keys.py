@@ -11,7 +11,7 @@ from typing import Any, Literal
 
 from ._client import Client
 from ._disk import Attach
-from ._engine import backoff
+from ._engine import backoff, log
 from ._errors import NotFound
 from ._holding import send_txn
 from ._records import Attachment, Entry, Object, Result, encode
@@ -150,6 +150,8 @@ class KeyCalls(Client):
         The callers of one process take turns on a key. After a conflict with another writer it pauses and reads
         again, up to three times, so `change` may run four times. It reports the fourth conflict to the
         orchestrator and raises Conflict. The result has the new `value`. The key keeps its files.
+
+        If `change` returns None, a strict board writes nothing and raises TypeError. Another warns and stores None.
         """
         async with taking_turns(self._config.board, key, self._run):
             for conflicts in range(MUTATE_ATTEMPTS):
@@ -159,6 +161,8 @@ class KeyCalls(Client):
                 value = change(entry.value if entry else deepcopy(default))
                 if inspect.isawaitable(value):
                     value = await value
+                if value is None:
+                    self._object_to_none(key)
                 result = await self._lenient._set_keeping(key, value, version, entry.attachments if entry else ())
                 if result:
                     return Result.parse(result.json | {"value": value})
@@ -170,6 +174,16 @@ class KeyCalls(Client):
             f"call it again, or let every writer call it inside `with board.lock({key!r}):`"
         )
         return checked(dict(result.json), self._raises, hint)
+
+    def _object_to_none(self, key: str) -> None:
+        """A function that changes its argument in place, as list.append does, returns None."""
+        message = (
+            f"the function given to mutate returned None, which erases the value of {key}: return the new value, "
+            f"as in `lambda old: [*old, new]`, or store None with board.set({key!r}, None, if_version=...)"
+        )
+        if self._config.strict:
+            raise TypeError(f"nothing was written, because {message}")
+        log.warning("%s", message)
 
     async def _set_keeping(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
         """Below feature level 5 the files of the replaced version need tickets, so they are uploaded again."""

@@ -4,7 +4,7 @@ import json
 import math
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 from ._unseen import Observed
 from ._values import to_json
@@ -380,6 +380,14 @@ class Need(Record):
     key: str
     result_ref: str = ""
     purged: bool = False
+
+    if not TYPE_CHECKING:  # A type checker that saw this method would accept every attribute.
+
+        def __getattr__(self, name: str) -> Any:
+            if name in ("result", "value"):
+                fix = "read a prerequisite's result with board.get(need.result_ref).value"
+                raise AttributeError(f"a Need has no attribute {name!r}: {fix}")
+            return object.__getattribute__(self, name)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -14,7 +14,7 @@ from ._errors import Error, RateLimited, Unavailable
 from ._feeders import TriggerWait
 from ._nested import warn_of_nested
 from ._records import ItemResult, Object, Record
-from ._rules import count_again_in
+from ._rules import Counts, count_again_in
 from ._session import get
 
 SPOOL_BYTES = 16 << 20
@@ -59,6 +59,7 @@ class ResultCalls(Client):
 
         `unfinished` adds the other items, each with its `status` and `reason`. For the order of posting,
         all rows are first read into a temporary file. A warning is logged if items were removed.
+        A strict board also warns if it leaves out items that are not done.
 
         With `wait`, it first waits until no item can end by itself any more and the queue is not open.
         That includes the items that feed the pattern through triggers, if they exist now and can run.
@@ -70,6 +71,8 @@ class ResultCalls(Client):
             raise ValueError("wait must be 0 or more seconds")
         if wait:
             await self._await_end(pattern, wait)
+        elif self._config.strict and not unfinished:
+            await self._warn_of_unfinished(pattern)
         rows = self._result_rows(pattern, unfinished)
         async for row in _as_posted(rows) if order == "posted" else rows:
             yield ItemResult.parse(row)
@@ -77,6 +80,17 @@ class ResultCalls(Client):
     async def removed(self, pattern: str) -> Removed:
         """Count the items of a pattern that were removed, and so are missing from `results`."""
         return _removed(await self._send(get("results", pattern=pattern, limit=1)))
+
+    async def _warn_of_unfinished(self, pattern: str) -> None:
+        """Count before the rows are read. A later count would miss an item that ends in between."""
+        counts = Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
+        if left_out := [f"{count} {status}" for status, count in counts.items() if count and status != "done"]:
+            log.warning(
+                "the results of %s leave out items that are not done (%s): "
+                "pass unfinished=True to list them, or wait=SECONDS to wait for those that can still run",
+                pattern,
+                ", ".join(left_out),
+            )
 
     async def _await_end(self, pattern: str, wait: float) -> None:
         deadline, triggers = now() + wait, TriggerWait(pattern)
@@ -108,6 +122,7 @@ class ResultCalls(Client):
 
     async def _result_rows(self, pattern: str, unfinished: bool) -> AsyncIterator[Object]:
         request, warned = get("results", pattern=pattern, unfinished=unfinished or None, limit=1000), False
+        found_any = False
         while True:
             page = await self._send(request)
             if (removed := _removed(page)) and not warned:
@@ -116,11 +131,12 @@ class ResultCalls(Client):
             for row in heapq.merge(page["results"], page.get("unfinished", ()), key=lambda row: row["key"]):
                 for warning in (*row.get("input_warnings", ()), *row.get("result_warnings", ())):
                     log.warning("%s: %s", row["key"], warning)
+                found_any = True
                 yield row
             if "next" not in page:
                 break
             request = replace(request, query=request.query | {"after": page["next"]})
-        await self._run(warn_of_nested(self._session, pattern))
+        await self._run(warn_of_nested(self._session, pattern, found_any=found_any))
 
 
 async def _as_posted(rows: AsyncIterator[Object]) -> AsyncIterator[Object]:

@@ -30,6 +30,7 @@ from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownO
 from ._feeders import TriggerWait
 from ._filecache import FileCache
 from ._holding import Hold, warn_of_inputs, with_reason, writes_under
+from ._idling import IdleWait
 from ._jobagent import as_agent
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._jobs import GRACE
@@ -122,6 +123,7 @@ class BaseWorker(ABC, Generic[C]):
         self._outage = Outage()
         self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
+        self._idle = IdleWait(self._session, self.pattern)
         self._offer_limit_at = 0.0
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
@@ -322,6 +324,7 @@ class BaseWorker(ABC, Generic[C]):
         try:
             yield
         finally:
+            self._idle.restart()
             del self._working[claim]
             for hold in holds:
                 hold.close_journal()
@@ -359,7 +362,8 @@ class BaseWorker(ABC, Generic[C]):
         while not self._stopping:
             await asyncio.sleep(STOP_POLL)
             if not self._looked_below:
-                await warn_of_nested(self.client._session, self.pattern)
+                had_job = bool(self._working or self._counts)
+                await warn_of_nested(self.client._session, self.pattern, found_any=had_job)
                 self._looked_below = True
             if self.until_empty and now() >= count_at:
                 began = now()
@@ -371,6 +375,9 @@ class BaseWorker(ABC, Generic[C]):
         queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
         if queue.left > queue.for_others or queue.open:
             self._stop_if_rest_lacks_store(queue)
+            waits_for_others = queue.counts["held"] and not self._working
+            if waits_for_others and self._session.config.strict:
+                await self._idle.explain()
             return self._triggers.explain(queue)
         self._triggers.note_feeders(await self._triggers.count(self._session.send))
         self._stopped = True
