@@ -10,6 +10,8 @@ import type { Answer, LockOptions } from "./types.js";
 
 const DEFAULT_TTL_MS = 60_000;
 const LONGEST_WAIT_MS = 600_000;
+/** The board cannot see a deadlock between two calls inside one outer lock. */
+const NESTED_WAIT_MS = 60_000;
 const QUIET_MS = 1000;
 const ALL_AT_ONCE = "lock all the paths in one call, as in board.lock([a, b], …)";
 
@@ -40,7 +42,7 @@ export class Lock {
     private readonly paths: readonly string[],
     private readonly options: LockOptions,
   ) {
-    const { waitMs = Infinity } = options;
+    const { waitMs = this.#outer.length ? NESTED_WAIT_MS : Infinity } = options;
     if (!(waitMs >= 0)) throw new RangeError("waitMs must be 0 or more");
     this.#deadline = now() + waitMs;
     this.#name = `the lock on ${paths.join(", ")}`;
@@ -109,7 +111,8 @@ export class Lock {
   }
 
   #timeout(details?: Answer): RaftboardError {
-    return failure("timeout", `${this.#name} is not free: ${this.#obstacle}`, "raise waitMs, or leave it out", details);
+    const hint = `raise waitMs, or ${this.#outer.length ? ALL_AT_ONCE : "leave it out"}`;
+    return failure("timeout", `${this.#name} is not free: ${this.#obstacle}`, hint, details);
   }
 
   /** The first request does not wait, so that its answer names the holder. */

@@ -73,7 +73,7 @@ export interface WriteOptions extends CallOptions, Provenance {
 }
 
 export interface LockOptions {
-  /** How long to wait before the call throws the code "timeout". By default there is no limit. */
+  /** How long to wait before the call throws the code "timeout". The default is no limit, or 60 s inside another lock. */
   waitMs?: number;
   /** How long the lock outlives a process that has died. The default is 60 s. */
   ttlMs?: number;

@@ -34,7 +34,9 @@ export class PendingSteps {
     const calls = [...this.#pending];
     const call = calls.find((one) => one.justBegun) ?? calls[0];
     if (!call) return undefined;
-    const fix = "await it, and replace list.forEach(async …) by await Promise.all(list.map(async …))";
+    const fix =
+      "await it, and replace list.forEach(async …) by await Promise.all(list.map(async …)); " +
+      "after Promise.race or Promise.any, await Promise.allSettled of the others";
     const exception = call.justBegun ? "" : "unless it has lost a Promise.race, ";
     return { message: `the job returned while its step ${call.name} was still running: ${exception}${fix}`, certain: call.justBegun };
   }
