@@ -107,6 +107,9 @@ export class Board {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
       const { entry, version } = await this.#read<T>(key, options);
       const [value, attachments] = [await change(entry?.value), entry?.attachments];
+      if (Array.isArray(entry?.value) && value === entry.value.length) {
+        this.#session.warn(`mutate replaces the array ${key} by its length, which push returns: write (list) => [...list, item]`);
+      }
       try {
         const query = { if_version: version, envelope: attachments && true };
         return { ...(await this.#write("PUT", `keys/${key}`, attachments ? { value, attachments } : value, options, query)), value };

@@ -42,6 +42,13 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     await assert.rejects(board.search(long), { code: "too_large" });
   });
 
+  test("mutate warns if its function returns what push has returned", async () => {
+    const { board, warnings } = await freshBoard(node);
+    await board.set("draft", ["a"]);
+    await board.mutate("draft", (list) => (list as string[]).push("b"));
+    assert.match(warnings.join(), /by its length/);
+  });
+
   test("mutate retries three times, revives a deleted key and keeps files", async () => {
     const { board } = await freshBoard(node);
     let runs = 0;
