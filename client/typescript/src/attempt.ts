@@ -203,7 +203,8 @@ export class Attempt {
     const hasTime = () => now() < deadline && !this.#pastDeadline;
     this.#steps.close();
     if (this.#steps.running) this.journal.log("the attempt ends when its running steps have finished");
-    while (this.#steps.running && !lease.loss && (hasTime() || lease.sending)) await pause(50);
+    const mayStillStore = () => !lease.loss && (hasTime() || lease.sending);
+    while (this.#steps.running && mayStillStore()) await pause(50);
   }
 
   /** The last report rides on the ending, so it costs no commit. `plain` is the body for a hook or an old node that refuses `body`. */

@@ -108,7 +108,9 @@ export class Capture {
 
   #readHidden(object: Answer, json: Answer, name: string): unknown {
     const value = object[name];
-    if (value === undefined || PUBLIC_IDS.includes(name) || this.#places.has(value) || shows(json, name, value)) return value;
+    if (value === undefined || PUBLIC_IDS.includes(name)) return value;
+    const isVisibleAnyway = this.#places.has(value) || shows(json, name, value);
+    if (isVisibleAnyway) return value;
     throw new Error(HIDDEN);
   }
 

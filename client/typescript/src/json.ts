@@ -30,8 +30,9 @@ export function encode(value: unknown, path = "value", parents: unknown[] = []):
   if (plain instanceof Promise) throw refuse("has the type Promise", "await it");
   const type = plain?.constructor?.name;
   const members = Object.prototype.toString.call(plain) === "[object Object]" && Object.entries(plain as object);
+  const isInstance = type && type !== "Object";
   // An instance without visible members keeps its state in private ones.
-  if (!members || (!members.length && type && type !== "Object")) throw refuse(`has the type ${type}`, adviceFor(plain, parents));
+  if (!members || (!members.length && isInstance)) throw refuse(`has the type ${type}`, adviceFor(plain, parents));
   const defined = members.filter(([, one]) => one !== undefined);
   return `{${defined.map(([name, one]) => `${encode(name, path)}:${encode(one, `${path}.${name}`, inside)}`).join()}}`;
 }

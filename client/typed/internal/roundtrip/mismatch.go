@@ -88,7 +88,8 @@ func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found 
 var separators = strings.NewReplacer("_", "", "-", "") // constant: what two spellings of one name may differ by
 
 func graver(first, second *Mismatch) *Mismatch {
-	if first == nil || second != nil && second.Certain && !first.Certain {
+	secondIsCertain := second != nil && second.Certain
+	if first == nil || secondIsCertain && !first.Certain {
 		return second
 	}
 	return first

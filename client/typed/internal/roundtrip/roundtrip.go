@@ -64,7 +64,8 @@ func (w walk) compare(was, now reflect.Value) *Loss {
 	if encodesItself(was) {
 		return w.compareOwnEncoding(was, now)
 	}
-	if !w.decoded && was.CanInterface() && isAnswer(was.Type()) && !wrapsAnswer(was.Type()) {
+	isUndecodedAnswer := !w.decoded && was.CanInterface() && isAnswer(was.Type())
+	if isUndecodedAnswer && !wrapsAnswer(was.Type()) {
 		return garbled(was)
 	}
 	w.ownDecoder = w.ownDecoder || decodesItself(was.Type())

@@ -236,7 +236,8 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 		err = w.workInBatches(b, opts, batch)
 	}
 	stopLimit()
-	if err == nil && (interrupted.Err() != nil || ctx.Err() != nil && opts.UntilEmpty) {
+	stoppedBeforeEmpty := ctx.Err() != nil && opts.UntilEmpty
+	if err == nil && (interrupted.Err() != nil || stoppedBeforeEmpty) {
 		err = context.Canceled
 	}
 	return display.finish(err)
