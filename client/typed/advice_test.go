@@ -138,3 +138,17 @@ func TestWithLockRefusesToWaitForItsOwnCaller(t *testing.T) {
 		})
 	}), nil)
 }
+
+func TestResultsWarnsOfTheItemsThatAreNotDone(t *testing.T) {
+	board := boardtest.New(t)
+	if err := typed.Post(t.Context(), board, "claims/a", 1); err != nil {
+		t.Fatal(err)
+	}
+	logged := untilLogged(t)
+	for result, err := range typed.Results[int](t.Context(), board, "claims/*") {
+		t.Errorf("an item that is not done gives %v, %v", result, err)
+	}
+	if line := fmt.Sprint(context.Cause(logged)); !strings.Contains(line, "not done") {
+		t.Errorf("the log has %q", line)
+	}
+}

@@ -65,6 +65,7 @@ type Result[T any] struct {
 // b.Client().WaitForQueue. A result that is gone or does not fit T comes with an error, after which you may go on.
 func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Result[T], error] {
 	return func(yield func(Result[T], error) bool) {
+		b.noteUnfinished(ctx, pattern)
 		for item, err := range b.board.Results(ctx, pattern, client.ReadOptions{}) {
 			notes := &boardpb.InputNotes{Gaps: item.GetGaps()}
 			if mark := cmp.Or(item.GetResultMark(), item.GetInputMark()); mark != nil {

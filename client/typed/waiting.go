@@ -18,7 +18,7 @@ import (
 const (
 	defaultQuietWait = 10 * time.Second
 	waitNoteEvery    = time.Minute
-	nearMissTimeout  = 3 * time.Second
+	countTimeout     = 3 * time.Second
 	largestPage      = 1000
 )
 
@@ -110,16 +110,29 @@ func wholeSeconds(ms int64) time.Duration {
 	return max(time.Second, (time.Duration(ms) * time.Millisecond).Round(time.Second))
 }
 
+// countUnfinished serves only notes, so it gives 0 for a pattern that the board refuses or does not count in time.
+func (b *Board) countUnfinished(ctx context.Context, pattern string) int {
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	queue, _, _ := b.board.Queue(ctx, pattern, client.ReadOptions{})
+	counts := queue.GetCounts()
+	return int(counts.GetReady() + counts.GetHeld() + counts.GetDelayed() + counts.GetBlocked() + counts.GetParked())
+}
+
+// noteUnfinished warns, because a sum over some of the results looks like one over all.
+func (b *Board) noteUnfinished(ctx context.Context, pattern string) {
+	if n := b.countUnfinished(ctx, pattern); n > 0 {
+		slog.Warn("raftboard: the results leave out the items that are not done; wait for the workers, and retry parked items",
+			"pattern", pattern, "items", n)
+	}
+}
+
 // noteNearMiss tells a worker that ran no job of the unfinished items below its pattern.
 func (b *Board) noteNearMiss(ctx context.Context, pattern string) {
 	if strings.HasSuffix(pattern, "**") {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, nearMissTimeout)
-	defer cancel()
-	below, _, _ := b.board.Queue(ctx, pattern+"/**", client.ReadOptions{}) // a board without nested keys refuses, and needs no note
-	counts := below.GetCounts()
-	if n := counts.GetReady() + counts.GetHeld() + counts.GetDelayed() + counts.GetBlocked() + counts.GetParked(); n > 0 {
+	if n := b.countUnfinished(ctx, pattern+"/**"); n > 0 {
 		slog.Warn(fmt.Sprintf("raftboard: the worker ran no job; the pattern %s is one level and leaves out nested items, which %s matches",
 			pattern, strings.TrimSuffix(pattern, "/*")+"/**"), "items", n)
 	}

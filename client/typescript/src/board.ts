@@ -8,7 +8,7 @@ import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
 import { Lock } from "./lock.js";
 import { checkOptions } from "./options.js";
-import { awaitEnd } from "./queue.js";
+import { awaitEnd, warnOfUnfinished } from "./queue.js";
 import { type Call, randomName, Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
 import type * as api from "./types.js";
@@ -200,6 +200,7 @@ export class Board {
     const { waitMs, signal } = options;
     const session = this.#session;
     if (waitMs) await awaitEnd(session, pattern, waitMs, { signal, headers: this.#origin() });
+    else await warnOfUnfinished(session, pattern, { signal });
     let after: string | undefined;
     do {
       const page = await session.send("GET", "results", { query: { pattern, after, limit: 1000 }, signal });

@@ -15,6 +15,18 @@ export async function countQueue(session: Session, pattern: string, feeders: num
   return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
 }
 
+/** A sum over some of the results looks like one over all. */
+export async function warnOfUnfinished(session: Session, pattern: string, call: Call): Promise<void> {
+  // The read of the results reports an outage or a refusal.
+  const queue = await session.send("GET", "queue", { ...call, query: { pattern } }).catch(() => undefined);
+  if (!queue) return;
+  const { ready, delayed, blocked, held, parked } = queue.counts;
+  const unfinished = ready + delayed + blocked + held + parked;
+  if (!unfinished) return;
+  const missing = `the results of ${pattern} leave out the items that are not done (${unfinished}, of which ${parked} parked)`;
+  session.warnSeldom(`unfinished ${pattern}`, `${missing}: wait for them with waitMs, and retry those that are parked`);
+}
+
 export async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<void> {
   const deadline = now() + waitMs;
   for (let postedBefore = 0; ; ) {

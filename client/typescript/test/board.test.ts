@@ -42,6 +42,13 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     await assert.rejects(board.search(long), { code: "too_large" });
   });
 
+  test("results warns of the items that are not done", async () => {
+    const { board, warnings } = await freshBoard(node);
+    await board.post("claims/a", 1);
+    assert.ok((await board.results("claims/*").next()).done);
+    assert.match(warnings.join(), /not done \(1, of which 0 parked/);
+  });
+
   test("mutate warns if its function returns what push has returned", async () => {
     const { board, warnings } = await freshBoard(node);
     await board.set("draft", ["a"]);
