@@ -25,15 +25,16 @@ const (
 	FieldLeftToOthers = "left_to_others" // the ready items wait for a worker that has not failed them
 	FieldBackingOff   = "backing_off"    // the worker has failed several items in a row, and must pause
 
-	// Only a worker whose WorkerPolicy asks for them gets these two.
+	// Only a worker whose WorkerPolicy asks for them gets these three.
 	FieldLeftToOtherSlots = "left_to_other_slots" // another slot of the worker may get an item
 	FieldRidingOut        = "riding_out"          // no job has succeeded since the ready items failed
+	FieldSlotPaused       = "slot_paused"         // this slot keeps failing, and pauses; another slot may get an item
 )
 
 // PassedOver tells that items are ready, but not for the worker that claimed. Such a claim cannot wait in line.
 func (x *Result) PassedOver() bool {
 	switch x.GetField() {
-	case FieldLeftToOthers, FieldBackingOff, FieldLeftToOtherSlots, FieldRidingOut:
+	case FieldLeftToOthers, FieldBackingOff, FieldLeftToOtherSlots, FieldRidingOut, FieldSlotPaused:
 		return x.Outcome == Outcome_OUTCOME_TIMEOUT
 	}
 	return false

@@ -23,6 +23,59 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// FailureKind says what has failed an attempt (feature level 6).
+type FailureKind int32
+
+const (
+	FailureKind_FAILURE_KIND_UNSPECIFIED FailureKind = 0 // the job has failed
+	FailureKind_FAILURE_KIND_CRASH       FailureKind = 1 // it was killed, or takes its worker down; retry_for_ms gives that no extra tries
+	FailureKind_FAILURE_KIND_CHECK       FailureKind = 2 // it has succeeded, but its work was rejected; that gets no extra tries either
+	FailureKind_FAILURE_KIND_TIME_LIMIT  FailureKind = 3 // its worker has stopped it at its time limit
+)
+
+// Enum value maps for FailureKind.
+var (
+	FailureKind_name = map[int32]string{
+		0: "FAILURE_KIND_UNSPECIFIED",
+		1: "FAILURE_KIND_CRASH",
+		2: "FAILURE_KIND_CHECK",
+		3: "FAILURE_KIND_TIME_LIMIT",
+	}
+	FailureKind_value = map[string]int32{
+		"FAILURE_KIND_UNSPECIFIED": 0,
+		"FAILURE_KIND_CRASH":       1,
+		"FAILURE_KIND_CHECK":       2,
+		"FAILURE_KIND_TIME_LIMIT":  3,
+	}
+)
+
+func (x FailureKind) Enum() *FailureKind {
+	p := new(FailureKind)
+	*p = x
+	return p
+}
+
+func (x FailureKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FailureKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_attempts_proto_enumTypes[0].Descriptor()
+}
+
+func (FailureKind) Type() protoreflect.EnumType {
+	return &file_fsm_pb_attempts_proto_enumTypes[0]
+}
+
+func (x FailureKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FailureKind.Descriptor instead.
+func (FailureKind) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{0}
+}
+
 // Process says where the holder of a loop runs. Nothing proves it.
 type Process struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -126,9 +179,13 @@ type WorkerPolicy struct {
 	Slots uint32 `protobuf:"varint,1,opt,name=slots,proto3" json:"slots,omitempty"`
 	// How long last attempts wait while everybody fails; at most a day. A claim may then answer with the field riding_out.
 	// Without it, they wait for as long as the worker has been succeeding, and at most 30 minutes.
-	RideOutMs     *int64 `protobuf:"varint,2,opt,name=ride_out_ms,json=rideOutMs,proto3,oneof" json:"ride_out_ms,omitempty"`
-	UntilEmpty    bool   `protobuf:"varint,3,opt,name=until_empty,json=untilEmpty,proto3" json:"until_empty,omitempty"` // it ends with its queue, so that default is a tenth in all
-	Draining      bool   `protobuf:"varint,4,opt,name=draining,proto3" json:"draining,omitempty"`                       // the whole worker claims nothing more
+	RideOutMs  *int64 `protobuf:"varint,2,opt,name=ride_out_ms,json=rideOutMs,proto3,oneof" json:"ride_out_ms,omitempty"`
+	UntilEmpty bool   `protobuf:"varint,3,opt,name=until_empty,json=untilEmpty,proto3" json:"until_empty,omitempty"` // it ends with its queue, so that default is a tenth in all
+	Draining   bool   `protobuf:"varint,4,opt,name=draining,proto3" json:"draining,omitempty"`                       // the whole worker claims nothing more
+	// The board gives a failed item pauses that double from 1 s to 5 minutes, and parks it once it has used its attempts and
+	// its pauses add up to this time; at most a day, and not with ride_out_ms. The worker must not park an item for its number
+	// of attempts. A claim may then answer with the field slot_paused (feature level 6).
+	RetryForMs    int64 `protobuf:"varint,5,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -191,6 +248,107 @@ func (x *WorkerPolicy) GetDraining() bool {
 	return false
 }
 
+func (x *WorkerPolicy) GetRetryForMs() int64 {
+	if x != nil {
+		return x.RetryForMs
+	}
+	return 0
+}
+
+// Retries is what an item remembers of its failures until it is done or somebody retries it (feature level 6).
+type Retries struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Crashed bool                   `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"` // the last attempt that counted has crashed, or was lost with its worker
+	// These are of the failures under WorkerPolicy.retry_for_ms.
+	Failures        uint32 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`                         // they do not count against the limit that parks an item for crashes and failed checks
+	PausedMs        int64  `protobuf:"varint,3,opt,name=paused_ms,json=pausedMs,proto3" json:"paused_ms,omitempty"`         // the sum of their pauses, with the one that may be running
+	RetryForMs      int64  `protobuf:"varint,4,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"` // these three are of the worker that failed the item last
+	WorkerHash      uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`
+	Slot            uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
+	NeedsSecondSlot bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"` // its attempts and pauses are used up, and a failure on another slot parks it
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Retries) Reset() {
+	*x = Retries{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Retries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Retries) ProtoMessage() {}
+
+func (x *Retries) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Retries.ProtoReflect.Descriptor instead.
+func (*Retries) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Retries) GetCrashed() bool {
+	if x != nil {
+		return x.Crashed
+	}
+	return false
+}
+
+func (x *Retries) GetFailures() uint32 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *Retries) GetPausedMs() int64 {
+	if x != nil {
+		return x.PausedMs
+	}
+	return 0
+}
+
+func (x *Retries) GetRetryForMs() int64 {
+	if x != nil {
+		return x.RetryForMs
+	}
+	return 0
+}
+
+func (x *Retries) GetWorkerHash() uint64 {
+	if x != nil {
+		return x.WorkerHash
+	}
+	return 0
+}
+
+func (x *Retries) GetSlot() uint32 {
+	if x != nil {
+		return x.Slot
+	}
+	return 0
+}
+
+func (x *Retries) GetNeedsSecondSlot() bool {
+	if x != nil {
+		return x.NeedsSecondSlot
+	}
+	return false
+}
+
 // Output is a piece of what an attempt printed. A piece without data only says how far its stream has got.
 type Output struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -203,7 +361,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -215,7 +373,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[2]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -228,7 +386,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Output) GetStdout() bool {
@@ -263,7 +421,7 @@ type Count struct {
 
 func (x *Count) Reset() {
 	*x = Count{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -275,7 +433,7 @@ func (x *Count) String() string {
 func (*Count) ProtoMessage() {}
 
 func (x *Count) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[3]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -288,7 +446,7 @@ func (x *Count) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Count.ProtoReflect.Descriptor instead.
 func (*Count) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Count) GetName() string {
@@ -325,7 +483,7 @@ type AttemptReport struct {
 
 func (x *AttemptReport) Reset() {
 	*x = AttemptReport{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -337,7 +495,7 @@ func (x *AttemptReport) String() string {
 func (*AttemptReport) ProtoMessage() {}
 
 func (x *AttemptReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[4]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -350,7 +508,7 @@ func (x *AttemptReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptReport.ProtoReflect.Descriptor instead.
 func (*AttemptReport) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AttemptReport) GetKey() string {
@@ -441,7 +599,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -453,7 +611,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -466,7 +624,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Report) GetAttempts() []*AttemptReport {
@@ -509,7 +667,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -521,7 +679,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -534,7 +692,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *AttemptLog) GetKey() string {
@@ -711,7 +869,7 @@ type UnlistedAttempt struct {
 
 func (x *UnlistedAttempt) Reset() {
 	*x = UnlistedAttempt{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -723,7 +881,7 @@ func (x *UnlistedAttempt) String() string {
 func (*UnlistedAttempt) ProtoMessage() {}
 
 func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -736,7 +894,7 @@ func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlistedAttempt.ProtoReflect.Descriptor instead.
 func (*UnlistedAttempt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UnlistedAttempt) GetOwner() string {
@@ -772,7 +930,7 @@ type ItemCounts struct {
 
 func (x *ItemCounts) Reset() {
 	*x = ItemCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +942,7 @@ func (x *ItemCounts) String() string {
 func (*ItemCounts) ProtoMessage() {}
 
 func (x *ItemCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +955,7 @@ func (x *ItemCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCounts.ProtoReflect.Descriptor instead.
 func (*ItemCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ItemCounts) GetKey() string {
@@ -831,7 +989,7 @@ type AttemptCounts struct {
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -843,7 +1001,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -856,7 +1014,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -897,13 +1055,16 @@ type FailureStreak struct {
 	RanMs         int64          `protobuf:"varint,17,opt,name=ran_ms,json=ranMs,proto3" json:"ran_ms,omitempty"`                           // how long the last failure took
 	FailsAlone    bool           `protobuf:"varint,18,opt,name=fails_alone,json=failsAlone,proto3" json:"fails_alone,omitempty"`            // it has failed again after others had succeeded
 	History       *WorkerHistory `protobuf:"bytes,19,opt,name=history,proto3" json:"history,omitempty"`
+	// Feature level 6. A worker with retry_for_ms has a streak only for each slot. There, strikes counts the untried items that
+	// it has failed since any success, probes its pauses, and back_off_t_ms is the time of its first failure.
+	Groups        []*GroupStrikes `protobuf:"bytes,20,rep,name=groups,proto3" json:"groups,omitempty"` // the one that failed last comes last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1076,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1089,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -1064,6 +1225,66 @@ func (x *FailureStreak) GetHistory() *WorkerHistory {
 	return nil
 }
 
+func (x *FailureStreak) GetGroups() []*GroupStrikes {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+// GroupStrikes counts the untried items of a group that a slot has failed since it last completed one of that group.
+type GroupStrikes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        string                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"` // of the keys of a group under a fair rule; "" is all items outside such rules
+	Strikes       uint32                 `protobuf:"varint,2,opt,name=strikes,proto3" json:"strikes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupStrikes) Reset() {
+	*x = GroupStrikes{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupStrikes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupStrikes) ProtoMessage() {}
+
+func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupStrikes.ProtoReflect.Descriptor instead.
+func (*GroupStrikes) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GroupStrikes) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *GroupStrikes) GetStrikes() uint32 {
+	if x != nil {
+		return x.Strikes
+	}
+	return 0
+}
+
 // WorkerHistory is what outlasts the streaks of a worker. Its successes are noted about once a second.
 type WorkerHistory struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -1081,7 +1302,7 @@ type WorkerHistory struct {
 
 func (x *WorkerHistory) Reset() {
 	*x = WorkerHistory{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1314,7 @@ func (x *WorkerHistory) String() string {
 func (*WorkerHistory) ProtoMessage() {}
 
 func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1327,7 @@ func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHistory.ProtoReflect.Descriptor instead.
 func (*WorkerHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WorkerHistory) GetFirstSuccessTMs() int64 {
@@ -1178,14 +1399,26 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\apattern\x18\x05 \x01(\tR\apattern\x12&\n" +
 	"\x0fbacks_off_alone\x18\x06 \x01(\bR\rbacksOffAlone\x128\n" +
 	"\x06policy\x18\a \x01(\v2 .raftboard.board.v1.WorkerPolicyR\x06policyB\a\n" +
-	"\x05_slot\"\x96\x01\n" +
+	"\x05_slot\"\xb8\x01\n" +
 	"\fWorkerPolicy\x12\x14\n" +
 	"\x05slots\x18\x01 \x01(\rR\x05slots\x12#\n" +
 	"\vride_out_ms\x18\x02 \x01(\x03H\x00R\trideOutMs\x88\x01\x01\x12\x1f\n" +
 	"\vuntil_empty\x18\x03 \x01(\bR\n" +
 	"untilEmpty\x12\x1a\n" +
-	"\bdraining\x18\x04 \x01(\bR\bdrainingB\x0e\n" +
-	"\f_ride_out_ms\"L\n" +
+	"\bdraining\x18\x04 \x01(\bR\bdraining\x12 \n" +
+	"\fretry_for_ms\x18\x05 \x01(\x03R\n" +
+	"retryForMsB\x0e\n" +
+	"\f_ride_out_ms\"\xdf\x01\n" +
+	"\aRetries\x12\x18\n" +
+	"\acrashed\x18\x01 \x01(\bR\acrashed\x12\x1a\n" +
+	"\bfailures\x18\x02 \x01(\rR\bfailures\x12\x1b\n" +
+	"\tpaused_ms\x18\x03 \x01(\x03R\bpausedMs\x12 \n" +
+	"\fretry_for_ms\x18\x04 \x01(\x03R\n" +
+	"retryForMs\x12\x1f\n" +
+	"\vworker_hash\x18\x05 \x01(\x04R\n" +
+	"workerHash\x12\x12\n" +
+	"\x04slot\x18\x06 \x01(\rR\x04slot\x12*\n" +
+	"\x11needs_second_slot\x18\a \x01(\bR\x0fneedsSecondSlot\"L\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
@@ -1256,7 +1489,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06values\x18\x02 \x03(\x01R\x06values\"\xd1\x04\n" +
+	"\x06values\x18\x02 \x03(\x01R\x06values\"\x8b\x05\n" +
 	"\rFailureStreak\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x12\n" +
@@ -1280,7 +1513,11 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x06ran_ms\x18\x11 \x01(\x03R\x05ranMs\x12\x1f\n" +
 	"\vfails_alone\x18\x12 \x01(\bR\n" +
 	"failsAlone\x12;\n" +
-	"\ahistory\x18\x13 \x01(\v2!.raftboard.board.v1.WorkerHistoryR\ahistory\"\xa8\x02\n" +
+	"\ahistory\x18\x13 \x01(\v2!.raftboard.board.v1.WorkerHistoryR\ahistory\x128\n" +
+	"\x06groups\x18\x14 \x03(\v2 .raftboard.board.v1.GroupStrikesR\x06groups\"@\n" +
+	"\fGroupStrikes\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n" +
+	"\astrikes\x18\x02 \x01(\rR\astrikes\"\xa8\x02\n" +
 	"\rWorkerHistory\x12+\n" +
 	"\x12first_success_t_ms\x18\x01 \x01(\x03R\x0ffirstSuccessTMs\x12)\n" +
 	"\x11last_success_t_ms\x18\x02 \x01(\x03R\x0elastSuccessTMs\x12%\n" +
@@ -1292,7 +1529,12 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"restEndTMs\x12\x1a\n" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12\x1d\n" +
 	"\n" +
-	"has_failed\x18\b \x01(\bR\thasFailedB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"has_failed\x18\b \x01(\bR\thasFailed*x\n" +
+	"\vFailureKind\x12\x1c\n" +
+	"\x18FAILURE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12FAILURE_KIND_CRASH\x10\x01\x12\x16\n" +
+	"\x12FAILURE_KIND_CHECK\x10\x02\x12\x1b\n" +
+	"\x17FAILURE_KIND_TIME_LIMIT\x10\x03B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attempts_proto_rawDescOnce sync.Once
@@ -1306,37 +1548,42 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_attempts_proto_rawDescData
 }
 
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_fsm_pb_attempts_proto_goTypes = []any{
-	(*Process)(nil),         // 0: raftboard.board.v1.Process
-	(*WorkerPolicy)(nil),    // 1: raftboard.board.v1.WorkerPolicy
-	(*Output)(nil),          // 2: raftboard.board.v1.Output
-	(*Count)(nil),           // 3: raftboard.board.v1.Count
-	(*AttemptReport)(nil),   // 4: raftboard.board.v1.AttemptReport
-	(*Report)(nil),          // 5: raftboard.board.v1.Report
-	(*AttemptLog)(nil),      // 6: raftboard.board.v1.AttemptLog
-	(*UnlistedAttempt)(nil), // 7: raftboard.board.v1.UnlistedAttempt
-	(*ItemCounts)(nil),      // 8: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 9: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 10: raftboard.board.v1.FailureStreak
-	(*WorkerHistory)(nil),   // 11: raftboard.board.v1.WorkerHistory
+	(FailureKind)(0),        // 0: raftboard.board.v1.FailureKind
+	(*Process)(nil),         // 1: raftboard.board.v1.Process
+	(*WorkerPolicy)(nil),    // 2: raftboard.board.v1.WorkerPolicy
+	(*Retries)(nil),         // 3: raftboard.board.v1.Retries
+	(*Output)(nil),          // 4: raftboard.board.v1.Output
+	(*Count)(nil),           // 5: raftboard.board.v1.Count
+	(*AttemptReport)(nil),   // 6: raftboard.board.v1.AttemptReport
+	(*Report)(nil),          // 7: raftboard.board.v1.Report
+	(*AttemptLog)(nil),      // 8: raftboard.board.v1.AttemptLog
+	(*UnlistedAttempt)(nil), // 9: raftboard.board.v1.UnlistedAttempt
+	(*ItemCounts)(nil),      // 10: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 11: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 12: raftboard.board.v1.FailureStreak
+	(*GroupStrikes)(nil),    // 13: raftboard.board.v1.GroupStrikes
+	(*WorkerHistory)(nil),   // 14: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
-	1,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
-	2,  // 1: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
-	3,  // 2: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
-	4,  // 3: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
-	0,  // 4: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
-	2,  // 5: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
-	7,  // 6: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
-	3,  // 7: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
-	9,  // 8: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	11, // 9: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	2,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
+	4,  // 1: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
+	5,  // 2: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
+	6,  // 3: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
+	1,  // 4: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
+	4,  // 5: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
+	9,  // 6: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
+	5,  // 7: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
+	11, // 8: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	14, // 9: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	13, // 10: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attempts_proto_init() }
@@ -1346,19 +1593,20 @@ func file_fsm_pb_attempts_proto_init() {
 	}
 	file_fsm_pb_attempts_proto_msgTypes[0].OneofWrappers = []any{}
 	file_fsm_pb_attempts_proto_msgTypes[1].OneofWrappers = []any{}
-	file_fsm_pb_attempts_proto_msgTypes[4].OneofWrappers = []any{}
+	file_fsm_pb_attempts_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   12,
+			NumEnums:      1,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
 		GoTypes:           file_fsm_pb_attempts_proto_goTypes,
 		DependencyIndexes: file_fsm_pb_attempts_proto_depIdxs,
+		EnumInfos:         file_fsm_pb_attempts_proto_enumTypes,
 		MessageInfos:      file_fsm_pb_attempts_proto_msgTypes,
 	}.Build()
 	File_fsm_pb_attempts_proto = out.File

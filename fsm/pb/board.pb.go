@@ -6312,7 +6312,8 @@ type Fail struct {
 	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	RetryAfterMs  int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	Park          bool                   `protobuf:"varint,5,opt,name=park,proto3" json:"park,omitempty"` // park the item, however many attempts it has left (feature level 2)
+	Park          bool                   `protobuf:"varint,5,opt,name=park,proto3" json:"park,omitempty"`                                     // park the item, however many attempts it has left (feature level 2)
+	Kind          FailureKind            `protobuf:"varint,6,opt,name=kind,proto3,enum=raftboard.board.v1.FailureKind" json:"kind,omitempty"` // feature level 6
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6380,6 +6381,13 @@ func (x *Fail) GetPark() bool {
 		return x.Park
 	}
 	return false
+}
+
+func (x *Fail) GetKind() FailureKind {
+	if x != nil {
+		return x.Kind
+	}
+	return FailureKind_FAILURE_KIND_UNSPECIFIED
 }
 
 // Finishes and claims several items in one log entry (feature level 3). The steps run in order, each as if it
@@ -11515,8 +11523,9 @@ type Lease struct {
 	HasAttachments    bool     `protobuf:"varint,51,opt,name=has_attachments,json=hasAttachments,proto3" json:"has_attachments,omitempty"`            // its input has files
 	Lineage           *Lineage `protobuf:"bytes,52,opt,name=lineage,proto3" json:"lineage,omitempty"`                                                 // feature level 5
 	// Feature level 6.
-	RepeatedStep      string `protobuf:"bytes,53,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"`                   // a step's name that its job used twice, and got the first value both times
-	StoredAfterRepeat bool   `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
+	RepeatedStep      string   `protobuf:"bytes,53,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"`                   // a step's name that its job used twice, and got the first value both times
+	StoredAfterRepeat bool     `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
+	Retries           *Retries `protobuf:"bytes,55,opt,name=retries,proto3" json:"retries,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -11927,6 +11936,13 @@ func (x *Lease) GetStoredAfterRepeat() bool {
 		return x.StoredAfterRepeat
 	}
 	return false
+}
+
+func (x *Lease) GetRetries() *Retries {
+	if x != nil {
+		return x.Retries
+	}
+	return nil
 }
 
 // Lineage says what an item comes from, beside its needs and its after (feature level 5). Most items have none.
@@ -17876,7 +17892,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05cites\x18\x05 \x03(\tR\x05cites\x121\n" +
 	"\x04next\x18\x06 \x01(\v2\x1d.raftboard.board.v1.ClaimNextR\x04next\x12@\n" +
 	"\vattachments\x18\a \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\t\n" +
-	"\a_result\"\x8a\x01\n" +
+	"\a_result\"\xbf\x01\n" +
 	"\x04Fail\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -17884,7 +17900,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
-	"\x04park\x18\x05 \x01(\bR\x04park\"?\n" +
+	"\x04park\x18\x05 \x01(\bR\x04park\x123\n" +
+	"\x04kind\x18\x06 \x01(\x0e2\x1f.raftboard.board.v1.FailureKindR\x04kind\"?\n" +
 	"\tWorkBatch\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x9f\x02\n" +
 	"\bWorkStep\x12\x12\n" +
@@ -18406,7 +18423,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\x12\x18\n" +
 	"\astopped\x18\f \x01(\bR\astopped\x12\x1f\n" +
 	"\vblames_item\x18\r \x01(\bR\n" +
-	"blamesItem\"\xa0\x0e\n" +
+	"blamesItem\"\xd7\x0e\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -18472,7 +18489,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0fhas_attachments\x183 \x01(\bR\x0ehasAttachments\x125\n" +
 	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineage\x12#\n" +
 	"\rrepeated_step\x185 \x01(\tR\frepeatedStep\x12.\n" +
-	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeatB\v\n" +
+	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeat\x125\n" +
+	"\aretries\x187 \x01(\v2\x1b.raftboard.board.v1.RetriesR\aretriesB\v\n" +
 	"\t_priority\"\xdd\x03\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
@@ -19530,24 +19548,26 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*StoreSteps)(nil),       // 186: raftboard.board.v1.StoreSteps
 	(*Process)(nil),          // 187: raftboard.board.v1.Process
 	(*Attachment)(nil),       // 188: raftboard.board.v1.Attachment
-	(*AttachmentList)(nil),   // 189: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 190: raftboard.board.v1.FileSettings
-	(*FileAnswer)(nil),       // 191: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 192: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 193: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 194: raftboard.board.v1.Watermark
-	(*File)(nil),             // 195: raftboard.board.v1.File
-	(*FileChange)(nil),       // 196: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 197: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 198: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 199: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 200: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 201: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 202: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 203: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 204: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 205: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 206: raftboard.board.v1.JobStep
+	(FailureKind)(0),         // 189: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 190: raftboard.board.v1.AttachmentList
+	(*FileSettings)(nil),     // 191: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 192: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 193: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 194: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 195: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 196: raftboard.board.v1.Watermark
+	(*File)(nil),             // 197: raftboard.board.v1.File
+	(*FileChange)(nil),       // 198: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 199: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 200: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 201: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 202: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 203: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 204: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 205: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 206: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 207: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 208: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19679,175 +19699,177 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	55,  // 126: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 127: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
 	188, // 128: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	65,  // 129: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 130: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 131: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 132: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 133: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 134: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 135: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 136: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	188, // 137: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 138: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 139: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 140: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 141: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 142: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 143: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 144: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	189, // 145: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 146: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 147: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	80,  // 148: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 149: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 150: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 151: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 152: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 153: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 154: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 155: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	89,  // 156: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	188, // 157: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	121, // 158: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 159: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	96,  // 160: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	97,  // 161: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 162: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 163: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	98,  // 164: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 165: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 166: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	97,  // 167: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 168: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 169: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	110, // 170: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	190, // 171: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 172: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 173: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	188, // 174: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	115, // 175: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	118, // 176: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	122, // 177: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	113, // 178: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 179: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 180: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 181: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	119, // 182: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 183: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	121, // 184: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	1,   // 185: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	122, // 186: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	124, // 187: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 188: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 189: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	126, // 190: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	187, // 191: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 192: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 193: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	177, // 194: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	92,  // 195: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 196: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 197: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 198: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 199: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 200: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 201: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	132, // 202: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	131, // 203: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 204: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 205: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	136, // 206: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	139, // 207: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	138, // 208: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 209: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 210: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	119, // 211: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	144, // 212: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 213: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 214: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	159, // 215: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	119, // 216: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	142, // 217: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	126, // 218: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	146, // 219: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	143, // 220: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 221: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	144, // 222: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	145, // 223: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	126, // 224: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 225: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 226: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	94,  // 227: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	188, // 228: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	118, // 229: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	117, // 230: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	191, // 231: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 232: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 233: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	133, // 234: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	111, // 235: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	134, // 236: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	192, // 237: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	107, // 238: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	108, // 239: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 240: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 241: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	154, // 242: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	148, // 243: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	112, // 244: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	120, // 245: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	127, // 246: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	129, // 247: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	130, // 248: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	153, // 249: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	158, // 250: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	152, // 251: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	113, // 252: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	114, // 253: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	116, // 254: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	135, // 255: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	157, // 256: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 257: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	107, // 258: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	108, // 259: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	109, // 260: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	151, // 261: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	150, // 262: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	107, // 263: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	149, // 264: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	128, // 265: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	193, // 266: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	194, // 267: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	195, // 268: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	196, // 269: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	197, // 270: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	198, // 271: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	156, // 272: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	112, // 273: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	137, // 274: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 275: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	140, // 276: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	141, // 277: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 278: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	91,  // 279: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	199, // 280: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	200, // 281: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	201, // 282: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	202, // 283: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	203, // 284: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	204, // 285: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	205, // 286: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	123, // 287: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	125, // 288: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 289: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	206, // 290: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 291: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	133, // 292: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	293, // [293:293] is the sub-list for method output_type
-	293, // [293:293] is the sub-list for method input_type
-	293, // [293:293] is the sub-list for extension type_name
-	293, // [293:293] is the sub-list for extension extendee
-	0,   // [0:293] is the sub-list for field type_name
+	189, // 129: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 130: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 131: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 132: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 133: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 134: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 135: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 136: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 137: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	188, // 138: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 139: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 140: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 141: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 142: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 143: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 144: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 145: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	190, // 146: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 147: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 148: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	80,  // 149: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 150: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 151: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 152: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 153: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 154: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 155: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 156: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	89,  // 157: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	188, // 158: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	121, // 159: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 160: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	96,  // 161: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	97,  // 162: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 163: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 164: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	98,  // 165: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 166: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 167: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	97,  // 168: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 169: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 170: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	110, // 171: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	191, // 172: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 173: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 174: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	188, // 175: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	115, // 176: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	118, // 177: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	122, // 178: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	113, // 179: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 180: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 181: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 182: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	119, // 183: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 184: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	121, // 185: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	192, // 186: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	1,   // 187: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	122, // 188: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	124, // 189: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 190: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 191: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	126, // 192: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	187, // 193: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 194: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 195: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	177, // 196: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	92,  // 197: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 198: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 199: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 200: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 201: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 202: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 203: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	132, // 204: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	131, // 205: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 206: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 207: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	136, // 208: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	139, // 209: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	138, // 210: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 211: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 212: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	119, // 213: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	144, // 214: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 215: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 216: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	159, // 217: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	119, // 218: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	142, // 219: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	126, // 220: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	146, // 221: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	143, // 222: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 223: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	144, // 224: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	145, // 225: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	126, // 226: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 227: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 228: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	94,  // 229: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	188, // 230: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	118, // 231: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	117, // 232: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	193, // 233: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 234: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 235: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	133, // 236: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	111, // 237: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	134, // 238: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	194, // 239: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	107, // 240: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	108, // 241: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 242: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 243: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	154, // 244: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	148, // 245: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	112, // 246: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	120, // 247: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	127, // 248: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	129, // 249: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	130, // 250: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	153, // 251: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	158, // 252: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	152, // 253: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	113, // 254: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	114, // 255: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	116, // 256: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	135, // 257: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	157, // 258: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 259: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	107, // 260: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	108, // 261: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	109, // 262: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	151, // 263: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	150, // 264: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	107, // 265: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	149, // 266: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	128, // 267: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	195, // 268: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	196, // 269: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	197, // 270: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	198, // 271: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	199, // 272: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	200, // 273: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	156, // 274: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	112, // 275: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	137, // 276: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 277: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	140, // 278: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	141, // 279: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 280: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	91,  // 281: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	201, // 282: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	202, // 283: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	203, // 284: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	204, // 285: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	205, // 286: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	206, // 287: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	207, // 288: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	123, // 289: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	125, // 290: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 291: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	208, // 292: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 293: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	133, // 294: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	295, // [295:295] is the sub-list for method output_type
+	295, // [295:295] is the sub-list for method input_type
+	295, // [295:295] is the sub-list for extension type_name
+	295, // [295:295] is the sub-list for extension extendee
+	0,   // [0:295] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

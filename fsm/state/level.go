@@ -181,10 +181,13 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 // constant: the same for feature level 6.
 var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
-	"Lease":      53,
-	"Node":       10,
-	"Offer":      6,
-	"StoreSteps": 4,
+	"Fail":          6,
+	"FailureStreak": 20,
+	"Lease":         53,
+	"Node":          10,
+	"Offer":         6,
+	"StoreSteps":    4,
+	"WorkerPolicy":  5,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -505,6 +505,7 @@ type ProcessRow struct {
 	RestsMs       int64                  `protobuf:"varint,8,opt,name=rests_ms,json=restsMs,proto3" json:"rests_ms,omitempty"`                       // the rest of a pause that one of its jobs asked for
 	Draining      bool                   `protobuf:"varint,9,opt,name=draining,proto3" json:"draining,omitempty"`                                    // it finishes its jobs and claims no more
 	RidesOutMs    int64                  `protobuf:"varint,10,opt,name=rides_out_ms,json=ridesOutMs,proto3" json:"rides_out_ms,omitempty"`           // with backing_off: so much longer it leaves last attempts alone, even if everybody fails
+	FailingGroups []string               `protobuf:"bytes,11,rep,name=failing_groups,json=failingGroups,proto3" json:"failing_groups,omitempty"`     // with retry_for_ms under a fair rule: it backs off only for the keys with these prefixes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -607,6 +608,13 @@ func (x *ProcessRow) GetRidesOutMs() int64 {
 		return x.RidesOutMs
 	}
 	return 0
+}
+
+func (x *ProcessRow) GetFailingGroups() []string {
+	if x != nil {
+		return x.FailingGroups
+	}
+	return nil
 }
 
 // RunsQuery groups the items of a pattern by the first two segments of their keys, if they have more.
@@ -1058,7 +1066,7 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"shares_key\x18\x13 \x01(\tR\tsharesKey\x12!\n" +
 	"\ffailed_files\x18\x14 \x01(\rR\vfailedFiles\x12\x18\n" +
 	"\astopped\x18\x1e \x01(\bR\astoppedB\v\n" +
-	"\t_quiet_ms\"\xe3\x02\n" +
+	"\t_quiet_ms\"\x8a\x03\n" +
 	"\n" +
 	"ProcessRow\x125\n" +
 	"\aprocess\x18\x01 \x01(\v2\x1b.raftboard.board.v1.ProcessR\aprocess\x12\x1a\n" +
@@ -1074,7 +1082,8 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\bdraining\x18\t \x01(\bR\bdraining\x12 \n" +
 	"\frides_out_ms\x18\n" +
 	" \x01(\x03R\n" +
-	"ridesOutMs\"Q\n" +
+	"ridesOutMs\x12%\n" +
+	"\x0efailing_groups\x18\v \x03(\tR\rfailingGroups\"Q\n" +
 	"\tRunsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
