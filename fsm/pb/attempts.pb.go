@@ -661,6 +661,7 @@ type AttemptLog struct {
 	KeepsOutputTMs   int64                  `protobuf:"varint,25,opt,name=keeps_output_t_ms,json=keepsOutputTMs,proto3" json:"keeps_output_t_ms,omitempty"` // with Release.keeps_output: from when the item could be claimed again (feature level 5)
 	PausedWorker     bool                   `protobuf:"varint,26,opt,name=paused_worker,json=pausedWorker,proto3" json:"paused_worker,omitempty"`           // it ended with Release.pause_worker_ms
 	KeepsPlace       bool                   `protobuf:"varint,27,opt,name=keeps_place,json=keepsPlace,proto3" json:"keeps_place,omitempty"`                 // with Previous.blames_item: the item does not go to the end of the line
+	Lost             *LostAttempt           `protobuf:"bytes,28,opt,name=lost,proto3" json:"lost,omitempty"`                                                // feature level 6
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -856,6 +857,13 @@ func (x *AttemptLog) GetKeepsPlace() bool {
 	return false
 }
 
+func (x *AttemptLog) GetLost() *LostAttempt {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
 // It has a record beside the log. A board keeps the newest 10,000 that completed, and as many others.
 type UnlistedAttempt struct {
@@ -918,6 +926,129 @@ func (x *UnlistedAttempt) GetCompleted() bool {
 	return false
 }
 
+// LostAttempt is what the budgets made of an attempt that ended by a crash or at its time limit without a report, so
+// that a late report can undo it. It has a record beside the log. A board keeps the newest 10,000.
+type LostAttempt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rev           uint64                 `protobuf:"varint,1,opt,name=rev,proto3" json:"rev,omitempty"` // of its end
+	Charges       []*BudgetCharge        `protobuf:"bytes,2,rep,name=charges,proto3" json:"charges,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LostAttempt) Reset() {
+	*x = LostAttempt{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LostAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LostAttempt) ProtoMessage() {}
+
+func (x *LostAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LostAttempt.ProtoReflect.Descriptor instead.
+func (*LostAttempt) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *LostAttempt) GetRev() uint64 {
+	if x != nil {
+		return x.Rev
+	}
+	return 0
+}
+
+func (x *LostAttempt) GetCharges() []*BudgetCharge {
+	if x != nil {
+		return x.Charges
+	}
+	return nil
+}
+
+// BudgetCharge is the part of one budget in a LostAttempt.
+type BudgetCharge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pattern       string                 `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"` // these three name the budget
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	PerMs         int64                  `protobuf:"varint,3,opt,name=per_ms,json=perMs,proto3" json:"per_ms,omitempty"`
+	Amount        float64                `protobuf:"fixed64,4,opt,name=amount,proto3" json:"amount,omitempty"` // 0: the budget had no estimate, and counted the attempt as unreported
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BudgetCharge) Reset() {
+	*x = BudgetCharge{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BudgetCharge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BudgetCharge) ProtoMessage() {}
+
+func (x *BudgetCharge) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BudgetCharge.ProtoReflect.Descriptor instead.
+func (*BudgetCharge) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *BudgetCharge) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *BudgetCharge) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *BudgetCharge) GetPerMs() int64 {
+	if x != nil {
+		return x.PerMs
+	}
+	return 0
+}
+
+func (x *BudgetCharge) GetAmount() float64 {
+	if x != nil {
+		return x.Amount
+	}
+	return 0
+}
+
 // ItemCounts are the counts of all attempts at an item. They stay as long as the item does.
 type ItemCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -930,7 +1061,7 @@ type ItemCounts struct {
 
 func (x *ItemCounts) Reset() {
 	*x = ItemCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +1073,7 @@ func (x *ItemCounts) String() string {
 func (*ItemCounts) ProtoMessage() {}
 
 func (x *ItemCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +1086,7 @@ func (x *ItemCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCounts.ProtoReflect.Descriptor instead.
 func (*ItemCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ItemCounts) GetKey() string {
@@ -982,14 +1113,15 @@ func (x *ItemCounts) GetAttempts() []*AttemptCounts {
 type AttemptCounts struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	Values        []float64              `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"` // in the order of the names; missing ones are 0
+	Values        []float64              `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"`                            // in the order of the names; missing ones are 0
+	ReportedZeros uint32                 `protobuf:"varint,3,opt,name=reported_zeros,json=reportedZeros,proto3" json:"reported_zeros,omitempty"` // one bit for each name that it has reported as 0 (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1133,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1146,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -1029,6 +1161,13 @@ func (x *AttemptCounts) GetValues() []float64 {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *AttemptCounts) GetReportedZeros() uint32 {
+	if x != nil {
+		return x.ReportedZeros
+	}
+	return 0
 }
 
 // FailureStreak is the record of a worker that has failed since it last completed an item.
@@ -1064,7 +1203,7 @@ type FailureStreak struct {
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1076,7 +1215,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1089,7 +1228,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -1243,7 +1382,7 @@ type GroupStrikes struct {
 
 func (x *GroupStrikes) Reset() {
 	*x = GroupStrikes{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1255,7 +1394,7 @@ func (x *GroupStrikes) String() string {
 func (*GroupStrikes) ProtoMessage() {}
 
 func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1268,7 +1407,7 @@ func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStrikes.ProtoReflect.Descriptor instead.
 func (*GroupStrikes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GroupStrikes) GetPrefix() string {
@@ -1302,7 +1441,7 @@ type WorkerHistory struct {
 
 func (x *WorkerHistory) Reset() {
 	*x = WorkerHistory{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1314,7 +1453,7 @@ func (x *WorkerHistory) String() string {
 func (*WorkerHistory) ProtoMessage() {}
 
 func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1327,7 +1466,7 @@ func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHistory.ProtoReflect.Descriptor instead.
 func (*WorkerHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WorkerHistory) GetFirstSuccessTMs() int64 {
@@ -1444,7 +1583,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\brejected\x18\v \x01(\bR\brejectedB\v\n" +
 	"\t_progress\"G\n" +
 	"\x06Report\x12=\n" +
-	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xbe\x06\n" +
+	"\battempts\x18\x01 \x03(\v2!.raftboard.board.v1.AttemptReportR\battempts\"\xf3\x06\n" +
 	"\n" +
 	"AttemptLog\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
@@ -1475,21 +1614,31 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x11keeps_output_t_ms\x18\x19 \x01(\x03R\x0ekeepsOutputTMs\x12#\n" +
 	"\rpaused_worker\x18\x1a \x01(\bR\fpausedWorker\x12\x1f\n" +
 	"\vkeeps_place\x18\x1b \x01(\bR\n" +
-	"keepsPlace\"x\n" +
+	"keepsPlace\x123\n" +
+	"\x04lost\x18\x1c \x01(\v2\x1f.raftboard.board.v1.LostAttemptR\x04lost\"x\n" +
 	"\x0fUnlistedAttempt\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
 	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +
-	"\tcompleted\x18\x03 \x01(\bR\tcompleted\"s\n" +
+	"\tcompleted\x18\x03 \x01(\bR\tcompleted\"[\n" +
+	"\vLostAttempt\x12\x10\n" +
+	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12:\n" +
+	"\acharges\x18\x02 \x03(\v2 .raftboard.board.v1.BudgetChargeR\acharges\"k\n" +
+	"\fBudgetCharge\x12\x18\n" +
+	"\apattern\x18\x01 \x01(\tR\apattern\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x15\n" +
+	"\x06per_ms\x18\x03 \x01(\x03R\x05perMs\x12\x16\n" +
+	"\x06amount\x18\x04 \x01(\x01R\x06amount\"s\n" +
 	"\n" +
 	"ItemCounts\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12=\n" +
-	"\battempts\x18\x03 \x03(\v2!.raftboard.board.v1.AttemptCountsR\battempts\"G\n" +
+	"\battempts\x18\x03 \x03(\v2!.raftboard.board.v1.AttemptCountsR\battempts\"n\n" +
 	"\rAttemptCounts\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
-	"\x06values\x18\x02 \x03(\x01R\x06values\"\x8b\x05\n" +
+	"\x06values\x18\x02 \x03(\x01R\x06values\x12%\n" +
+	"\x0ereported_zeros\x18\x03 \x01(\rR\rreportedZeros\"\x8b\x05\n" +
 	"\rFailureStreak\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x12\n" +
@@ -1549,7 +1698,7 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_fsm_pb_attempts_proto_goTypes = []any{
 	(FailureKind)(0),        // 0: raftboard.board.v1.FailureKind
 	(*Process)(nil),         // 1: raftboard.board.v1.Process
@@ -1561,11 +1710,13 @@ var file_fsm_pb_attempts_proto_goTypes = []any{
 	(*Report)(nil),          // 7: raftboard.board.v1.Report
 	(*AttemptLog)(nil),      // 8: raftboard.board.v1.AttemptLog
 	(*UnlistedAttempt)(nil), // 9: raftboard.board.v1.UnlistedAttempt
-	(*ItemCounts)(nil),      // 10: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 11: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 12: raftboard.board.v1.FailureStreak
-	(*GroupStrikes)(nil),    // 13: raftboard.board.v1.GroupStrikes
-	(*WorkerHistory)(nil),   // 14: raftboard.board.v1.WorkerHistory
+	(*LostAttempt)(nil),     // 10: raftboard.board.v1.LostAttempt
+	(*BudgetCharge)(nil),    // 11: raftboard.board.v1.BudgetCharge
+	(*ItemCounts)(nil),      // 12: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 13: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 14: raftboard.board.v1.FailureStreak
+	(*GroupStrikes)(nil),    // 15: raftboard.board.v1.GroupStrikes
+	(*WorkerHistory)(nil),   // 16: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	2,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
@@ -1575,15 +1726,17 @@ var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	1,  // 4: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
 	4,  // 5: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
 	9,  // 6: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
-	5,  // 7: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
-	11, // 8: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	14, // 9: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
-	13, // 10: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	10, // 7: raftboard.board.v1.AttemptLog.lost:type_name -> raftboard.board.v1.LostAttempt
+	5,  // 8: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
+	11, // 9: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
+	13, // 10: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	16, // 11: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	15, // 12: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attempts_proto_init() }
@@ -1600,7 +1753,7 @@ func file_fsm_pb_attempts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   14,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

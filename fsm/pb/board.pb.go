@@ -7581,8 +7581,11 @@ type QueueSet struct {
 	Open       *bool                  `protobuf:"varint,5,opt,name=open,proto3,oneof" json:"open,omitempty"`
 	Reason     string                 `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Feature level 5.
-	Fair          *bool          `protobuf:"varint,7,opt,name=fair,proto3,oneof" json:"fair,omitempty"`
-	Budgets       []*QueueBudget `protobuf:"bytes,8,rep,name=budgets,proto3" json:"budgets,omitempty"` // each sets or removes the one with its name and window; of two alike, the later counts
+	Fair    *bool          `protobuf:"varint,7,opt,name=fair,proto3,oneof" json:"fair,omitempty"`
+	Budgets []*QueueBudget `protobuf:"bytes,8,rep,name=budgets,proto3" json:"budgets,omitempty"` // each sets or removes the one with its name and window; of two alike, the later counts
+	// Each sets Spending.per_job in all the rule's budgets of its name, after the changes above, and is refused if there
+	// is none. The value 0 removes an estimate. Of two alike, the later counts (feature level 6).
+	PerJob        []*Count `protobuf:"bytes,9,rep,name=per_job,json=perJob,proto3" json:"per_job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7669,6 +7672,13 @@ func (x *QueueSet) GetFair() bool {
 func (x *QueueSet) GetBudgets() []*QueueBudget {
 	if x != nil {
 		return x.Budgets
+	}
+	return nil
+}
+
+func (x *QueueSet) GetPerJob() []*Count {
+	if x != nil {
+		return x.PerJob
 	}
 	return nil
 }
@@ -7937,14 +7947,21 @@ type Spending struct {
 	ByOperator  bool                   `protobuf:"varint,2,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"`      // an operator set it, so nobody else may change or remove it
 	SinceWallMs int64                  `protobuf:"varint,3,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // when it was first set
 	Spent       []*Spent               `protobuf:"bytes,4,rep,name=spent,proto3" json:"spent,omitempty"`                                   // oldest first; without a window there is at most one
-	Unreported  uint64                 `protobuf:"varint,5,opt,name=unreported,proto3" json:"unreported,omitempty"`                        // jobs that completed without this count; a batch is one job
+	Unreported  uint64                 `protobuf:"varint,5,opt,name=unreported,proto3" json:"unreported,omitempty"`                        // jobs that completed without this count, where a batch is one job, plus unreported_lost
 	// These estimate what the running attempts will still spend.
-	RunningCost   float64 `protobuf:"fixed64,6,opt,name=running_cost,json=runningCost,proto3" json:"running_cost,omitempty"` // what they have reported
-	EndedCost     float64 `protobuf:"fixed64,7,opt,name=ended_cost,json=endedCost,proto3" json:"ended_cost,omitempty"`       // what recent attempts have reported that have ended
-	Ended         uint32  `protobuf:"varint,8,opt,name=ended,proto3" json:"ended,omitempty"`                                 // how many those are, without the ones that neither completed nor cost anything
-	LastEnding    string  `protobuf:"bytes,9,opt,name=last_ending,json=lastEnding,proto3" json:"last_ending,omitempty"`      // the loop and board time of the last of them, which the items of a batch share
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RunningCost float64 `protobuf:"fixed64,6,opt,name=running_cost,json=runningCost,proto3" json:"running_cost,omitempty"` // what they have reported
+	EndedCost   float64 `protobuf:"fixed64,7,opt,name=ended_cost,json=endedCost,proto3" json:"ended_cost,omitempty"`       // what recent attempts have reported that have ended
+	Ended       uint32  `protobuf:"varint,8,opt,name=ended,proto3" json:"ended,omitempty"`                                 // how many those are, without the ones that neither completed nor cost anything
+	LastEnding  string  `protobuf:"bytes,9,opt,name=last_ending,json=lastEnding,proto3" json:"last_ending,omitempty"`      // the loop and board time of the last of them, which the items of a batch share
+	// Feature level 6. An attempt is lost if it ends by a crash or at its time limit.
+	PerJob         float64 `protobuf:"fixed64,10,opt,name=per_job,json=perJob,proto3" json:"per_job,omitempty"`                        // reserved for each running attempt, and charged for one that is lost without this count; 0: none
+	UnreportedLost uint64  `protobuf:"varint,11,opt,name=unreported_lost,json=unreportedLost,proto3" json:"unreported_lost,omitempty"` // attempts that were lost without this count while there was no per_job
+	FirstLostRev   uint64  `protobuf:"varint,12,opt,name=first_lost_rev,json=firstLostRev,proto3" json:"first_lost_rev,omitempty"`     // of the first of those, so that a late report can tell this budget from a removed one
+	RecentCost     float64 `protobuf:"fixed64,13,opt,name=recent_cost,json=recentCost,proto3" json:"recent_cost,omitempty"`            // these two are like ended_cost and ended, but each job that reports makes the earlier ones fade
+	RecentItems    float64 `protobuf:"fixed64,14,opt,name=recent_items,json=recentItems,proto3" json:"recent_items,omitempty"`
+	UnpricedItems  uint64  `protobuf:"varint,15,opt,name=unpriced_items,json=unpricedItems,proto3" json:"unpriced_items,omitempty"` // completed without this count since that job; they join recent_items with the next one
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Spending) Reset() {
@@ -8040,14 +8057,60 @@ func (x *Spending) GetLastEnding() string {
 	return ""
 }
 
+func (x *Spending) GetPerJob() float64 {
+	if x != nil {
+		return x.PerJob
+	}
+	return 0
+}
+
+func (x *Spending) GetUnreportedLost() uint64 {
+	if x != nil {
+		return x.UnreportedLost
+	}
+	return 0
+}
+
+func (x *Spending) GetFirstLostRev() uint64 {
+	if x != nil {
+		return x.FirstLostRev
+	}
+	return 0
+}
+
+func (x *Spending) GetRecentCost() float64 {
+	if x != nil {
+		return x.RecentCost
+	}
+	return 0
+}
+
+func (x *Spending) GetRecentItems() float64 {
+	if x != nil {
+		return x.RecentItems
+	}
+	return 0
+}
+
+func (x *Spending) GetUnpricedItems() uint64 {
+	if x != nil {
+		return x.UnpricedItems
+	}
+	return 0
+}
+
 // Spent is the sum of rises that were reported close together. All count as reported at the time of the last one.
 type Spent struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TMs           int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
-	Units         uint64                 `protobuf:"varint,2,opt,name=units,proto3" json:"units,omitempty"`
-	Nanos         uint32                 `protobuf:"varint,3,opt,name=nanos,proto3" json:"nanos,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	TMs   int64                  `protobuf:"varint,1,opt,name=t_ms,json=tMs,proto3" json:"t_ms,omitempty"`
+	Units uint64                 `protobuf:"varint,2,opt,name=units,proto3" json:"units,omitempty"`
+	Nanos uint32                 `protobuf:"varint,3,opt,name=nanos,proto3" json:"nanos,omitempty"`
+	// Feature level 6.
+	EstimatedUnits   uint64 `protobuf:"varint,4,opt,name=estimated_units,json=estimatedUnits,proto3" json:"estimated_units,omitempty"` // how much of the amount is from Spending.per_job, and not from reports
+	EstimatedNanos   uint32 `protobuf:"varint,5,opt,name=estimated_nanos,json=estimatedNanos,proto3" json:"estimated_nanos,omitempty"`
+	FirstEstimateRev uint64 `protobuf:"varint,6,opt,name=first_estimate_rev,json=firstEstimateRev,proto3" json:"first_estimate_rev,omitempty"` // a late report finds the part that has its estimate by this
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Spent) Reset() {
@@ -8097,6 +8160,27 @@ func (x *Spent) GetUnits() uint64 {
 func (x *Spent) GetNanos() uint32 {
 	if x != nil {
 		return x.Nanos
+	}
+	return 0
+}
+
+func (x *Spent) GetEstimatedUnits() uint64 {
+	if x != nil {
+		return x.EstimatedUnits
+	}
+	return 0
+}
+
+func (x *Spent) GetEstimatedNanos() uint32 {
+	if x != nil {
+		return x.EstimatedNanos
+	}
+	return 0
+}
+
+func (x *Spent) GetFirstEstimateRev() uint64 {
+	if x != nil {
+		return x.FirstEstimateRev
 	}
 	return 0
 }
@@ -18004,7 +18088,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys\"8\n" +
 	"\tGroupTurn\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1b\n" +
-	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xc7\x02\n" +
+	"\tsince_pos\x18\x02 \x01(\x04R\bsincePos\"\xfb\x02\n" +
 	"\bQueueSet\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\x06paused\x18\x02 \x01(\bH\x00R\x06paused\x88\x01\x01\x12$\n" +
@@ -18014,7 +18098,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04open\x18\x05 \x01(\bH\x02R\x04open\x88\x01\x01\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x17\n" +
 	"\x04fair\x18\a \x01(\bH\x03R\x04fair\x88\x01\x01\x129\n" +
-	"\abudgets\x18\b \x03(\v2\x1f.raftboard.board.v1.QueueBudgetR\abudgetsB\t\n" +
+	"\abudgets\x18\b \x03(\v2\x1f.raftboard.board.v1.QueueBudgetR\abudgets\x122\n" +
+	"\aper_job\x18\t \x03(\v2\x19.raftboard.board.v1.CountR\x06perJobB\t\n" +
 	"\a_pausedB\x0e\n" +
 	"\f_max_runningB\a\n" +
 	"\x05_openB\a\n" +
@@ -18041,7 +18126,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\x05limit\x18\x02 \x01(\x01H\x00R\x05limit\x88\x01\x01\x12\x15\n" +
 	"\x06per_ms\x18\x03 \x01(\x03R\x05perMsB\b\n" +
-	"\x06_limit\"\xd2\x02\n" +
+	"\x06_limit\"\xa5\x04\n" +
 	"\bSpending\x127\n" +
 	"\x06budget\x18\x01 \x01(\v2\x1f.raftboard.board.v1.QueueBudgetR\x06budget\x12\x1f\n" +
 	"\vby_operator\x18\x02 \x01(\bR\n" +
@@ -18056,11 +18141,22 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ended_cost\x18\a \x01(\x01R\tendedCost\x12\x14\n" +
 	"\x05ended\x18\b \x01(\rR\x05ended\x12\x1f\n" +
 	"\vlast_ending\x18\t \x01(\tR\n" +
-	"lastEnding\"F\n" +
+	"lastEnding\x12\x17\n" +
+	"\aper_job\x18\n" +
+	" \x01(\x01R\x06perJob\x12'\n" +
+	"\x0funreported_lost\x18\v \x01(\x04R\x0eunreportedLost\x12$\n" +
+	"\x0efirst_lost_rev\x18\f \x01(\x04R\ffirstLostRev\x12\x1f\n" +
+	"\vrecent_cost\x18\r \x01(\x01R\n" +
+	"recentCost\x12!\n" +
+	"\frecent_items\x18\x0e \x01(\x01R\vrecentItems\x12%\n" +
+	"\x0eunpriced_items\x18\x0f \x01(\x04R\runpricedItems\"\xc6\x01\n" +
 	"\x05Spent\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
 	"\x05units\x18\x02 \x01(\x04R\x05units\x12\x14\n" +
-	"\x05nanos\x18\x03 \x01(\rR\x05nanos\"1\n" +
+	"\x05nanos\x18\x03 \x01(\rR\x05nanos\x12'\n" +
+	"\x0festimated_units\x18\x04 \x01(\x04R\x0eestimatedUnits\x12'\n" +
+	"\x0festimated_nanos\x18\x05 \x01(\rR\x0eestimatedNanos\x12,\n" +
+	"\x12first_estimate_rev\x18\x06 \x01(\x04R\x10firstEstimateRev\"1\n" +
 	"\x06Grants\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\"\x93\x01\n" +
@@ -19550,24 +19646,25 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*Attachment)(nil),       // 188: raftboard.board.v1.Attachment
 	(FailureKind)(0),         // 189: raftboard.board.v1.FailureKind
 	(*AttachmentList)(nil),   // 190: raftboard.board.v1.AttachmentList
-	(*FileSettings)(nil),     // 191: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 192: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 193: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 194: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 195: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 196: raftboard.board.v1.Watermark
-	(*File)(nil),             // 197: raftboard.board.v1.File
-	(*FileChange)(nil),       // 198: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 199: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 200: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 201: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 202: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 203: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 204: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 205: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 206: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 207: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 208: raftboard.board.v1.JobStep
+	(*Count)(nil),            // 191: raftboard.board.v1.Count
+	(*FileSettings)(nil),     // 192: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 193: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 194: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 195: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 196: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 197: raftboard.board.v1.Watermark
+	(*File)(nil),             // 198: raftboard.board.v1.File
+	(*FileChange)(nil),       // 199: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 200: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 201: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 202: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 203: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 204: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 205: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 206: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 207: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 208: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 209: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19719,157 +19816,158 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	190, // 146: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	80,  // 147: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	82,  // 148: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	80,  // 149: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 150: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 151: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 152: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 153: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 154: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 155: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 156: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	89,  // 157: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	188, // 158: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	121, // 159: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 160: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	96,  // 161: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	97,  // 162: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 163: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 164: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	98,  // 165: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 166: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 167: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	97,  // 168: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 169: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 170: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	110, // 171: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	191, // 172: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 173: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 174: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	188, // 175: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	115, // 176: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	118, // 177: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	122, // 178: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	113, // 179: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 180: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 181: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 182: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	119, // 183: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 184: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	121, // 185: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	192, // 186: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	1,   // 187: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	122, // 188: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	124, // 189: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 190: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 191: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	126, // 192: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	187, // 193: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 194: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 195: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	177, // 196: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	92,  // 197: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 198: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 199: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 200: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 201: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 202: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 203: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	132, // 204: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	131, // 205: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 206: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 207: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	136, // 208: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	139, // 209: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	138, // 210: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 211: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 212: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	119, // 213: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	144, // 214: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 215: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 216: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	159, // 217: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	119, // 218: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	142, // 219: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	126, // 220: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	146, // 221: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	143, // 222: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 223: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	144, // 224: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	145, // 225: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	126, // 226: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 227: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 228: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	94,  // 229: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	188, // 230: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	118, // 231: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	117, // 232: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	193, // 233: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 234: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 235: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	133, // 236: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	111, // 237: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	134, // 238: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	194, // 239: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	107, // 240: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	108, // 241: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 242: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 243: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	154, // 244: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	148, // 245: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	112, // 246: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	120, // 247: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	127, // 248: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	129, // 249: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	130, // 250: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	153, // 251: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	158, // 252: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	152, // 253: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	113, // 254: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	114, // 255: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	116, // 256: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	135, // 257: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	157, // 258: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 259: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	107, // 260: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	108, // 261: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	109, // 262: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	151, // 263: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	150, // 264: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	107, // 265: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	149, // 266: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	128, // 267: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	195, // 268: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	196, // 269: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	197, // 270: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	198, // 271: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	199, // 272: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	200, // 273: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	156, // 274: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	112, // 275: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	137, // 276: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 277: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	140, // 278: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	141, // 279: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 280: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	91,  // 281: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	201, // 282: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	202, // 283: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	203, // 284: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	204, // 285: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	205, // 286: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	206, // 287: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	207, // 288: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	123, // 289: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	125, // 290: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 291: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	208, // 292: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 293: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	133, // 294: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	295, // [295:295] is the sub-list for method output_type
-	295, // [295:295] is the sub-list for method input_type
-	295, // [295:295] is the sub-list for extension type_name
-	295, // [295:295] is the sub-list for extension extendee
-	0,   // [0:295] is the sub-list for field type_name
+	191, // 149: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 150: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 151: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 152: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 153: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 154: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 155: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 156: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 157: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	89,  // 158: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	188, // 159: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	121, // 160: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 161: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	96,  // 162: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	97,  // 163: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 164: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 165: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	98,  // 166: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 167: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 168: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	97,  // 169: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	98,  // 170: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 171: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	110, // 172: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	192, // 173: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 174: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 175: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	188, // 176: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	115, // 177: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	118, // 178: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	122, // 179: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	113, // 180: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 181: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 182: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 183: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	119, // 184: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 185: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	121, // 186: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	193, // 187: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	1,   // 188: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	122, // 189: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	124, // 190: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 191: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 192: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	126, // 193: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	187, // 194: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 195: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 196: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	177, // 197: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	92,  // 198: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 199: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 200: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 201: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 202: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 203: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 204: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	132, // 205: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	131, // 206: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 207: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 208: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	136, // 209: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	139, // 210: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	138, // 211: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 212: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 213: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	119, // 214: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	144, // 215: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 216: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 217: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	159, // 218: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	119, // 219: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	142, // 220: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	126, // 221: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	146, // 222: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	143, // 223: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 224: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	144, // 225: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	145, // 226: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	126, // 227: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 228: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 229: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	94,  // 230: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	188, // 231: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	118, // 232: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	117, // 233: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	194, // 234: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 235: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 236: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	133, // 237: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	111, // 238: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	134, // 239: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	195, // 240: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	107, // 241: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	108, // 242: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 243: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 244: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	154, // 245: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	148, // 246: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	112, // 247: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	120, // 248: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	127, // 249: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	129, // 250: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	130, // 251: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	153, // 252: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	158, // 253: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	152, // 254: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	113, // 255: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	114, // 256: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	116, // 257: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	135, // 258: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	157, // 259: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 260: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	107, // 261: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	108, // 262: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	109, // 263: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	151, // 264: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	150, // 265: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	107, // 266: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	149, // 267: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	128, // 268: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	196, // 269: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	197, // 270: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	198, // 271: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	199, // 272: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	200, // 273: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	201, // 274: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	156, // 275: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	112, // 276: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	137, // 277: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 278: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	140, // 279: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	141, // 280: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 281: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	91,  // 282: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	202, // 283: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	203, // 284: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	204, // 285: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	205, // 286: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	206, // 287: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	207, // 288: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	208, // 289: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	123, // 290: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	125, // 291: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 292: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	209, // 293: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 294: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	133, // 295: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	296, // [296:296] is the sub-list for method output_type
+	296, // [296:296] is the sub-list for method input_type
+	296, // [296:296] is the sub-list for extension type_name
+	296, // [296:296] is the sub-list for extension extendee
+	0,   // [0:296] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

@@ -42,6 +42,10 @@ func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 	e.signedField(25, v.KeepsOutputTMs)
 	e.flagField(26, v.PausedWorker)
 	e.flagField(27, v.KeepsPlace)
+	if v.Lost != nil {
+		e.u64(28)
+		e.message(v.Lost, nil)
+	}
 	e.u64(0)
 	return e.sum()
 }
@@ -57,6 +61,7 @@ func (e *encoder) itemCounts(board string, v *boardpb.ItemCounts) Sum {
 		for _, n := range a.Values {
 			e.u64(math.Float64bits(n))
 		}
+		e.numberField(3, uint64(a.ReportedZeros))
 		e.u64(0)
 	}
 	e.u64(0)

@@ -181,11 +181,16 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 // constant: the same for feature level 6.
 var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"AttemptCounts": 3,
+	"AttemptLog":    28,
 	"Fail":          6,
 	"FailureStreak": 20,
 	"Lease":         53,
 	"Node":          10,
 	"Offer":         6,
+	"QueueSet":      9,
+	"Spending":      10,
+	"Spent":         4,
 	"StoreSteps":    4,
 	"WorkerPolicy":  5,
 }
