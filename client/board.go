@@ -175,6 +175,9 @@ func randomHex(n int) string {
 // submit completes a new command of this board and sends it.
 func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	b.address(ctx, cmd)
+	if namesFailureKind(cmd) {
+		return b.submitFailureKinds(ctx, cmd)
+	}
 	if pausesOrExplains(cmd) {
 		return b.submitReleases(ctx, cmd)
 	}

@@ -45,7 +45,7 @@ type WorkOptions struct {
 	BackOffAlone bool
 	// RideOut is how long last attempts wait while every worker fails, as in an outage of a provider. With 0, they wait for as long
 	// as this worker has been succeeding, with UntilEmpty a tenth of that, and at most 30 minutes. Below 0 they do not wait.
-	// If the cluster is below feature level 5, OnError hears that it has no effect.
+	// If the cluster is below feature level 5, OnError hears that it has no effect. New programs use RetryFor.
 	RideOut time.Duration
 	// Abort, once closed, stops Work and cancels the contexts of the running functions with the cause
 	// ErrAborted. The items of those that return an error go back without using up an attempt.
@@ -63,6 +63,11 @@ type WorkOptions struct {
 	// Then Work warns and stops them as Abort does. If a function has not returned 3 s later, its item goes back
 	// all the same, but Work still waits for it.
 	DrainTimeout time.Duration
+	// RetryFor tries a failed item again after pauses that double from 1 s to 5 minutes. The item is parked once it has used
+	// MaxAttempts (3 if that is 0) and its pauses add up to this time, so a shorter outage parks nothing. Return a Permanent
+	// error for an item that is bad. Panics, lost leases and refused results get no extra tries, and a namespace's max_attempts
+	// stays a hard limit. It is at most a day, excludes RetryAfter, RideOut and a MaxAttempts of 1, and needs feature level 6.
+	RetryFor time.Duration
 }
 
 // Done is what a work function hands in. Result is JSON, so encode it with json.Marshal. ResultsKey,
@@ -128,13 +133,16 @@ func (b *Board) work(ctx context.Context, opts WorkOptions, w *worker) error {
 		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "drain_timeout",
 			Message: fmt.Sprintf("drain_timeout: %v is below 0", opts.DrainTimeout), Hint: "use 0 for no limit"}}
 	}
+	if err := checkRetryFor(opts); err != nil {
+		return err
+	}
 	if opts.LoopPerItem {
 		opts.Loop.Nonce = "" // it would give the same loop again
 	}
 	w.b, w.opts, w.began, w.waiting = b, opts, time.Now(), newTurn()
 	w.started, w.ranDry, w.burst = make(chan struct{}), make(chan struct{}, 1), make(chan struct{})
 	w.retryAfter, w.process = (*Lease).RetryAfter, workerProcess(opts)
-	if opts.RetryAfter > 0 {
+	if opts.RetryAfter > 0 || opts.RetryFor > 0 { // with RetryFor it is 0, and the board chooses
 		w.retryAfter = func(*Lease) time.Duration { return opts.RetryAfter }
 	}
 	w.claiming, w.stopClaiming = context.WithCancel(ctx)
@@ -194,6 +202,8 @@ type worker struct {
 	process   *boardpb.Process // without a slot
 	backsOff  atomic.Bool      // OnError has heard so since the last completion
 	noRideOut sync.Once        // warns
+
+	knowsNamespaces bool // slot 0 has compared their limits with RetryFor
 
 	retryAfter func(*Lease) time.Duration   // of a failed item
 	onAnswer   func(*boardpb.Result, error) // if set, it hears each answer to a command that is to end a lease
@@ -360,7 +370,7 @@ func (w *worker) attempt(holding context.Context, lease *Lease) (Attempt, *Lease
 			w.abandon(recover(), lease)
 		}
 	}()
-	lease.lastTry.Store(w.isLast(lease))
+	lease.lastTry.Store(w.mayBeLast(lease))
 	done, err := w.callOne(ctx, lease)
 	returned = true
 	return w.finish(holding, lease, done, err)

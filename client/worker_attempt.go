@@ -11,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/keys/stepkey"
 	"raftboard/internal/network/transfer"
+	"raftboard/internal/worker/failkind"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -20,6 +21,8 @@ type Attempt struct {
 	Number  uint32 // see Lease.Attempt
 	Outcome AttemptOutcome
 	Err     error // why the item is not done; nil if it was given back before its work began
+
+	RetryAfter time.Duration // with AttemptFailed, the pause before the item can be claimed again
 }
 
 // AttemptOutcome is what became of an item after an attempt.
@@ -186,17 +189,16 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	}
 	w.report(err)
 	if refused, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrTooLarge) {
-		return w.fail(lease, resultTooLarge(lease, refused))
+		return w.fail(lease, failkind.Check(resultTooLarge(lease, refused)))
 	}
-	return w.fail(lease, fmt.Errorf("the board refused the result: %w", err))
+	return w.fail(lease, failkind.Check(fmt.Errorf("the board refused the result: %w", err)))
 }
 
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	var notParked error
-	_, permanent := errors.AsType[permanentError](cause)
 	last := w.isLast(lease)
-	if last || permanent {
-		notParked = w.insistWithReason(lease, cause, lease.Park)
+	if last || isPermanent(cause) {
+		_, notParked = w.sendFailure(lease, cause, 0, true)
 		if notParked == nil {
 			return lease.attemptWith(AttemptParked, cause)
 		}
@@ -205,16 +207,14 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	if later, ok := errors.AsType[retryAfterError](cause); ok {
 		pause = max(later.delay, later.pause)
 	}
-	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
-		return lease.Fail(ctx, reason, pause)
-	})
+	res, err := w.sendFailure(lease, cause, pause, false)
 	if err != nil {
 		if cause.Error() != lease.overdue().Error() { // the board says that itself
 			lease.keepCause(cause)
 		}
 		return w.lookUp(lease, err)
 	}
-	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts
+	if lease.record(w.working).Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED { // by the namespace's max_attempts, or at the end of RetryFor
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
@@ -228,7 +228,20 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 			w.report(err)
 		}
 	}
-	return lease.attemptWith(AttemptFailed, cause)
+	failed := lease.attemptWith(AttemptFailed, cause)
+	failed.RetryAfter = max(pause, time.Duration(res.GetRetryAfterMs())*time.Millisecond)
+	return failed
+}
+
+// sendFailure fails or parks an item, and tells the board the kind of the failure.
+func (w *worker) sendFailure(lease *Lease, cause error, pause time.Duration, park bool) (res *boardpb.Result, err error) {
+	err = w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (_ *boardpb.Result, refused error) {
+		op := &boardpb.Fail{Key: lease.Key(), Generation: lease.Generation(), Reason: reason, RetryAfterMs: wholeMillis(pause),
+			Park: park, Kind: kindOf(cause)}
+		res, refused = lease.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
+		return res, refused
+	})
+	return res, err
 }
 
 // rejectedReason stands in for a reason that a node's hook does not accept.
@@ -322,7 +335,11 @@ func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 			if parked {
 				return l.attemptWith(AttemptParked, cause), true
 			}
-			return l.attemptWith(AttemptFailed, cause), true
+			failed := l.attemptWith(AttemptFailed, cause)
+			if record.Generation == p.Generation {
+				failed.RetryAfter = time.Duration(max(record.FreeTMs-record.EndedTMs, 0)) * time.Millisecond
+			}
+			return failed, true
 		case boardpb.EndedBy_ENDED_BY_CANCELLED:
 			return l.attemptWith(AttemptCancelled, explained{p.Reason, ErrItemCancelled}), true
 		}

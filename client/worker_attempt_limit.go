@@ -26,6 +26,12 @@ type permanentError struct{ error }
 
 func (e permanentError) Unwrap() error { return e.error }
 
+func isPermanent(err error) bool {
+	_, permanent := errors.AsType[permanentError](err)
+	_, shared := errors.AsType[sharedError](err)
+	return permanent && !shared
+}
+
 // maxResult is the most that any board takes as a value.
 const maxResult = 1 << 20
 
@@ -57,9 +63,14 @@ func (w *worker) limitToSend() uint32 {
 	return w.opts.MaxAttempts
 }
 
-// isLast tells whether the worker parks the item if this attempt fails.
+// isLast tells whether the worker parks the item if this attempt fails. With RetryFor, only the board can tell.
 func (w *worker) isLast(lease *Lease) bool {
-	return w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
+	return w.opts.RetryFor == 0 && w.opts.MaxAttempts > 0 && lease.Attempt() >= w.opts.MaxAttempts
+}
+
+// mayBeLast tells whether the limit of the claim could park the item after this attempt.
+func (w *worker) mayBeLast(lease *Lease) bool {
+	return w.opts.RetryFor > 0 || w.isLast(lease)
 }
 
 // ignoresClaimLimit tells whether the limit of the claim must not park the item of a release.
@@ -119,7 +130,8 @@ const warnAfter = 3
 
 // warnOfEndlessRetries explains why a worker that is to empty its queue may never end.
 func (w *worker) warnOfEndlessRetries(lease *Lease) {
-	if w.opts.UntilEmpty && w.opts.MaxAttempts == 0 && lease.Attempt() == warnAfter {
+	endless := w.opts.MaxAttempts == 0 && w.opts.RetryFor == 0
+	if w.opts.UntilEmpty && endless && lease.Attempt() == warnAfter {
 		w.report(fmt.Errorf("%s has failed on attempt %d, and this worker has no attempt limit; unless the namespace has max_attempts, "+
 			"it tries the item until it succeeds (set MaxAttempts in Go, or --max-attempts)", lease.Key(), warnAfter))
 	}

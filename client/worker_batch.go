@@ -16,6 +16,7 @@ import (
 //
 // fn returns a result for each item, in any order, and each is treated as Work treats its function's.
 // fn's error stands for the items that have no result. Without an error, such an item fails and says so.
+// With RetryFor, a Permanent error that stands for several items only fails them, because it does not say which is bad.
 //
 // Each lease's Context ends when that item is lost, cancelled or out of time. fn's own context ends when
 // this has happened to all of them, or when the work is aborted. OnItem and OnProgress count items, and
@@ -71,7 +72,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 		}
 	}()
 	for _, lease := range leases {
-		lease.lastTry.Store(w.isLast(lease))
+		lease.lastTry.Store(w.mayBeLast(lease))
 	}
 	leases[0].restOfBatch.Store(new(leases[1:]))
 	results, err := w.callBatch(ctx, leases)
@@ -121,7 +122,7 @@ func (w *worker) batchContext(leases []*Lease) (_ context.Context, release func(
 func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure error) []ItemResult {
 	results, open := make([]ItemResult, len(leases)), make(map[*Lease]int, len(leases))
 	for i, lease := range leases {
-		results[i].Err, open[lease] = cmp.Or(failure, errNoResult), i
+		open[lease] = i
 	}
 	for n, r := range returned {
 		i, ok := open[r.Lease]
@@ -131,6 +132,9 @@ func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure erro
 		}
 		results[i] = r
 		delete(open, r.Lease)
+	}
+	for _, i := range open {
+		results[i].Err = cmp.Or(w.sharedFailure(failure, len(open)), errNoResult)
 	}
 	switch {
 	case errors.Is(failure, ErrStopWork):

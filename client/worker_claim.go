@@ -106,11 +106,13 @@ func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Durat
 	if res, err = lenient(res, err); !res.PassedOver() {
 		return leases, pause, err
 	}
-	if (res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut) && !w.backsOff.Swap(true) {
+	slotPaused := res.Field == boardpb.FieldSlotPaused
+	slowedDown := slotPaused || res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut
+	if slowedDown && !w.backsOff.Swap(true) {
 		w.report(explained{res.Message, &Error{Result: res}})
 	}
 	wait = min(max(time.Duration(res.RetryAfterMs)*time.Millisecond, shortestPause), longestPause)
-	return nil, claimPause{time.Now().Add(wait), res.Field == boardpb.FieldLeftToOtherSlots}, nil
+	return nil, claimPause{time.Now().Add(wait), slotPaused || res.Field == boardpb.FieldLeftToOtherSlots}, nil
 }
 
 // burstFanOut is how many idle slots a slot wakes when it finds an item that was ready. A burst so fills all

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/redraw"
 	"raftboard/internal/worker/workerlimit"
 )
@@ -30,17 +31,10 @@ func cutText(text string, bytes int) string {
 // fitReasons makes the reasons of a command's failures and releases ones that the board takes. A program passes on whatever error it
 // met, and a refusal of that text would leave the item held.
 func fitReasons(cmd *boardpb.Command) {
-	fit := func(op *boardpb.Fail) {
+	for _, op := range failuresIn(cmd) {
 		if reason := fitReason(op.GetReason()); reason != op.GetReason() {
 			op.Reason = reason
 		}
-	}
-	fit(cmd.GetFail())
-	for _, op := range cmd.GetTxn().GetOps() {
-		fit(op.GetFail())
-	}
-	for _, step := range cmd.GetWorkBatch().GetSteps() {
-		fit(step.GetFail())
 	}
 	for _, op := range workerlimit.Releases(cmd) {
 		if reason := fitReason(op.Reason); reason != op.Reason {
@@ -170,7 +164,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		if leases[i].Context().Err() != nil {
 			return w.lookUp(leases[i], cause)
 		}
-		return w.fail(leases[i], cause)
+		return w.fail(leases[i], failkind.Crash(cause))
 	}
 	w.attemptsEnded(w.endAll(leases, end))
 	if w.flushLogs(); panicked != nil {

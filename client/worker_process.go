@@ -35,10 +35,14 @@ func (l *Lease) Slot() int { return l.loop.slot }
 // submitOpen opens a loop with as much of its process as the cluster's feature level allows.
 func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *boardpb.Process) (answer, error) {
 	if process.GetPolicy() != nil {
-		if !b.noPolicy.recent() {
+		required := process.Policy.RetryForMs != 0
+		if required || !b.noPolicy.recent() {
 			named := proto.CloneOf(op)
 			named.Process = process
 			ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
+			if required && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+				return ans, err
+			}
 			if ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
 				b.learnOfReports(ans.result)
 				return ans, err
@@ -62,20 +66,21 @@ func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *b
 func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
 	p.WorkerId, p.Pattern, p.BacksOffAlone = randomHex(8), opts.Pattern, opts.BackOffAlone
-	p.Policy = &boardpb.WorkerPolicy{Slots: uint32(min(opts.Concurrency, 1<<16)), UntilEmpty: opts.UntilEmpty}
+	p.Policy = &boardpb.WorkerPolicy{Slots: uint32(min(opts.Concurrency, 1<<16)), UntilEmpty: opts.UntilEmpty, RetryForMs: wholeMillis(opts.RetryFor)}
 	if opts.RideOut != 0 {
 		p.Policy.RideOutMs = new(wholeMillis(max(opts.RideOut, 0)))
 	}
 	return p
 }
 
-func (w *worker) openLoop(opts LoopOptions, slot int) (*Loop, error) {
+func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	named := opts
 	named.Process = proto.CloneOf(w.process)
 	named.Process.Slot = new(uint32(slot))
-	loop, err := w.b.OpenLoop(w.claiming, named)
-	if errors.Is(err, ErrBadRequest) { // if the pattern is at fault, the claim's refusal says so better
-		loop, err = w.b.OpenLoop(w.claiming, opts)
+	if w.opts.RetryFor > 0 {
+		loop, err = w.openRetryingLoop(named)
+	} else if loop, err = w.b.OpenLoop(w.claiming, named); errors.Is(err, ErrBadRequest) {
+		loop, err = w.b.OpenLoop(w.claiming, opts) // if the pattern is at fault, the claim's refusal says so better
 	}
 	if err == nil {
 		loop.worker, loop.slot = w, slot

@@ -16,6 +16,7 @@ import (
 
 // WorkOptions are those of package client, with two other defaults. Without MaxAttempts, an item is parked after three
 // attempts or at its namespace's limit. Without OnError and OnItem, outages and failed attempts are logged with slog.
+// Set RetryFor, so that an outage of a service that the jobs call parks nothing.
 type WorkOptions = client.WorkOptions
 
 // Job is one attempt at an item.
@@ -46,7 +47,9 @@ func Work[In, Out any](ctx context.Context, b *Board, opts WorkOptions, fn func(
 	}
 	if opts.OnItem == nil {
 		opts.OnItem = func(a client.Attempt) {
-			if a.Err != nil {
+			if a.RetryAfter > 0 {
+				slog.Warn("raftboard: an attempt did not succeed", "item", a.Key, "outcome", a.Outcome, "error", a.Err, "again_in", a.RetryAfter)
+			} else if a.Err != nil {
 				slog.Warn("raftboard: an attempt did not succeed", "item", a.Key, "outcome", a.Outcome, "error", a.Err)
 			}
 		}

@@ -86,10 +86,11 @@ type (
 		Attachments Uploads         `json:"attachments"`
 	}
 	txnFail struct {
-		Key          string `json:"key"`
-		Generation   uint64 `json:"generation"`
-		Reason       string `json:"reason"`
-		RetryAfterMS int64  `json:"retry_after_ms"`
+		Key          string         `json:"key"`
+		Generation   uint64         `json:"generation"`
+		Reason       string         `json:"reason"`
+		RetryAfterMS int64          `json:"retry_after_ms"`
+		Kind         txnFailureKind `json:"kind" enum:"crash check time_limit"`
 	}
 	txnPhaseWrite struct {
 		Phase       string          `json:"phase"`
@@ -207,8 +208,9 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 			ResultsKey: c.ResultsKey, Cites: c.Cites, Attachments: c.Attachments.Messages()}}, n+1
 	}
 	if f := o.Fail; f != nil {
+		kind, _ := FailureKind(string(f.Kind))
 		out.Op, n = &boardpb.TxnOp_Fail{Fail: &boardpb.Fail{Key: f.Key, Generation: f.Generation, Reason: f.Reason,
-			RetryAfterMs: f.RetryAfterMS}}, n+1
+			RetryAfterMs: f.RetryAfterMS, Kind: kind}}, n+1
 	}
 	if w := o.PhaseWrite; w != nil {
 		out.Op, n = &boardpb.TxnOp_PhaseWrite{PhaseWrite: &boardpb.PhaseWrite{Phase: w.Phase, Patch: w.Patch, VersionRead: w.VersionRead,

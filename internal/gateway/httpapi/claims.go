@@ -210,6 +210,7 @@ type (
 		RetryAfter  int64        `json:"retry_after_ms" doc:"How long nobody can claim the item."`
 		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
 		Park        bool         `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+		Kind        string       `json:"kind" enum:"crash check time_limit" doc:"The job was killed, its finished work was rejected, or you stopped it at its time limit. Leave it out for any other failure. retry_for_ms gives crash and check no extra tries."`
 		lastReport
 	}
 	release struct {
@@ -229,8 +230,12 @@ func (in completion) op() *boardpb.Complete {
 }
 
 func (in failure) op() (*boardpb.Fail, error) {
+	kind, known := jsonform.FailureKind(in.Kind)
+	if !known {
+		return nil, badRequest("kind", "use crash, check or time_limit, or leave it out", "%q is no kind of failure", in.Kind)
+	}
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 0)
-	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park}, err
+	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind}, err
 }
 
 func (in release) op() (*boardpb.Release, error) {

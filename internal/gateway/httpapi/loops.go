@@ -48,6 +48,7 @@ func openLoop(q *request, in *struct {
 		Alone    bool   `json:"backs_off_alone" doc:"Back off after a series of failures even if no other worker does better."`
 		Policy   *struct {
 			Slots      uint32 `json:"slots" doc:"From 2 on, each slot is judged by itself. After the answer left_to_other_slots, let the other idle slots claim."`
+			RetryFor   int64  `json:"retry_for_ms" doc:"The board pauses a failed item, and parks it once it has used its attempts and its pauses add up to this time. Send fail without a delay, and park only bad items. After the answer slot_paused, only that slot rests. At most a day, and not with ride_out_ms; it needs feature level 6."`
 			RideOut    *int64 `json:"ride_out_ms" doc:"How long last attempts wait while everybody fails. Claims may then answer riding_out."`
 			UntilEmpty bool   `json:"until_empty" doc:"The worker ends with its queue, which shortens the default of ride_out_ms."`
 			Draining   bool   `json:"draining" doc:"The whole worker claims nothing more, so no item waits for it."`
@@ -59,7 +60,8 @@ func openLoop(q *request, in *struct {
 		op.Process = p.message()
 		op.Process.WorkerId, op.Process.Pattern, op.Process.BacksOffAlone = p.WorkerID, p.Pattern, p.Alone
 		if v := p.Policy; v != nil {
-			op.Process.Policy = &boardpb.WorkerPolicy{Slots: v.Slots, RideOutMs: v.RideOut, UntilEmpty: v.UntilEmpty, Draining: v.Draining}
+			op.Process.Policy = &boardpb.WorkerPolicy{Slots: v.Slots, RetryForMs: v.RetryFor, RideOutMs: v.RideOut,
+				UntilEmpty: v.UntilEmpty, Draining: v.Draining}
 		}
 	}
 	return written(lease.OpenLoop(q.ctx, q.board, op))

@@ -42,14 +42,9 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 	l := row.GetLease()
 	switch {
 	case l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == h.Generation:
-		limit := l.MaxAttempts
-		if limit == 0 && a.Item == nil { // a worker sets its own limit, or none
-			if limit, err = a.attemptLimit(ctx, h.Key); err != nil {
-				return nil, "", err
-			}
+		if err := a.applyAttemptLimit(ctx, l, op); err != nil {
+			return nil, "", err
 		}
-		op.Park = op.Park || limit > 0 && attemptOf(l) >= limit
-		op.RetryAfterMs = cmp.Or(op.RetryAfterMs, client.RetryAfterAttempts(l.Attempts).Milliseconds())
 	case a.Key != "" && slices.ContainsFunc(l.GetPrevious(), func(p *boardpb.Previous) bool {
 		return p.Generation == h.Generation && p.Loop == h.Loop && p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED
 	}): // a retry, which could not rebuild the first command
@@ -65,6 +60,28 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 	}
 	row, _ = a.item(ctx, h.Key) // without it the answer only says less
 	return res, describeFailure(h.Key, row), nil
+}
+
+// applyAttemptLimit gives the failure of a held item its delay, and makes it park after the last attempt. If the item's
+// worker retries for a time, the board decides both.
+func (a *Agent) applyAttemptLimit(ctx context.Context, l *boardpb.Lease, op *boardpb.Fail) error {
+	holder, _, err := a.board().LoopStatus(ctx, l.Loop, client.ReadOptions{})
+	notOurs := errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrLoopEnded)
+	if err != nil && !notOurs { // the write explains those better
+		return err
+	}
+	if holder.GetLoop().GetProcess().GetPolicy().GetRetryForMs() > 0 {
+		return nil
+	}
+	limit := l.MaxAttempts
+	if limit == 0 && a.Item == nil { // a worker sets its own limit, or none
+		if limit, err = a.attemptLimit(ctx, l.Key); err != nil {
+			return err
+		}
+	}
+	op.Park = op.Park || limit > 0 && attemptOf(l) >= limit
+	op.RetryAfterMs = cmp.Or(op.RetryAfterMs, client.RetryAfterAttempts(l.Attempts).Milliseconds())
+	return nil
 }
 
 // attemptOf counts from when an item was posted or retried.

@@ -11,12 +11,20 @@ import (
 // pattern reaches, so that the board's own limit decides wherever there is one.
 func Default(pattern string, settings *boardpb.BoardSettings) uint32 {
 	limit := uint32(3)
-	for _, ns := range settings.GetNamespaces() {
-		if mayOverlap(strings.Split(pattern, "/"), strings.Split(ns.Pattern, "/")) {
-			limit = max(limit, ns.MaxAttempts)
-		}
+	for _, ns := range Namespaces(pattern, settings) {
+		limit = max(limit, ns.MaxAttempts)
 	}
 	return limit
+}
+
+// Namespaces lists the namespaces with an attempt limit that a key or pattern reaches.
+func Namespaces(pattern string, settings *boardpb.BoardSettings) (limited []*boardpb.Namespace) {
+	for _, ns := range settings.GetNamespaces() {
+		if ns.MaxAttempts > 0 && mayOverlap(strings.Split(pattern, "/"), strings.Split(ns.Pattern, "/")) {
+			limited = append(limited, ns)
+		}
+	}
+	return limited
 }
 
 // mayOverlap compares the segments of two patterns. It is exact if one of them is a key.

@@ -16,6 +16,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/units"
+	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/redraw"
 )
 
@@ -303,7 +304,7 @@ func (a *answers) collect(ended error) (map[string]Answer, error) {
 			item.Counts = item.counts
 			all[key] = *item.Answer
 		case item.flaw != "" && ended == nil: // otherwise the end has probably cut the line
-			all[key] = Answer{Err: flawError(item.flaw), Counts: item.counts}
+			all[key] = Answer{Err: failkind.Check(flawError(item.flaw)), Counts: item.counts}
 		case len(item.counts) > 0 && ended != nil:
 			all[key], cutShort = Answer{Err: ended, Counts: item.counts}, true
 		}

@@ -22,6 +22,7 @@ const killAfter = 10 * time.Second
 type ExitError struct {
 	Status int    // as a shell reports it: 128 + n after signal n
 	Output string // the end of what it printed, if that was captured
+	Killed bool   // by a signal; a shell that only passes on such a status was not
 }
 
 func (e *ExitError) Error() string {
@@ -150,7 +151,7 @@ func AsExitError(err error) error {
 		return err
 	}
 	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		return &ExitError{Status: 128 + int(status.Signal())}
+		return &ExitError{Status: 128 + int(status.Signal()), Killed: true}
 	}
 	return &ExitError{Status: exit.ExitCode()}
 }

@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/kept"
 )
 
@@ -282,7 +283,7 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	} else if f.strict && refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
 		failure = client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
 	} else if unread != nil {
-		failure = errors.New("the result could not be read")
+		failure = failkind.Check(errors.New("the result could not be read"))
 	}
 	var pause time.Duration
 	if f.next != "" { // or the next command would get the same item at once
@@ -290,7 +291,7 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), max(cli.LastWords, a.g.Timeout))
 	defer cancel()
-	outcome, r, err := lease.Finish(ctx, done, failure, pause)
+	outcome, r, err := lease.Finish(ctx, done, withKind(failure), pause)
 	if overruled := a.overruled(ctx, f, lease, outcome, fate); overruled != nil && (outcome != client.AttemptPostponed || r == nil) {
 		return overruled
 	}

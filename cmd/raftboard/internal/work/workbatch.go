@@ -118,6 +118,11 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	stopCounts := job.ForwardCounts(dirs.In(), leases[0])
 	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))
 	stopCounts()
+	for _, answer := range answers {
+		if answer.Err == nil {
+			w.hasSucceeded.Store(true)
+		}
+	}
 	failure = w.blame(failure)
 	for _, item := range given {
 		w.storePendingSteps(dirs.In(), item.Lease)

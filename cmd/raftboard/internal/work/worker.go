@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -45,6 +46,11 @@ is parked: set aside until "raftboard retry". A result that is too large parks i
 "raftboard release --retry-after 30s", the item comes back later without using an attempt. With
 --pause-worker instead, this worker rests and the others take over.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
+
+With --retry-for D, a failed item is tried again after pauses that double from 1s to 5m. It is
+parked once it has used its attempts and its pauses add up to D. If CMD knows that its item is bad,
+it runs "raftboard fail --park". Crashes and failed checks get no extra tries. With this flag, exit
+status 127 (command not found) stops a worker that has never succeeded, and uses no attempt.
 
 The end of what CMD prints goes to the board, where "raftboard logs KEY" shows it. CMD can say how
 far it is with "raftboard progress", and read its prerequisites' results with "raftboard needs".
@@ -117,6 +123,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			case opts.Duration < time.Second: // such a lease would be lost again and again
 				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("--ttl %v is too short to be renewed; the minimum is 1s", opts.Duration), "--ttl 15s")
 			}
+			if err := checkRetryFor(c.Flags(), opts); err != nil {
+				return err
+			}
 			if err := checkGitFlags(c.Flags(), git); err != nil {
 				return err
 			}
@@ -171,6 +180,8 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit once no item can still succeed and the queue is not open (default: wait for more)")
 	c.Flags().Uint32Var(&opts.MaxAttempts, "max-attempts", 0,
 		"park an item after this many attempts; 0 leaves that to the namespace (default: the namespace's max_attempts, or 3)")
+	c.Flags().DurationVar(&opts.RetryFor, "retry-for", 0,
+		"keep retrying a failed item until its pauses add up to this time (default: only --max-attempts counts)")
 	c.Flags().DurationVar(&opts.RetryAfter, "retry-after", 0, "wait this long before retrying a failed item (default: 1s, doubling up to 5m)")
 	c.Flags().DurationVar(&opts.RideOut, "ride-out", 0,
 		"while all jobs fail, wait this long before parking items (default: as long as jobs have succeeded, a tenth with --until-empty, at most 30m)")
@@ -203,6 +214,9 @@ type workRun struct {
 	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for that
 	claiming    context.Context // ends at the first signal
 	aborted     context.Context // ends at the second, or after --drain-timeout
+
+	retryFor     time.Duration
+	hasSucceeded atomic.Bool // a command has ended well, or has completed its item
 }
 
 // work runs the worker. With a batch of 0, each command gets one bare item.
@@ -224,7 +238,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
-	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit,
+	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
 		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted}
 	defer sweepDirs()()
 	switch {
@@ -253,6 +267,9 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 		// If it has ended, the worker sends nothing that the board would refuse.
 		if ended, itself := lease.EndedElsewhere(w.aborted); itself {
 			err = stillToLog(ended, err)
+			if ended.Outcome == client.AttemptDone {
+				w.hasSucceeded.Store(true)
+			}
 		}
 	}
 	return done, w.blame(w.stopWithoutRoom(lease, err))
@@ -283,6 +300,10 @@ func (w *workRun) blame(err error) error {
 	}
 	if gone := w.checkLogin(); gone != nil {
 		return gone
+	}
+	if w.lacksProgram(err) {
+		return fmt.Errorf("%w: %w (127 means that a program was not found, and no job has succeeded here; "+
+			"install it or mend PATH, and start the worker again)", client.ErrStopWork, err)
 	}
 	if errors.Is(err, job.ErrNotStarted) || cli.SignalledWithUs(w.claiming, err) {
 		return fmt.Errorf("%w: %w", client.ErrStopWork, err)
@@ -354,6 +375,7 @@ func (w *workRun) runnerFor(in string) *job.Runner {
 // explain words what a command's error means for an item.
 func (w *workRun) explain(lease *client.Lease, err error) error {
 	if err == nil {
+		w.hasSucceeded.Store(true)
 		return nil
 	}
 	w.display.endings.Store(attemptID{lease.Key(), lease.Attempt()}, err)
@@ -368,7 +390,7 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 	case errors.Is(err, job.ErrTooLarge):
 		return client.Permanent(fmt.Errorf("%w; write it to a file in $RAFTBOARD_OUT and print the path, then run raftboard unpark %s -b %s", err, lease.Key(), w.g.Board))
 	}
-	return err
+	return withKind(err)
 }
 
 // overdue is the reason of an attempt whose command was stopped at a time limit. It has the command's last words, for a board that keeps no logs.

@@ -1,0 +1,81 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/workerlimit"
+)
+
+// checkRetryFor refuses a RetryFor that is out of range, or that another option contradicts.
+func checkRetryFor(opts WorkOptions) error {
+	var problem, fix string
+	switch {
+	case opts.RetryFor == 0:
+		return nil
+	case opts.RetryFor < 0 || opts.RetryFor > 24*time.Hour:
+		problem, fix = fmt.Sprintf("RetryFor %v is not between 0 and 24h", opts.RetryFor), "use a time such as 30 * time.Minute"
+	case opts.MaxAttempts == 1:
+		problem, fix = "RetryFor tries a failed item again, and MaxAttempts 1 forbids that", "leave out MaxAttempts, or use 2 or more"
+	case opts.RideOut != 0:
+		problem, fix = "RetryFor and RideOut are two different rules for outages", "leave out RideOut"
+	case opts.RetryAfter > 0:
+		problem, fix = "with RetryFor the board chooses the pauses, so RetryAfter cannot fix them", "leave out RetryAfter"
+	default:
+		return nil
+	}
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "retry_for", Message: problem, Hint: fix}}
+}
+
+// openRetryingLoop opens a loop of a worker with RetryFor. It has no plainer form to fall back on, because the board
+// would then park items in the first outage.
+func (w *worker) openRetryingLoop(opts LoopOptions) (*Loop, error) {
+	if opts.Process.GetSlot() == 0 && !w.knowsNamespaces {
+		if err := w.warnOfNamespaceLimits(); err != nil {
+			return nil, err
+		}
+		w.knowsNamespaces = true
+	}
+	loop, err := w.b.OpenLoop(w.claiming, opts)
+	if errors.Is(err, ErrNotActive) {
+		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: "retry_for",
+			Message: "retrying for a time needs feature level 6, and the cluster is below it",
+			Hint:    "upgrade all nodes; until then, use --ride-out, or RideOut in Go"}}
+	}
+	return loop, err
+}
+
+// warnOfNamespaceLimits names each namespace whose max_attempts parks an item before its pauses add up to RetryFor.
+func (w *worker) warnOfNamespaceLimits() error {
+	described, _, err := w.b.Describe(w.claiming, ReadOptions{})
+	if survivable(err) { // the first write may create the board, and it explains any other refusal better
+		return err
+	}
+	for _, ns := range workerlimit.Namespaces(w.opts.Pattern, described.GetHead().GetSettings()) {
+		var paused time.Duration
+		for attempt := uint32(1); attempt < ns.MaxAttempts && paused < w.opts.RetryFor; attempt++ {
+			paused += RetryAfterAttempts(attempt)
+		}
+		if paused < w.opts.RetryFor {
+			w.warn(fmt.Sprintf("the namespace %s has max_attempts %d, which parks a failing item after %v of pauses instead of %v; "+
+				"set it to 0 to retry for the whole time", ns.Pattern, ns.MaxAttempts, paused, w.opts.RetryFor))
+		}
+	}
+	return nil
+}
+
+// sharedFailure is what the error of a batch's function means for each of the items that have no result. If there are several,
+// it does not say which one is bad. So under RetryFor it parks none, and each gets a call of its own.
+func (w *worker) sharedFailure(failure error, items int) error {
+	if w.opts.RetryFor > 0 && items > 1 && isPermanent(failure) {
+		return sharedError{failure}
+	}
+	return failure
+}
+
+// sharedError undoes Permanent.
+type sharedError struct{ error }
+
+func (e sharedError) Unwrap() error { return e.error }

@@ -1,0 +1,50 @@
+package work
+
+import (
+	"errors"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/worker/failkind"
+)
+
+// checkRetryFor refuses a --retry-for that is out of range, or that another flag contradicts.
+func checkRetryFor(flags *pflag.FlagSet, opts client.WorkOptions) error {
+	switch {
+	case !flags.Changed("retry-for"):
+	case opts.RetryFor <= 0 || opts.RetryFor > 24*time.Hour:
+		return exitcode.Usagef("--retry-for 30m", "--retry-for %v must be above zero and at most 24h", opts.RetryFor)
+	case opts.MaxAttempts == 1:
+		return exitcode.Usagef("leave out --max-attempts, or give 2 or more", "--retry-for tries a failed item again, and --max-attempts 1 forbids that")
+	case flags.Changed("ride-out"):
+		return exitcode.Usagef("leave out --ride-out", "--retry-for and --ride-out are two different rules for outages")
+	case flags.Changed("retry-after"):
+		return exitcode.Usagef("leave out --retry-after", "with --retry-for the board chooses the pauses, so --retry-after cannot fix them")
+	}
+	return nil
+}
+
+// withKind marks the failures of a command that get no extra tries under --retry-for.
+func withKind(err error) error {
+	if exit, exited := errors.AsType[*job.ExitError](err); exited && exit.Killed {
+		return failkind.Crash(err)
+	}
+	if errors.Is(err, job.ErrNotText) {
+		return failkind.Check(err)
+	}
+	return err
+}
+
+// statusNotFound is how a shell exits that did not find a program.
+const statusNotFound = 127
+
+// lacksProgram tells that this machine cannot run the job at all. Under --retry-for, that would look like an outage for the whole time.
+func (w *workRun) lacksProgram(err error) bool {
+	exit, exited := errors.AsType[*job.ExitError](err)
+	notFound := exited && exit.Status == statusNotFound
+	return notFound && w.retryFor > 0 && !w.hasSucceeded.Load()
+}
