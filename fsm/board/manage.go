@@ -17,11 +17,13 @@ var (
 		usesLevel2: func(o *boardpb.BoardCreate) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardCreate) bool { return exceedsOldCap(o.GetSettings()) },
 		usesLevel4: func(o *boardpb.BoardCreate) bool { return setsLevel4(o.GetSettings()) },
+		usesLevel6: func(o *boardpb.BoardCreate) bool { return setsLevel6(o.GetSettings()) },
 		check:      func(o *boardpb.BoardCreate) *boardpb.Result { return checkSettings(o.Settings, false) }})
 	boardSetOp = boardOp(operation[*boardpb.BoardSet]{flags: recallsAll, manage: BoardSet, build: buildIndexes,
 		usesLevel2: func(o *boardpb.BoardSet) bool { return setsRetention(o.GetSettings()) },
 		usesLevel3: func(o *boardpb.BoardSet) bool { return exceedsOldCap(o.GetSettings()) },
 		usesLevel4: func(o *boardpb.BoardSet) bool { return setsLevel4(o.GetSettings()) },
+		usesLevel6: func(o *boardpb.BoardSet) bool { return setsLevel6(o.GetSettings()) },
 		check:      func(o *boardpb.BoardSet) *boardpb.Result { return checkSettings(o.Settings, true) },
 		jobName:    func(o *boardpb.BoardSet) string { return "the change of the namespaces of board " + o.Name },
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
@@ -56,6 +58,8 @@ func boardOp[O interface {
 func setsLevel4(s *boardpb.BoardSettings) bool {
 	return s != nil && (s.KeepLogs != nil || cmp.Or(s.MaxAttachmentBytes, s.MaxItemAttachmentBytes, s.MaxBoardAttachmentBytes) != nil)
 }
+
+func setsLevel6(s *boardpb.BoardSettings) bool { return s != nil && s.MaxRounds != nil }
 
 func setsRetention(s *boardpb.BoardSettings) bool {
 	return slices.ContainsFunc(s.GetNamespaces(), func(ns *boardpb.Namespace) bool {
@@ -169,6 +173,7 @@ func BoardSet(s *state.State, c *boardpb.Command, o *boardpb.BoardSet) *boardpb.
 	settings.MaxAttachmentBytes = cmp.Or(settings.MaxAttachmentBytes, x.Settings().MaxAttachmentBytes)
 	settings.MaxItemAttachmentBytes = cmp.Or(settings.MaxItemAttachmentBytes, x.Settings().MaxItemAttachmentBytes)
 	settings.MaxBoardAttachmentBytes = cmp.Or(settings.MaxBoardAttachmentBytes, x.Settings().MaxBoardAttachmentBytes)
+	settings.MaxRounds = cmp.Or(settings.MaxRounds, x.Settings().MaxRounds)
 	schema, bad := state.CompileSchema(settings.Namespaces)
 	if bad != nil {
 		return bad

@@ -1396,7 +1396,7 @@ func (x FollowUp_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use FollowUp_Kind.Descriptor instead.
 func (FollowUp_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123, 0}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125, 0}
 }
 
 // Actor says who a command is from. Only a server fills it in, from a credential.
@@ -8480,10 +8480,11 @@ type Trigger struct {
 	FromKey    string                 `protobuf:"bytes,12,opt,name=from_key,json=fromKey,proto3" json:"from_key,omitempty"`           // and goes on at this key
 	FromNumber uint64                 `protobuf:"varint,13,opt,name=from_number,json=fromNumber,proto3" json:"from_number,omitempty"` // and this version or message
 	// Feature level 5, for the event stalled.
-	StalledForMs  int64  `protobuf:"varint,14,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"`
-	Stall         *Stall `protobuf:"bytes,15,opt,name=stall,proto3" json:"stall,omitempty"` // absent while the pattern has no work that could be due
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	StalledForMs       int64  `protobuf:"varint,14,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"`
+	Stall              *Stall `protobuf:"bytes,15,opt,name=stall,proto3" json:"stall,omitempty"`                                                          // absent while the pattern has no work that could be due
+	RoundsNoticeWallMs int64  `protobuf:"varint,16,opt,name=rounds_notice_wall_ms,json=roundsNoticeWallMs,proto3" json:"rounds_notice_wall_ms,omitempty"` // when it last reported an item that keeps being sent back (feature level 6)
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Trigger) Reset() {
@@ -8621,6 +8622,13 @@ func (x *Trigger) GetStall() *Stall {
 	return nil
 }
 
+func (x *Trigger) GetRoundsNoticeWallMs() int64 {
+	if x != nil {
+		return x.RoundsNoticeWallMs
+	}
+	return 0
+}
+
 // Stall is what has happened to a pattern since its last completion, or since its work arrived. The pattern is stalled
 // once there is a cause.
 type Stall struct {
@@ -8632,7 +8640,8 @@ type Stall struct {
 	Parked        bool                   `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`                       // an item was parked after that
 	Cause         string                 `protobuf:"bytes,6,opt,name=cause,proto3" json:"cause,omitempty"`                          // no_worker, outage, budget, postponed, paused, rate_limit, running, busy, full, parked or blocked
 	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                        // a sentence with the next command
-	Notified      bool                   `protobuf:"varint,8,opt,name=notified,proto3" json:"notified,omitempty"`                   // the notice is posted
+	Notified      bool                   `protobuf:"varint,8,opt,name=notified,proto3" json:"notified,omitempty"`                   // no notice is waiting to be posted
+	Notices       *StallNotices          `protobuf:"bytes,9,opt,name=notices,proto3" json:"notices,omitempty"`                      // absent until the first one is posted (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8723,6 +8732,90 @@ func (x *Stall) GetNotified() bool {
 	return false
 }
 
+func (x *Stall) GetNotices() *StallNotices {
+	if x != nil {
+		return x.Notices
+	}
+	return nil
+}
+
+// StallNotices is what the notices of a stall have reported.
+type StallNotices struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Causes        []string               `protobuf:"bytes,1,rep,name=causes,proto3" json:"causes,omitempty"`                           // since the last notice about new work
+	PostedTMs     int64                  `protobuf:"varint,2,opt,name=posted_t_ms,json=postedTMs,proto3" json:"posted_t_ms,omitempty"` // of the last notice
+	KnownTMs      int64                  `protobuf:"varint,3,opt,name=known_t_ms,json=knownTMs,proto3" json:"known_t_ms,omitempty"`    // when the stall last had one of those causes
+	WorkTMs       int64                  `protobuf:"varint,4,opt,name=work_t_ms,json=workTMs,proto3" json:"work_t_ms,omitempty"`       // when more work first became due after the last notice, or 0
+	Repeats       uint32                 `protobuf:"varint,5,opt,name=repeats,proto3" json:"repeats,omitempty"`                        // how many notices were about new work
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StallNotices) Reset() {
+	*x = StallNotices{}
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StallNotices) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StallNotices) ProtoMessage() {}
+
+func (x *StallNotices) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StallNotices.ProtoReflect.Descriptor instead.
+func (*StallNotices) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *StallNotices) GetCauses() []string {
+	if x != nil {
+		return x.Causes
+	}
+	return nil
+}
+
+func (x *StallNotices) GetPostedTMs() int64 {
+	if x != nil {
+		return x.PostedTMs
+	}
+	return 0
+}
+
+func (x *StallNotices) GetKnownTMs() int64 {
+	if x != nil {
+		return x.KnownTMs
+	}
+	return 0
+}
+
+func (x *StallNotices) GetWorkTMs() int64 {
+	if x != nil {
+		return x.WorkTMs
+	}
+	return 0
+}
+
+func (x *StallNotices) GetRepeats() uint32 {
+	if x != nil {
+		return x.Repeats
+	}
+	return 0
+}
+
 // Firing is an event whose items are not all posted yet.
 type Firing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8745,7 +8838,7 @@ type Firing struct {
 
 func (x *Firing) Reset() {
 	*x = Firing{}
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8757,7 +8850,7 @@ func (x *Firing) String() string {
 func (*Firing) ProtoMessage() {}
 
 func (x *Firing) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[74]
+	mi := &file_fsm_pb_board_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8770,7 +8863,7 @@ func (x *Firing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Firing.ProtoReflect.Descriptor instead.
 func (*Firing) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{74}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Firing) GetRev() uint64 {
@@ -8881,7 +8974,7 @@ type LockPaths struct {
 
 func (x *LockPaths) Reset() {
 	*x = LockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8893,7 +8986,7 @@ func (x *LockPaths) String() string {
 func (*LockPaths) ProtoMessage() {}
 
 func (x *LockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[75]
+	mi := &file_fsm_pb_board_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8906,7 +8999,7 @@ func (x *LockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockPaths.ProtoReflect.Descriptor instead.
 func (*LockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{75}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *LockPaths) GetPaths() []string {
@@ -8951,7 +9044,7 @@ type UnlockPaths struct {
 
 func (x *UnlockPaths) Reset() {
 	*x = UnlockPaths{}
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8963,7 +9056,7 @@ func (x *UnlockPaths) String() string {
 func (*UnlockPaths) ProtoMessage() {}
 
 func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[76]
+	mi := &file_fsm_pb_board_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8976,7 +9069,7 @@ func (x *UnlockPaths) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlockPaths.ProtoReflect.Descriptor instead.
 func (*UnlockPaths) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{76}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *UnlockPaths) GetPaths() []string {
@@ -9020,7 +9113,7 @@ type PathLock struct {
 
 func (x *PathLock) Reset() {
 	*x = PathLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9032,7 +9125,7 @@ func (x *PathLock) String() string {
 func (*PathLock) ProtoMessage() {}
 
 func (x *PathLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[77]
+	mi := &file_fsm_pb_board_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9045,7 +9138,7 @@ func (x *PathLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PathLock.ProtoReflect.Descriptor instead.
 func (*PathLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{77}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *PathLock) GetPath() string {
@@ -9135,7 +9228,7 @@ type PhaseDefine struct {
 
 func (x *PhaseDefine) Reset() {
 	*x = PhaseDefine{}
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9147,7 +9240,7 @@ func (x *PhaseDefine) String() string {
 func (*PhaseDefine) ProtoMessage() {}
 
 func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[78]
+	mi := &file_fsm_pb_board_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9160,7 +9253,7 @@ func (x *PhaseDefine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseDefine.ProtoReflect.Descriptor instead.
 func (*PhaseDefine) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{78}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *PhaseDefine) GetPhases() []*PhaseSpec {
@@ -9183,7 +9276,7 @@ type PhaseSpec struct {
 
 func (x *PhaseSpec) Reset() {
 	*x = PhaseSpec{}
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9195,7 +9288,7 @@ func (x *PhaseSpec) String() string {
 func (*PhaseSpec) ProtoMessage() {}
 
 func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[79]
+	mi := &file_fsm_pb_board_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9208,7 +9301,7 @@ func (x *PhaseSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSpec.ProtoReflect.Descriptor instead.
 func (*PhaseSpec) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{79}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *PhaseSpec) GetId() string {
@@ -9256,7 +9349,7 @@ type ExpectedKey struct {
 
 func (x *ExpectedKey) Reset() {
 	*x = ExpectedKey{}
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9268,7 +9361,7 @@ func (x *ExpectedKey) String() string {
 func (*ExpectedKey) ProtoMessage() {}
 
 func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[80]
+	mi := &file_fsm_pb_board_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9281,7 +9374,7 @@ func (x *ExpectedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpectedKey.ProtoReflect.Descriptor instead.
 func (*ExpectedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{80}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ExpectedKey) GetKey() string {
@@ -9308,7 +9401,7 @@ type PhaseInput struct {
 
 func (x *PhaseInput) Reset() {
 	*x = PhaseInput{}
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9320,7 +9413,7 @@ func (x *PhaseInput) String() string {
 func (*PhaseInput) ProtoMessage() {}
 
 func (x *PhaseInput) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[81]
+	mi := &file_fsm_pb_board_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9333,7 +9426,7 @@ func (x *PhaseInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseInput.ProtoReflect.Descriptor instead.
 func (*PhaseInput) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{81}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PhaseInput) GetPhase() string {
@@ -9360,7 +9453,7 @@ type PhaseLock struct {
 
 func (x *PhaseLock) Reset() {
 	*x = PhaseLock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9372,7 +9465,7 @@ func (x *PhaseLock) String() string {
 func (*PhaseLock) ProtoMessage() {}
 
 func (x *PhaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[82]
+	mi := &file_fsm_pb_board_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9385,7 +9478,7 @@ func (x *PhaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseLock.ProtoReflect.Descriptor instead.
 func (*PhaseLock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{82}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *PhaseLock) GetPhase() string {
@@ -9413,7 +9506,7 @@ type PhaseRenew struct {
 
 func (x *PhaseRenew) Reset() {
 	*x = PhaseRenew{}
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9425,7 +9518,7 @@ func (x *PhaseRenew) String() string {
 func (*PhaseRenew) ProtoMessage() {}
 
 func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[83]
+	mi := &file_fsm_pb_board_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9438,7 +9531,7 @@ func (x *PhaseRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseRenew.ProtoReflect.Descriptor instead.
 func (*PhaseRenew) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{83}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PhaseRenew) GetPhase() string {
@@ -9472,7 +9565,7 @@ type PhaseUnlock struct {
 
 func (x *PhaseUnlock) Reset() {
 	*x = PhaseUnlock{}
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9484,7 +9577,7 @@ func (x *PhaseUnlock) String() string {
 func (*PhaseUnlock) ProtoMessage() {}
 
 func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[84]
+	mi := &file_fsm_pb_board_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9497,7 +9590,7 @@ func (x *PhaseUnlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseUnlock.ProtoReflect.Descriptor instead.
 func (*PhaseUnlock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{84}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseUnlock) GetPhase() string {
@@ -9533,7 +9626,7 @@ type PhaseWrite struct {
 
 func (x *PhaseWrite) Reset() {
 	*x = PhaseWrite{}
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9545,7 +9638,7 @@ func (x *PhaseWrite) String() string {
 func (*PhaseWrite) ProtoMessage() {}
 
 func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[85]
+	mi := &file_fsm_pb_board_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9558,7 +9651,7 @@ func (x *PhaseWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseWrite.ProtoReflect.Descriptor instead.
 func (*PhaseWrite) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{85}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PhaseWrite) GetPhase() string {
@@ -9636,7 +9729,7 @@ type PhaseComplete struct {
 
 func (x *PhaseComplete) Reset() {
 	*x = PhaseComplete{}
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9648,7 +9741,7 @@ func (x *PhaseComplete) String() string {
 func (*PhaseComplete) ProtoMessage() {}
 
 func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[86]
+	mi := &file_fsm_pb_board_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9661,7 +9754,7 @@ func (x *PhaseComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseComplete.ProtoReflect.Descriptor instead.
 func (*PhaseComplete) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{86}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PhaseComplete) GetPhase() string {
@@ -9701,7 +9794,7 @@ type PhaseReopen struct {
 
 func (x *PhaseReopen) Reset() {
 	*x = PhaseReopen{}
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9713,7 +9806,7 @@ func (x *PhaseReopen) String() string {
 func (*PhaseReopen) ProtoMessage() {}
 
 func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[87]
+	mi := &file_fsm_pb_board_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9726,7 +9819,7 @@ func (x *PhaseReopen) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseReopen.ProtoReflect.Descriptor instead.
 func (*PhaseReopen) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{87}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhaseReopen) GetPhase() string {
@@ -9750,7 +9843,7 @@ type PhaseResolve struct {
 
 func (x *PhaseResolve) Reset() {
 	*x = PhaseResolve{}
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9762,7 +9855,7 @@ func (x *PhaseResolve) String() string {
 func (*PhaseResolve) ProtoMessage() {}
 
 func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[88]
+	mi := &file_fsm_pb_board_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9775,7 +9868,7 @@ func (x *PhaseResolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseResolve.ProtoReflect.Descriptor instead.
 func (*PhaseResolve) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{88}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *PhaseResolve) GetPhase() string {
@@ -9833,7 +9926,7 @@ type PhaseSettle struct {
 
 func (x *PhaseSettle) Reset() {
 	*x = PhaseSettle{}
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9845,7 +9938,7 @@ func (x *PhaseSettle) String() string {
 func (*PhaseSettle) ProtoMessage() {}
 
 func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[89]
+	mi := &file_fsm_pb_board_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9858,7 +9951,7 @@ func (x *PhaseSettle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseSettle.ProtoReflect.Descriptor instead.
 func (*PhaseSettle) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{89}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PhaseSettle) GetConflict() string {
@@ -9919,7 +10012,7 @@ type Phase struct {
 
 func (x *Phase) Reset() {
 	*x = Phase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9931,7 +10024,7 @@ func (x *Phase) String() string {
 func (*Phase) ProtoMessage() {}
 
 func (x *Phase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[90]
+	mi := &file_fsm_pb_board_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9944,7 +10037,7 @@ func (x *Phase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Phase.ProtoReflect.Descriptor instead.
 func (*Phase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{90}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Phase) GetId() string {
@@ -10106,7 +10199,7 @@ type PhaseData struct {
 
 func (x *PhaseData) Reset() {
 	*x = PhaseData{}
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10118,7 +10211,7 @@ func (x *PhaseData) String() string {
 func (*PhaseData) ProtoMessage() {}
 
 func (x *PhaseData) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[91]
+	mi := &file_fsm_pb_board_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10131,7 +10224,7 @@ func (x *PhaseData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseData.ProtoReflect.Descriptor instead.
 func (*PhaseData) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{91}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *PhaseData) GetPhase() string {
@@ -10233,7 +10326,7 @@ type PhaseConflict struct {
 
 func (x *PhaseConflict) Reset() {
 	*x = PhaseConflict{}
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10245,7 +10338,7 @@ func (x *PhaseConflict) String() string {
 func (*PhaseConflict) ProtoMessage() {}
 
 func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[92]
+	mi := &file_fsm_pb_board_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10258,7 +10351,7 @@ func (x *PhaseConflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseConflict.ProtoReflect.Descriptor instead.
 func (*PhaseConflict) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{92}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *PhaseConflict) GetId() string {
@@ -10421,7 +10514,7 @@ type Namespace struct {
 
 func (x *Namespace) Reset() {
 	*x = Namespace{}
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10433,7 +10526,7 @@ func (x *Namespace) String() string {
 func (*Namespace) ProtoMessage() {}
 
 func (x *Namespace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[93]
+	mi := &file_fsm_pb_board_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10446,7 +10539,7 @@ func (x *Namespace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Namespace.ProtoReflect.Descriptor instead.
 func (*Namespace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{93}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Namespace) GetPattern() string {
@@ -10553,13 +10646,16 @@ type BoardSettings struct {
 	MaxAttachmentBytes      *uint64 `protobuf:"varint,23,opt,name=max_attachment_bytes,json=maxAttachmentBytes,proto3,oneof" json:"max_attachment_bytes,omitempty"`                  // of one file: 5 GiB
 	MaxItemAttachmentBytes  *uint64 `protobuf:"varint,24,opt,name=max_item_attachment_bytes,json=maxItemAttachmentBytes,proto3,oneof" json:"max_item_attachment_bytes,omitempty"`    // of the files of one version: 20 GiB
 	MaxBoardAttachmentBytes *uint64 `protobuf:"varint,25,opt,name=max_board_attachment_bytes,json=maxBoardAttachmentBytes,proto3,oneof" json:"max_board_attachment_bytes,omitempty"` // of all different files: 1 TiB
-	unknownFields           protoimpl.UnknownFields
-	sizeCache               protoimpl.SizeCache
+	// An item is parked when jobs send its result back more often than this. 0 is no limit, and a BoardSet without it
+	// changes nothing (feature level 6).
+	MaxRounds     *uint32 `protobuf:"varint,26,opt,name=max_rounds,json=maxRounds,proto3,oneof" json:"max_rounds,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BoardSettings) Reset() {
 	*x = BoardSettings{}
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10571,7 +10667,7 @@ func (x *BoardSettings) String() string {
 func (*BoardSettings) ProtoMessage() {}
 
 func (x *BoardSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[94]
+	mi := &file_fsm_pb_board_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10584,7 +10680,7 @@ func (x *BoardSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardSettings.ProtoReflect.Descriptor instead.
 func (*BoardSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{94}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *BoardSettings) GetNamespaces() []*Namespace {
@@ -10706,6 +10802,13 @@ func (x *BoardSettings) GetMaxBoardAttachmentBytes() uint64 {
 	return 0
 }
 
+func (x *BoardSettings) GetMaxRounds() uint32 {
+	if x != nil && x.MaxRounds != nil {
+		return *x.MaxRounds
+	}
+	return 0
+}
+
 // Entry is one version of a key. A deleted key's newest version is a tombstone.
 type Entry struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -10741,7 +10844,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10753,7 +10856,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[95]
+	mi := &file_fsm_pb_board_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10766,7 +10869,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{95}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Entry) GetKey() string {
@@ -10955,7 +11058,7 @@ type Invalidation struct {
 
 func (x *Invalidation) Reset() {
 	*x = Invalidation{}
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10967,7 +11070,7 @@ func (x *Invalidation) String() string {
 func (*Invalidation) ProtoMessage() {}
 
 func (x *Invalidation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[96]
+	mi := &file_fsm_pb_board_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10980,7 +11083,7 @@ func (x *Invalidation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invalidation.ProtoReflect.Descriptor instead.
 func (*Invalidation) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{96}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Invalidation) GetRef() string {
@@ -11058,7 +11161,7 @@ type Readers struct {
 
 func (x *Readers) Reset() {
 	*x = Readers{}
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11070,7 +11173,7 @@ func (x *Readers) String() string {
 func (*Readers) ProtoMessage() {}
 
 func (x *Readers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[97]
+	mi := &file_fsm_pb_board_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11083,7 +11186,7 @@ func (x *Readers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readers.ProtoReflect.Descriptor instead.
 func (*Readers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{97}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Readers) GetRef() string {
@@ -11123,7 +11226,7 @@ type Reader struct {
 
 func (x *Reader) Reset() {
 	*x = Reader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11135,7 +11238,7 @@ func (x *Reader) String() string {
 func (*Reader) ProtoMessage() {}
 
 func (x *Reader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[98]
+	mi := &file_fsm_pb_board_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11148,7 +11251,7 @@ func (x *Reader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reader.ProtoReflect.Descriptor instead.
 func (*Reader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{98}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Reader) GetPrincipal() string {
@@ -11219,7 +11322,7 @@ type ReadPair struct {
 
 func (x *ReadPair) Reset() {
 	*x = ReadPair{}
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11231,7 +11334,7 @@ func (x *ReadPair) String() string {
 func (*ReadPair) ProtoMessage() {}
 
 func (x *ReadPair) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[99]
+	mi := &file_fsm_pb_board_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11244,7 +11347,7 @@ func (x *ReadPair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadPair.ProtoReflect.Descriptor instead.
 func (*ReadPair) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{99}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ReadPair) GetReader() string {
@@ -11281,7 +11384,7 @@ type InputNotes struct {
 
 func (x *InputNotes) Reset() {
 	*x = InputNotes{}
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11293,7 +11396,7 @@ func (x *InputNotes) String() string {
 func (*InputNotes) ProtoMessage() {}
 
 func (x *InputNotes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[100]
+	mi := &file_fsm_pb_board_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11306,7 +11409,7 @@ func (x *InputNotes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputNotes.ProtoReflect.Descriptor instead.
 func (*InputNotes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{100}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *InputNotes) GetMarks() []*Mark {
@@ -11350,7 +11453,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11362,7 +11465,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[101]
+	mi := &file_fsm_pb_board_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11375,7 +11478,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{101}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Mark) GetRef() string {
@@ -11419,17 +11522,20 @@ type Previous struct {
 	EndedWallMs    int64                  `protobuf:"varint,8,opt,name=ended_wall_ms,json=endedWallMs,proto3" json:"ended_wall_ms,omitempty"`
 	PartialOmitted uint32                 `protobuf:"varint,9,opt,name=partial_omitted,json=partialOmitted,proto3" json:"partial_omitted,omitempty"` // older keys that partial_refs leaves out (feature level 2)
 	// Feature level 4.
-	InputRef      string   `protobuf:"bytes,10,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`             // the input of this attempt, as key@version, if an edit has replaced it since
-	OutdatedRefs  []string `protobuf:"bytes,11,rep,name=outdated_refs,json=outdatedRefs,proto3" json:"outdated_refs,omitempty"` // with input_ref: its partial work, which partial_refs then leaves out
-	Stopped       bool     `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                              // it ended as cancelled, but only so that the item runs again on a newer result (feature level 5)
-	BlamesItem    bool     `protobuf:"varint,13,opt,name=blames_item,json=blamesItem,proto3" json:"blames_item,omitempty"`      // it failed on a slot that succeeded right afterwards (feature level 5)
+	InputRef     string   `protobuf:"bytes,10,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`             // the input of this attempt, as key@version, if an edit has replaced it since
+	OutdatedRefs []string `protobuf:"bytes,11,rep,name=outdated_refs,json=outdatedRefs,proto3" json:"outdated_refs,omitempty"` // with input_ref: its partial work, which partial_refs then leaves out
+	Stopped      bool     `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                              // it ended as cancelled, but only so that the item runs again on a newer result (feature level 5)
+	BlamesItem   bool     `protobuf:"varint,13,opt,name=blames_item,json=blamesItem,proto3" json:"blames_item,omitempty"`      // it failed on a slot that succeeded right afterwards (feature level 5)
+	// Feature level 6.
+	Refunded      bool   `protobuf:"varint,14,opt,name=refunded,proto3" json:"refunded,omitempty"`                             // it did not use up an attempt
+	DroppedAfter  uint32 `protobuf:"varint,15,opt,name=dropped_after,json=droppedAfter,proto3" json:"dropped_after,omitempty"` // attempts that counted, came between this one and the next in the list, and have left the list
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Previous) Reset() {
 	*x = Previous{}
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11441,7 +11547,7 @@ func (x *Previous) String() string {
 func (*Previous) ProtoMessage() {}
 
 func (x *Previous) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[102]
+	mi := &file_fsm_pb_board_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11454,7 +11560,7 @@ func (x *Previous) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Previous.ProtoReflect.Descriptor instead.
 func (*Previous) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{102}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Previous) GetOwner() string {
@@ -11548,6 +11654,20 @@ func (x *Previous) GetBlamesItem() bool {
 	return false
 }
 
+func (x *Previous) GetRefunded() bool {
+	if x != nil {
+		return x.Refunded
+	}
+	return false
+}
+
+func (x *Previous) GetDroppedAfter() uint32 {
+	if x != nil {
+		return x.DroppedAfter
+	}
+	return 0
+}
+
 // Lease is the record of a leased key: it is never deleted, so its generation never returns.
 type Lease struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -11610,13 +11730,14 @@ type Lease struct {
 	RepeatedStep      string   `protobuf:"bytes,53,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"`                   // a step's name that its job used twice, and got the first value both times
 	StoredAfterRepeat bool     `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
 	Retries           *Retries `protobuf:"bytes,55,opt,name=retries,proto3" json:"retries,omitempty"`
+	Rounds            *Rounds  `protobuf:"bytes,56,opt,name=rounds,proto3" json:"rounds,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Lease) Reset() {
 	*x = Lease{}
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11628,7 +11749,7 @@ func (x *Lease) String() string {
 func (*Lease) ProtoMessage() {}
 
 func (x *Lease) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[103]
+	mi := &file_fsm_pb_board_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11641,7 +11762,7 @@ func (x *Lease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lease.ProtoReflect.Descriptor instead.
 func (*Lease) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{103}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Lease) GetKey() string {
@@ -12029,6 +12150,74 @@ func (x *Lease) GetRetries() *Retries {
 	return nil
 }
 
+func (x *Lease) GetRounds() *Rounds {
+	if x != nil {
+		return x.Rounds
+	}
+	return nil
+}
+
+// Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
+type Rounds struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	SinceWallMs   int64                  `protobuf:"varint,2,opt,name=since_wall_ms,json=sinceWallMs,proto3" json:"since_wall_ms,omitempty"` // the first time
+	Reviewer      string                 `protobuf:"bytes,3,opt,name=reviewer,proto3" json:"reviewer,omitempty"`                             // the item whose job did so last
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rounds) Reset() {
+	*x = Rounds{}
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rounds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rounds) ProtoMessage() {}
+
+func (x *Rounds) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rounds.ProtoReflect.Descriptor instead.
+func (*Rounds) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+}
+
+func (x *Rounds) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Rounds) GetSinceWallMs() int64 {
+	if x != nil {
+		return x.SinceWallMs
+	}
+	return 0
+}
+
+func (x *Rounds) GetReviewer() string {
+	if x != nil {
+		return x.Reviewer
+	}
+	return ""
+}
+
 // Lineage says what an item comes from, beside its needs and its after (feature level 5). Most items have none.
 type Lineage struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
@@ -12053,7 +12242,7 @@ type Lineage struct {
 
 func (x *Lineage) Reset() {
 	*x = Lineage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12065,7 +12254,7 @@ func (x *Lineage) String() string {
 func (*Lineage) ProtoMessage() {}
 
 func (x *Lineage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[104]
+	mi := &file_fsm_pb_board_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12078,7 +12267,7 @@ func (x *Lineage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
 func (*Lineage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{104}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Lineage) GetEvent() TriggerEvent {
@@ -12195,7 +12384,7 @@ type InputGaps struct {
 
 func (x *InputGaps) Reset() {
 	*x = InputGaps{}
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12207,7 +12396,7 @@ func (x *InputGaps) String() string {
 func (*InputGaps) ProtoMessage() {}
 
 func (x *InputGaps) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[105]
+	mi := &file_fsm_pb_board_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12220,7 +12409,7 @@ func (x *InputGaps) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputGaps.ProtoReflect.Descriptor instead.
 func (*InputGaps) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{105}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *InputGaps) GetGone() uint64 {
@@ -12272,7 +12461,7 @@ type PatternRuns struct {
 
 func (x *PatternRuns) Reset() {
 	*x = PatternRuns{}
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12284,7 +12473,7 @@ func (x *PatternRuns) String() string {
 func (*PatternRuns) ProtoMessage() {}
 
 func (x *PatternRuns) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[106]
+	mi := &file_fsm_pb_board_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12297,7 +12486,7 @@ func (x *PatternRuns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRuns.ProtoReflect.Descriptor instead.
 func (*PatternRuns) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{106}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *PatternRuns) GetPattern() string {
@@ -12341,7 +12530,7 @@ type PatternRun struct {
 
 func (x *PatternRun) Reset() {
 	*x = PatternRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12353,7 +12542,7 @@ func (x *PatternRun) String() string {
 func (*PatternRun) ProtoMessage() {}
 
 func (x *PatternRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[107]
+	mi := &file_fsm_pb_board_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12366,7 +12555,7 @@ func (x *PatternRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PatternRun.ProtoReflect.Descriptor instead.
 func (*PatternRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{107}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *PatternRun) GetFromPos() uint64 {
@@ -12419,7 +12608,7 @@ type Ancestry struct {
 
 func (x *Ancestry) Reset() {
 	*x = Ancestry{}
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12431,7 +12620,7 @@ func (x *Ancestry) String() string {
 func (*Ancestry) ProtoMessage() {}
 
 func (x *Ancestry) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[108]
+	mi := &file_fsm_pb_board_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12444,7 +12633,7 @@ func (x *Ancestry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ancestry.ProtoReflect.Descriptor instead.
 func (*Ancestry) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{108}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Ancestry) GetRef() string {
@@ -12499,7 +12688,7 @@ type Ended struct {
 
 func (x *Ended) Reset() {
 	*x = Ended{}
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12511,7 +12700,7 @@ func (x *Ended) String() string {
 func (*Ended) ProtoMessage() {}
 
 func (x *Ended) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[109]
+	mi := &file_fsm_pb_board_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12524,7 +12713,7 @@ func (x *Ended) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ended.ProtoReflect.Descriptor instead.
 func (*Ended) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{109}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Ended) GetKey() string {
@@ -12611,7 +12800,7 @@ type Loop struct {
 
 func (x *Loop) Reset() {
 	*x = Loop{}
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12623,7 +12812,7 @@ func (x *Loop) String() string {
 func (*Loop) ProtoMessage() {}
 
 func (x *Loop) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[110]
+	mi := &file_fsm_pb_board_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12636,7 +12825,7 @@ func (x *Loop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loop.ProtoReflect.Descriptor instead.
 func (*Loop) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{110}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Loop) GetId() string {
@@ -12804,7 +12993,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12816,7 +13005,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[111]
+	mi := &file_fsm_pb_board_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12829,7 +13018,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{111}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Wait) GetNumber() uint64 {
@@ -12971,7 +13160,7 @@ type Kept struct {
 
 func (x *Kept) Reset() {
 	*x = Kept{}
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12983,7 +13172,7 @@ func (x *Kept) String() string {
 func (*Kept) ProtoMessage() {}
 
 func (x *Kept) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[112]
+	mi := &file_fsm_pb_board_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12996,7 +13185,7 @@ func (x *Kept) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kept.ProtoReflect.Descriptor instead.
 func (*Kept) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{112}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Kept) GetId() string {
@@ -13160,7 +13349,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13172,7 +13361,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[113]
+	mi := &file_fsm_pb_board_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13185,7 +13374,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{113}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Event) GetRev() uint64 {
@@ -13388,7 +13577,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13400,7 +13589,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[114]
+	mi := &file_fsm_pb_board_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13413,7 +13602,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{114}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Node) GetId() string {
@@ -13499,7 +13688,7 @@ type Leadership struct {
 
 func (x *Leadership) Reset() {
 	*x = Leadership{}
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13511,7 +13700,7 @@ func (x *Leadership) String() string {
 func (*Leadership) ProtoMessage() {}
 
 func (x *Leadership) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[115]
+	mi := &file_fsm_pb_board_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13524,7 +13713,7 @@ func (x *Leadership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Leadership.ProtoReflect.Descriptor instead.
 func (*Leadership) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{115}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Leadership) GetTerm() uint64 {
@@ -13585,7 +13774,7 @@ type ClusterRecord struct {
 
 func (x *ClusterRecord) Reset() {
 	*x = ClusterRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13597,7 +13786,7 @@ func (x *ClusterRecord) String() string {
 func (*ClusterRecord) ProtoMessage() {}
 
 func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[116]
+	mi := &file_fsm_pb_board_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13610,7 +13799,7 @@ func (x *ClusterRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterRecord.ProtoReflect.Descriptor instead.
 func (*ClusterRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{116}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ClusterRecord) GetTMs() int64 {
@@ -13737,7 +13926,7 @@ type Counters struct {
 
 func (x *Counters) Reset() {
 	*x = Counters{}
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13749,7 +13938,7 @@ func (x *Counters) String() string {
 func (*Counters) ProtoMessage() {}
 
 func (x *Counters) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[117]
+	mi := &file_fsm_pb_board_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13762,7 +13951,7 @@ func (x *Counters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counters.ProtoReflect.Descriptor instead.
 func (*Counters) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{117}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Counters) GetSets() uint64 {
@@ -13903,7 +14092,7 @@ type Usage struct {
 
 func (x *Usage) Reset() {
 	*x = Usage{}
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13915,7 +14104,7 @@ func (x *Usage) String() string {
 func (*Usage) ProtoMessage() {}
 
 func (x *Usage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[118]
+	mi := &file_fsm_pb_board_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13928,7 +14117,7 @@ func (x *Usage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Usage.ProtoReflect.Descriptor instead.
 func (*Usage) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{118}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Usage) GetPattern() string {
@@ -14009,7 +14198,7 @@ type DaySeries struct {
 
 func (x *DaySeries) Reset() {
 	*x = DaySeries{}
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14021,7 +14210,7 @@ func (x *DaySeries) String() string {
 func (*DaySeries) ProtoMessage() {}
 
 func (x *DaySeries) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[119]
+	mi := &file_fsm_pb_board_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14034,7 +14223,7 @@ func (x *DaySeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DaySeries.ProtoReflect.Descriptor instead.
 func (*DaySeries) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{119}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *DaySeries) GetPattern() string {
@@ -14091,7 +14280,7 @@ type Removed struct {
 
 func (x *Removed) Reset() {
 	*x = Removed{}
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14103,7 +14292,7 @@ func (x *Removed) String() string {
 func (*Removed) ProtoMessage() {}
 
 func (x *Removed) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[120]
+	mi := &file_fsm_pb_board_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14116,7 +14305,7 @@ func (x *Removed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removed.ProtoReflect.Descriptor instead.
 func (*Removed) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{120}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Removed) GetGroups() []*RemovedGroup {
@@ -14151,7 +14340,7 @@ type EndedRun struct {
 
 func (x *EndedRun) Reset() {
 	*x = EndedRun{}
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14163,7 +14352,7 @@ func (x *EndedRun) String() string {
 func (*EndedRun) ProtoMessage() {}
 
 func (x *EndedRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[121]
+	mi := &file_fsm_pb_board_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14176,7 +14365,7 @@ func (x *EndedRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndedRun.ProtoReflect.Descriptor instead.
 func (*EndedRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{121}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *EndedRun) GetPattern() string {
@@ -14210,7 +14399,7 @@ type RemovedGroup struct {
 
 func (x *RemovedGroup) Reset() {
 	*x = RemovedGroup{}
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14222,7 +14411,7 @@ func (x *RemovedGroup) String() string {
 func (*RemovedGroup) ProtoMessage() {}
 
 func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[122]
+	mi := &file_fsm_pb_board_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14235,7 +14424,7 @@ func (x *RemovedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedGroup.ProtoReflect.Descriptor instead.
 func (*RemovedGroup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{122}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RemovedGroup) GetSegments() uint32 {
@@ -14311,7 +14500,7 @@ type FollowUp struct {
 
 func (x *FollowUp) Reset() {
 	*x = FollowUp{}
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14323,7 +14512,7 @@ func (x *FollowUp) String() string {
 func (*FollowUp) ProtoMessage() {}
 
 func (x *FollowUp) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[123]
+	mi := &file_fsm_pb_board_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14336,7 +14525,7 @@ func (x *FollowUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowUp.ProtoReflect.Descriptor instead.
 func (*FollowUp) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{123}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *FollowUp) GetKind() FollowUp_Kind {
@@ -14452,7 +14641,7 @@ type Steered struct {
 
 func (x *Steered) Reset() {
 	*x = Steered{}
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14464,7 +14653,7 @@ func (x *Steered) String() string {
 func (*Steered) ProtoMessage() {}
 
 func (x *Steered) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[124]
+	mi := &file_fsm_pb_board_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14477,7 +14666,7 @@ func (x *Steered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Steered.ProtoReflect.Descriptor instead.
 func (*Steered) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{124}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Steered) GetId() string {
@@ -14541,7 +14730,7 @@ type NamespaceCounts struct {
 
 func (x *NamespaceCounts) Reset() {
 	*x = NamespaceCounts{}
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14553,7 +14742,7 @@ func (x *NamespaceCounts) String() string {
 func (*NamespaceCounts) ProtoMessage() {}
 
 func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[125]
+	mi := &file_fsm_pb_board_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14566,7 +14755,7 @@ func (x *NamespaceCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamespaceCounts.ProtoReflect.Descriptor instead.
 func (*NamespaceCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{125}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *NamespaceCounts) GetPattern() string {
@@ -14724,7 +14913,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14736,7 +14925,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[126]
+	mi := &file_fsm_pb_board_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14749,7 +14938,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{126}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Result) GetOutcome() Outcome {
@@ -15297,7 +15486,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15309,7 +15498,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[127]
+	mi := &file_fsm_pb_board_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15322,7 +15511,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{127}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Tally) GetPosted() uint64 {
@@ -15463,7 +15652,7 @@ type Need struct {
 
 func (x *Need) Reset() {
 	*x = Need{}
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15475,7 +15664,7 @@ func (x *Need) String() string {
 func (*Need) ProtoMessage() {}
 
 func (x *Need) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[128]
+	mi := &file_fsm_pb_board_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15488,7 +15677,7 @@ func (x *Need) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Need.ProtoReflect.Descriptor instead.
 func (*Need) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{128}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Need) GetKey() string {
@@ -15523,7 +15712,7 @@ type LoopStatus struct {
 
 func (x *LoopStatus) Reset() {
 	*x = LoopStatus{}
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15535,7 +15724,7 @@ func (x *LoopStatus) String() string {
 func (*LoopStatus) ProtoMessage() {}
 
 func (x *LoopStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[129]
+	mi := &file_fsm_pb_board_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15548,7 +15737,7 @@ func (x *LoopStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopStatus.ProtoReflect.Descriptor instead.
 func (*LoopStatus) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{129}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LoopStatus) GetLoop() string {
@@ -15586,7 +15775,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15598,7 +15787,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[130]
+	mi := &file_fsm_pb_board_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15611,7 +15800,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{130}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SnapshotHeader) GetFormat() uint32 {
@@ -15688,7 +15877,7 @@ type BoardHead struct {
 
 func (x *BoardHead) Reset() {
 	*x = BoardHead{}
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15700,7 +15889,7 @@ func (x *BoardHead) String() string {
 func (*BoardHead) ProtoMessage() {}
 
 func (x *BoardHead) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[131]
+	mi := &file_fsm_pb_board_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15713,7 +15902,7 @@ func (x *BoardHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardHead.ProtoReflect.Descriptor instead.
 func (*BoardHead) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{131}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *BoardHead) GetName() string {
@@ -15942,7 +16131,7 @@ type Execution struct {
 
 func (x *Execution) Reset() {
 	*x = Execution{}
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15954,7 +16143,7 @@ func (x *Execution) String() string {
 func (*Execution) ProtoMessage() {}
 
 func (x *Execution) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[132]
+	mi := &file_fsm_pb_board_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15967,7 +16156,7 @@ func (x *Execution) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Execution.ProtoReflect.Descriptor instead.
 func (*Execution) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{132}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Execution) GetId() string {
@@ -16032,7 +16221,7 @@ type PastPhase struct {
 
 func (x *PastPhase) Reset() {
 	*x = PastPhase{}
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16044,7 +16233,7 @@ func (x *PastPhase) String() string {
 func (*PastPhase) ProtoMessage() {}
 
 func (x *PastPhase) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[133]
+	mi := &file_fsm_pb_board_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16057,7 +16246,7 @@ func (x *PastPhase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PastPhase.ProtoReflect.Descriptor instead.
 func (*PastPhase) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{133}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *PastPhase) GetExecution() string {
@@ -16116,7 +16305,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16128,7 +16317,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[134]
+	mi := &file_fsm_pb_board_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16141,7 +16330,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{134}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *AuditRecord) GetNumber() uint64 {
@@ -16290,7 +16479,7 @@ type NoteRate struct {
 
 func (x *NoteRate) Reset() {
 	*x = NoteRate{}
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16302,7 +16491,7 @@ func (x *NoteRate) String() string {
 func (*NoteRate) ProtoMessage() {}
 
 func (x *NoteRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[135]
+	mi := &file_fsm_pb_board_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16315,7 +16504,7 @@ func (x *NoteRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteRate.ProtoReflect.Descriptor instead.
 func (*NoteRate) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{135}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *NoteRate) GetPrincipal() string {
@@ -16357,7 +16546,7 @@ type ConflictCount struct {
 
 func (x *ConflictCount) Reset() {
 	*x = ConflictCount{}
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16369,7 +16558,7 @@ func (x *ConflictCount) String() string {
 func (*ConflictCount) ProtoMessage() {}
 
 func (x *ConflictCount) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[136]
+	mi := &file_fsm_pb_board_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16382,7 +16571,7 @@ func (x *ConflictCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictCount.ProtoReflect.Descriptor instead.
 func (*ConflictCount) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{136}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ConflictCount) GetKey() string {
@@ -16410,7 +16599,7 @@ type ConflictBy struct {
 
 func (x *ConflictBy) Reset() {
 	*x = ConflictBy{}
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16422,7 +16611,7 @@ func (x *ConflictBy) String() string {
 func (*ConflictBy) ProtoMessage() {}
 
 func (x *ConflictBy) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[137]
+	mi := &file_fsm_pb_board_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16435,7 +16624,7 @@ func (x *ConflictBy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictBy.ProtoReflect.Descriptor instead.
 func (*ConflictBy) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{137}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ConflictBy) GetPrincipal() string {
@@ -16521,7 +16710,7 @@ type SnapshotRecord struct {
 
 func (x *SnapshotRecord) Reset() {
 	*x = SnapshotRecord{}
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16533,7 +16722,7 @@ func (x *SnapshotRecord) String() string {
 func (*SnapshotRecord) ProtoMessage() {}
 
 func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[138]
+	mi := &file_fsm_pb_board_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16546,7 +16735,7 @@ func (x *SnapshotRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRecord.ProtoReflect.Descriptor instead.
 func (*SnapshotRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{138}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *SnapshotRecord) GetBoard() string {
@@ -17323,7 +17512,7 @@ type Job struct {
 
 func (x *Job) Reset() {
 	*x = Job{}
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17335,7 +17524,7 @@ func (x *Job) String() string {
 func (*Job) ProtoMessage() {}
 
 func (x *Job) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[139]
+	mi := &file_fsm_pb_board_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17348,7 +17537,7 @@ func (x *Job) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Job.ProtoReflect.Descriptor instead.
 func (*Job) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{139}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Job) GetId() uint64 {
@@ -17392,7 +17581,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17404,7 +17593,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[140]
+	mi := &file_fsm_pb_board_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17417,7 +17606,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{140}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Floor) GetKey() string {
@@ -17452,7 +17641,7 @@ type DigestAt struct {
 
 func (x *DigestAt) Reset() {
 	*x = DigestAt{}
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17464,7 +17653,7 @@ func (x *DigestAt) String() string {
 func (*DigestAt) ProtoMessage() {}
 
 func (x *DigestAt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[141]
+	mi := &file_fsm_pb_board_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17477,7 +17666,7 @@ func (x *DigestAt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestAt.ProtoReflect.Descriptor instead.
 func (*DigestAt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{141}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *DigestAt) GetIndex() uint64 {
@@ -17506,7 +17695,7 @@ type Wording struct {
 
 func (x *Wording) Reset() {
 	*x = Wording{}
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17518,7 +17707,7 @@ func (x *Wording) String() string {
 func (*Wording) ProtoMessage() {}
 
 func (x *Wording) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_board_proto_msgTypes[142]
+	mi := &file_fsm_pb_board_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17531,7 +17720,7 @@ func (x *Wording) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wording.ProtoReflect.Descriptor instead.
 func (*Wording) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_board_proto_rawDescGZIP(), []int{142}
+	return file_fsm_pb_board_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Wording) GetTemplate() string {
@@ -18178,7 +18367,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\x12$\n" +
 	"\x0estalled_for_ms\x18\a \x01(\x03R\fstalledForMs\"#\n" +
 	"\rTriggerRemove\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xc1\x03\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xf4\x03\n" +
 	"\aTrigger\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\tR\x02on\x12\x12\n" +
@@ -18197,7 +18386,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfrom_number\x18\r \x01(\x04R\n" +
 	"fromNumber\x12$\n" +
 	"\x0estalled_for_ms\x18\x0e \x01(\x03R\fstalledForMs\x12/\n" +
-	"\x05stall\x18\x0f \x01(\v2\x19.raftboard.board.v1.StallR\x05stall\"\xe7\x01\n" +
+	"\x05stall\x18\x0f \x01(\v2\x19.raftboard.board.v1.StallR\x05stall\x121\n" +
+	"\x15rounds_notice_wall_ms\x18\x10 \x01(\x03R\x12roundsNoticeWallMs\"\xa3\x02\n" +
 	"\x05Stall\x12\"\n" +
 	"\rsince_wall_ms\x18\x01 \x01(\x03R\vsinceWallMs\x12\x1c\n" +
 	"\n" +
@@ -18208,7 +18398,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06parked\x18\x05 \x01(\bR\x06parked\x12\x14\n" +
 	"\x05cause\x18\x06 \x01(\tR\x05cause\x12\x16\n" +
 	"\x06reason\x18\a \x01(\tR\x06reason\x12\x1a\n" +
-	"\bnotified\x18\b \x01(\bR\bnotified\"\x8c\x03\n" +
+	"\bnotified\x18\b \x01(\bR\bnotified\x12:\n" +
+	"\anotices\x18\t \x01(\v2 .raftboard.board.v1.StallNoticesR\anotices\"\x9a\x01\n" +
+	"\fStallNotices\x12\x16\n" +
+	"\x06causes\x18\x01 \x03(\tR\x06causes\x12\x1e\n" +
+	"\vposted_t_ms\x18\x02 \x01(\x03R\tpostedTMs\x12\x1c\n" +
+	"\n" +
+	"known_t_ms\x18\x03 \x01(\x03R\bknownTMs\x12\x1a\n" +
+	"\twork_t_ms\x18\x04 \x01(\x03R\aworkTMs\x12\x18\n" +
+	"\arepeats\x18\x05 \x01(\rR\arepeats\"\x8c\x03\n" +
 	"\x06Firing\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
 	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x10\n" +
@@ -18404,7 +18602,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkeep_done\x18\f \x01(\rR\bkeepDone\x12 \n" +
 	"\fkeep_done_ms\x18\r \x01(\x03R\n" +
 	"keepDoneMs\x12!\n" +
-	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xee\x06\n" +
+	"\fkeep_results\x18\x0e \x01(\bR\vkeepResults\"\xa1\a\n" +
 	"\rBoardSettings\x12=\n" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x1d.raftboard.board.v1.NamespaceR\n" +
@@ -18426,12 +18624,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\tkeep_logs\x18\x16 \x01(\bH\x00R\bkeepLogs\x88\x01\x01\x125\n" +
 	"\x14max_attachment_bytes\x18\x17 \x01(\x04H\x01R\x12maxAttachmentBytes\x88\x01\x01\x12>\n" +
 	"\x19max_item_attachment_bytes\x18\x18 \x01(\x04H\x02R\x16maxItemAttachmentBytes\x88\x01\x01\x12@\n" +
-	"\x1amax_board_attachment_bytes\x18\x19 \x01(\x04H\x03R\x17maxBoardAttachmentBytes\x88\x01\x01B\f\n" +
+	"\x1amax_board_attachment_bytes\x18\x19 \x01(\x04H\x03R\x17maxBoardAttachmentBytes\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"max_rounds\x18\x1a \x01(\rH\x04R\tmaxRounds\x88\x01\x01B\f\n" +
 	"\n" +
 	"_keep_logsB\x17\n" +
 	"\x15_max_attachment_bytesB\x1c\n" +
 	"\x1a_max_item_attachment_bytesB\x1d\n" +
-	"\x1b_max_board_attachment_bytes\"\x93\x05\n" +
+	"\x1b_max_board_attachment_bytesB\r\n" +
+	"\v_max_rounds\"\x93\x05\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -18500,7 +18701,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
 	"\brests_on\x18\x03 \x03(\tR\arestsOn\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xaf\x03\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xf0\x03\n" +
 	"\bPrevious\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04loop\x18\x02 \x01(\tR\x04loop\x12\x1e\n" +
@@ -18519,7 +18720,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\routdated_refs\x18\v \x03(\tR\foutdatedRefs\x12\x18\n" +
 	"\astopped\x18\f \x01(\bR\astopped\x12\x1f\n" +
 	"\vblames_item\x18\r \x01(\bR\n" +
-	"blamesItem\"\xd7\x0e\n" +
+	"blamesItem\x12\x1a\n" +
+	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\x8b\x0f\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -18586,8 +18789,13 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\alineage\x184 \x01(\v2\x1b.raftboard.board.v1.LineageR\alineage\x12#\n" +
 	"\rrepeated_step\x185 \x01(\tR\frepeatedStep\x12.\n" +
 	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeat\x125\n" +
-	"\aretries\x187 \x01(\v2\x1b.raftboard.board.v1.RetriesR\aretriesB\v\n" +
-	"\t_priority\"\xdd\x03\n" +
+	"\aretries\x187 \x01(\v2\x1b.raftboard.board.v1.RetriesR\aretries\x122\n" +
+	"\x06rounds\x188 \x01(\v2\x1a.raftboard.board.v1.RoundsR\x06roundsB\v\n" +
+	"\t_priority\"^\n" +
+	"\x06Rounds\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
+	"\rsince_wall_ms\x18\x02 \x01(\x03R\vsinceWallMs\x12\x1a\n" +
+	"\breviewer\x18\x03 \x01(\tR\breviewer\"\xdd\x03\n" +
 	"\aLineage\x126\n" +
 	"\x05event\x18\x01 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1d\n" +
 	"\n" +
@@ -19453,7 +19661,7 @@ func file_fsm_pb_board_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_board_proto_enumTypes = make([]protoimpl.EnumInfo, 17)
-var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 143)
+var file_fsm_pb_board_proto_msgTypes = make([]protoimpl.MessageInfo, 145)
 var file_fsm_pb_board_proto_goTypes = []any{
 	(Role)(0),                // 0: raftboard.board.v1.Role
 	(TriggerEvent)(0),        // 1: raftboard.board.v1.TriggerEvent
@@ -19546,125 +19754,127 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*TriggerRemove)(nil),    // 88: raftboard.board.v1.TriggerRemove
 	(*Trigger)(nil),          // 89: raftboard.board.v1.Trigger
 	(*Stall)(nil),            // 90: raftboard.board.v1.Stall
-	(*Firing)(nil),           // 91: raftboard.board.v1.Firing
-	(*LockPaths)(nil),        // 92: raftboard.board.v1.LockPaths
-	(*UnlockPaths)(nil),      // 93: raftboard.board.v1.UnlockPaths
-	(*PathLock)(nil),         // 94: raftboard.board.v1.PathLock
-	(*PhaseDefine)(nil),      // 95: raftboard.board.v1.PhaseDefine
-	(*PhaseSpec)(nil),        // 96: raftboard.board.v1.PhaseSpec
-	(*ExpectedKey)(nil),      // 97: raftboard.board.v1.ExpectedKey
-	(*PhaseInput)(nil),       // 98: raftboard.board.v1.PhaseInput
-	(*PhaseLock)(nil),        // 99: raftboard.board.v1.PhaseLock
-	(*PhaseRenew)(nil),       // 100: raftboard.board.v1.PhaseRenew
-	(*PhaseUnlock)(nil),      // 101: raftboard.board.v1.PhaseUnlock
-	(*PhaseWrite)(nil),       // 102: raftboard.board.v1.PhaseWrite
-	(*PhaseComplete)(nil),    // 103: raftboard.board.v1.PhaseComplete
-	(*PhaseReopen)(nil),      // 104: raftboard.board.v1.PhaseReopen
-	(*PhaseResolve)(nil),     // 105: raftboard.board.v1.PhaseResolve
-	(*PhaseSettle)(nil),      // 106: raftboard.board.v1.PhaseSettle
-	(*Phase)(nil),            // 107: raftboard.board.v1.Phase
-	(*PhaseData)(nil),        // 108: raftboard.board.v1.PhaseData
-	(*PhaseConflict)(nil),    // 109: raftboard.board.v1.PhaseConflict
-	(*Namespace)(nil),        // 110: raftboard.board.v1.Namespace
-	(*BoardSettings)(nil),    // 111: raftboard.board.v1.BoardSettings
-	(*Entry)(nil),            // 112: raftboard.board.v1.Entry
-	(*Invalidation)(nil),     // 113: raftboard.board.v1.Invalidation
-	(*Readers)(nil),          // 114: raftboard.board.v1.Readers
-	(*Reader)(nil),           // 115: raftboard.board.v1.Reader
-	(*ReadPair)(nil),         // 116: raftboard.board.v1.ReadPair
-	(*InputNotes)(nil),       // 117: raftboard.board.v1.InputNotes
-	(*Mark)(nil),             // 118: raftboard.board.v1.Mark
-	(*Previous)(nil),         // 119: raftboard.board.v1.Previous
-	(*Lease)(nil),            // 120: raftboard.board.v1.Lease
-	(*Lineage)(nil),          // 121: raftboard.board.v1.Lineage
-	(*InputGaps)(nil),        // 122: raftboard.board.v1.InputGaps
-	(*PatternRuns)(nil),      // 123: raftboard.board.v1.PatternRuns
-	(*PatternRun)(nil),       // 124: raftboard.board.v1.PatternRun
-	(*Ancestry)(nil),         // 125: raftboard.board.v1.Ancestry
-	(*Ended)(nil),            // 126: raftboard.board.v1.Ended
-	(*Loop)(nil),             // 127: raftboard.board.v1.Loop
-	(*Wait)(nil),             // 128: raftboard.board.v1.Wait
-	(*Kept)(nil),             // 129: raftboard.board.v1.Kept
-	(*Event)(nil),            // 130: raftboard.board.v1.Event
-	(*Node)(nil),             // 131: raftboard.board.v1.Node
-	(*Leadership)(nil),       // 132: raftboard.board.v1.Leadership
-	(*ClusterRecord)(nil),    // 133: raftboard.board.v1.ClusterRecord
-	(*Counters)(nil),         // 134: raftboard.board.v1.Counters
-	(*Usage)(nil),            // 135: raftboard.board.v1.Usage
-	(*DaySeries)(nil),        // 136: raftboard.board.v1.DaySeries
-	(*Removed)(nil),          // 137: raftboard.board.v1.Removed
-	(*EndedRun)(nil),         // 138: raftboard.board.v1.EndedRun
-	(*RemovedGroup)(nil),     // 139: raftboard.board.v1.RemovedGroup
-	(*FollowUp)(nil),         // 140: raftboard.board.v1.FollowUp
-	(*Steered)(nil),          // 141: raftboard.board.v1.Steered
-	(*NamespaceCounts)(nil),  // 142: raftboard.board.v1.NamespaceCounts
-	(*Result)(nil),           // 143: raftboard.board.v1.Result
-	(*Tally)(nil),            // 144: raftboard.board.v1.Tally
-	(*Need)(nil),             // 145: raftboard.board.v1.Need
-	(*LoopStatus)(nil),       // 146: raftboard.board.v1.LoopStatus
-	(*SnapshotHeader)(nil),   // 147: raftboard.board.v1.SnapshotHeader
-	(*BoardHead)(nil),        // 148: raftboard.board.v1.BoardHead
-	(*Execution)(nil),        // 149: raftboard.board.v1.Execution
-	(*PastPhase)(nil),        // 150: raftboard.board.v1.PastPhase
-	(*AuditRecord)(nil),      // 151: raftboard.board.v1.AuditRecord
-	(*NoteRate)(nil),         // 152: raftboard.board.v1.NoteRate
-	(*ConflictCount)(nil),    // 153: raftboard.board.v1.ConflictCount
-	(*ConflictBy)(nil),       // 154: raftboard.board.v1.ConflictBy
-	(*SnapshotRecord)(nil),   // 155: raftboard.board.v1.SnapshotRecord
-	(*Job)(nil),              // 156: raftboard.board.v1.Job
-	(*Floor)(nil),            // 157: raftboard.board.v1.Floor
-	(*DigestAt)(nil),         // 158: raftboard.board.v1.DigestAt
-	(*Wording)(nil),          // 159: raftboard.board.v1.Wording
-	(*Report)(nil),           // 160: raftboard.board.v1.Report
-	(*Post)(nil),             // 161: raftboard.board.v1.Post
-	(*CommitDelta)(nil),      // 162: raftboard.board.v1.CommitDelta
-	(*NotePresent)(nil),      // 163: raftboard.board.v1.NotePresent
-	(*DropConversation)(nil), // 164: raftboard.board.v1.DropConversation
-	(*ImportWatermarks)(nil), // 165: raftboard.board.v1.ImportWatermarks
-	(*PostDigest)(nil),       // 166: raftboard.board.v1.PostDigest
-	(*ArchiveMessages)(nil),  // 167: raftboard.board.v1.ArchiveMessages
-	(*FileView)(nil),         // 168: raftboard.board.v1.FileView
-	(*FileCreate)(nil),       // 169: raftboard.board.v1.FileCreate
-	(*FileStrReplace)(nil),   // 170: raftboard.board.v1.FileStrReplace
-	(*FileInsert)(nil),       // 171: raftboard.board.v1.FileInsert
-	(*FileAppend)(nil),       // 172: raftboard.board.v1.FileAppend
-	(*FileDelete)(nil),       // 173: raftboard.board.v1.FileDelete
-	(*FileRename)(nil),       // 174: raftboard.board.v1.FileRename
-	(*FileNotice)(nil),       // 175: raftboard.board.v1.FileNotice
-	(*FileInstructions)(nil), // 176: raftboard.board.v1.FileInstructions
-	(*FileWait)(nil),         // 177: raftboard.board.v1.FileWait
-	(*MemberStart)(nil),      // 178: raftboard.board.v1.MemberStart
-	(*MemberEnd)(nil),        // 179: raftboard.board.v1.MemberEnd
-	(*MarkRead)(nil),         // 180: raftboard.board.v1.MarkRead
-	(*Review)(nil),           // 181: raftboard.board.v1.Review
-	(*MovePointer)(nil),      // 182: raftboard.board.v1.MovePointer
-	(*UploadBegin)(nil),      // 183: raftboard.board.v1.UploadBegin
-	(*UploadEnd)(nil),        // 184: raftboard.board.v1.UploadEnd
-	(*AttachmentSweep)(nil),  // 185: raftboard.board.v1.AttachmentSweep
-	(*StoreSteps)(nil),       // 186: raftboard.board.v1.StoreSteps
-	(*Process)(nil),          // 187: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 188: raftboard.board.v1.Attachment
-	(FailureKind)(0),         // 189: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 190: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 191: raftboard.board.v1.Count
-	(*FileSettings)(nil),     // 192: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 193: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 194: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 195: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 196: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 197: raftboard.board.v1.Watermark
-	(*File)(nil),             // 198: raftboard.board.v1.File
-	(*FileChange)(nil),       // 199: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 200: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 201: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 202: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 203: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 204: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 205: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 206: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 207: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 208: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 209: raftboard.board.v1.JobStep
+	(*StallNotices)(nil),     // 91: raftboard.board.v1.StallNotices
+	(*Firing)(nil),           // 92: raftboard.board.v1.Firing
+	(*LockPaths)(nil),        // 93: raftboard.board.v1.LockPaths
+	(*UnlockPaths)(nil),      // 94: raftboard.board.v1.UnlockPaths
+	(*PathLock)(nil),         // 95: raftboard.board.v1.PathLock
+	(*PhaseDefine)(nil),      // 96: raftboard.board.v1.PhaseDefine
+	(*PhaseSpec)(nil),        // 97: raftboard.board.v1.PhaseSpec
+	(*ExpectedKey)(nil),      // 98: raftboard.board.v1.ExpectedKey
+	(*PhaseInput)(nil),       // 99: raftboard.board.v1.PhaseInput
+	(*PhaseLock)(nil),        // 100: raftboard.board.v1.PhaseLock
+	(*PhaseRenew)(nil),       // 101: raftboard.board.v1.PhaseRenew
+	(*PhaseUnlock)(nil),      // 102: raftboard.board.v1.PhaseUnlock
+	(*PhaseWrite)(nil),       // 103: raftboard.board.v1.PhaseWrite
+	(*PhaseComplete)(nil),    // 104: raftboard.board.v1.PhaseComplete
+	(*PhaseReopen)(nil),      // 105: raftboard.board.v1.PhaseReopen
+	(*PhaseResolve)(nil),     // 106: raftboard.board.v1.PhaseResolve
+	(*PhaseSettle)(nil),      // 107: raftboard.board.v1.PhaseSettle
+	(*Phase)(nil),            // 108: raftboard.board.v1.Phase
+	(*PhaseData)(nil),        // 109: raftboard.board.v1.PhaseData
+	(*PhaseConflict)(nil),    // 110: raftboard.board.v1.PhaseConflict
+	(*Namespace)(nil),        // 111: raftboard.board.v1.Namespace
+	(*BoardSettings)(nil),    // 112: raftboard.board.v1.BoardSettings
+	(*Entry)(nil),            // 113: raftboard.board.v1.Entry
+	(*Invalidation)(nil),     // 114: raftboard.board.v1.Invalidation
+	(*Readers)(nil),          // 115: raftboard.board.v1.Readers
+	(*Reader)(nil),           // 116: raftboard.board.v1.Reader
+	(*ReadPair)(nil),         // 117: raftboard.board.v1.ReadPair
+	(*InputNotes)(nil),       // 118: raftboard.board.v1.InputNotes
+	(*Mark)(nil),             // 119: raftboard.board.v1.Mark
+	(*Previous)(nil),         // 120: raftboard.board.v1.Previous
+	(*Lease)(nil),            // 121: raftboard.board.v1.Lease
+	(*Rounds)(nil),           // 122: raftboard.board.v1.Rounds
+	(*Lineage)(nil),          // 123: raftboard.board.v1.Lineage
+	(*InputGaps)(nil),        // 124: raftboard.board.v1.InputGaps
+	(*PatternRuns)(nil),      // 125: raftboard.board.v1.PatternRuns
+	(*PatternRun)(nil),       // 126: raftboard.board.v1.PatternRun
+	(*Ancestry)(nil),         // 127: raftboard.board.v1.Ancestry
+	(*Ended)(nil),            // 128: raftboard.board.v1.Ended
+	(*Loop)(nil),             // 129: raftboard.board.v1.Loop
+	(*Wait)(nil),             // 130: raftboard.board.v1.Wait
+	(*Kept)(nil),             // 131: raftboard.board.v1.Kept
+	(*Event)(nil),            // 132: raftboard.board.v1.Event
+	(*Node)(nil),             // 133: raftboard.board.v1.Node
+	(*Leadership)(nil),       // 134: raftboard.board.v1.Leadership
+	(*ClusterRecord)(nil),    // 135: raftboard.board.v1.ClusterRecord
+	(*Counters)(nil),         // 136: raftboard.board.v1.Counters
+	(*Usage)(nil),            // 137: raftboard.board.v1.Usage
+	(*DaySeries)(nil),        // 138: raftboard.board.v1.DaySeries
+	(*Removed)(nil),          // 139: raftboard.board.v1.Removed
+	(*EndedRun)(nil),         // 140: raftboard.board.v1.EndedRun
+	(*RemovedGroup)(nil),     // 141: raftboard.board.v1.RemovedGroup
+	(*FollowUp)(nil),         // 142: raftboard.board.v1.FollowUp
+	(*Steered)(nil),          // 143: raftboard.board.v1.Steered
+	(*NamespaceCounts)(nil),  // 144: raftboard.board.v1.NamespaceCounts
+	(*Result)(nil),           // 145: raftboard.board.v1.Result
+	(*Tally)(nil),            // 146: raftboard.board.v1.Tally
+	(*Need)(nil),             // 147: raftboard.board.v1.Need
+	(*LoopStatus)(nil),       // 148: raftboard.board.v1.LoopStatus
+	(*SnapshotHeader)(nil),   // 149: raftboard.board.v1.SnapshotHeader
+	(*BoardHead)(nil),        // 150: raftboard.board.v1.BoardHead
+	(*Execution)(nil),        // 151: raftboard.board.v1.Execution
+	(*PastPhase)(nil),        // 152: raftboard.board.v1.PastPhase
+	(*AuditRecord)(nil),      // 153: raftboard.board.v1.AuditRecord
+	(*NoteRate)(nil),         // 154: raftboard.board.v1.NoteRate
+	(*ConflictCount)(nil),    // 155: raftboard.board.v1.ConflictCount
+	(*ConflictBy)(nil),       // 156: raftboard.board.v1.ConflictBy
+	(*SnapshotRecord)(nil),   // 157: raftboard.board.v1.SnapshotRecord
+	(*Job)(nil),              // 158: raftboard.board.v1.Job
+	(*Floor)(nil),            // 159: raftboard.board.v1.Floor
+	(*DigestAt)(nil),         // 160: raftboard.board.v1.DigestAt
+	(*Wording)(nil),          // 161: raftboard.board.v1.Wording
+	(*Report)(nil),           // 162: raftboard.board.v1.Report
+	(*Post)(nil),             // 163: raftboard.board.v1.Post
+	(*CommitDelta)(nil),      // 164: raftboard.board.v1.CommitDelta
+	(*NotePresent)(nil),      // 165: raftboard.board.v1.NotePresent
+	(*DropConversation)(nil), // 166: raftboard.board.v1.DropConversation
+	(*ImportWatermarks)(nil), // 167: raftboard.board.v1.ImportWatermarks
+	(*PostDigest)(nil),       // 168: raftboard.board.v1.PostDigest
+	(*ArchiveMessages)(nil),  // 169: raftboard.board.v1.ArchiveMessages
+	(*FileView)(nil),         // 170: raftboard.board.v1.FileView
+	(*FileCreate)(nil),       // 171: raftboard.board.v1.FileCreate
+	(*FileStrReplace)(nil),   // 172: raftboard.board.v1.FileStrReplace
+	(*FileInsert)(nil),       // 173: raftboard.board.v1.FileInsert
+	(*FileAppend)(nil),       // 174: raftboard.board.v1.FileAppend
+	(*FileDelete)(nil),       // 175: raftboard.board.v1.FileDelete
+	(*FileRename)(nil),       // 176: raftboard.board.v1.FileRename
+	(*FileNotice)(nil),       // 177: raftboard.board.v1.FileNotice
+	(*FileInstructions)(nil), // 178: raftboard.board.v1.FileInstructions
+	(*FileWait)(nil),         // 179: raftboard.board.v1.FileWait
+	(*MemberStart)(nil),      // 180: raftboard.board.v1.MemberStart
+	(*MemberEnd)(nil),        // 181: raftboard.board.v1.MemberEnd
+	(*MarkRead)(nil),         // 182: raftboard.board.v1.MarkRead
+	(*Review)(nil),           // 183: raftboard.board.v1.Review
+	(*MovePointer)(nil),      // 184: raftboard.board.v1.MovePointer
+	(*UploadBegin)(nil),      // 185: raftboard.board.v1.UploadBegin
+	(*UploadEnd)(nil),        // 186: raftboard.board.v1.UploadEnd
+	(*AttachmentSweep)(nil),  // 187: raftboard.board.v1.AttachmentSweep
+	(*StoreSteps)(nil),       // 188: raftboard.board.v1.StoreSteps
+	(*Process)(nil),          // 189: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 190: raftboard.board.v1.Attachment
+	(FailureKind)(0),         // 191: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 192: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 193: raftboard.board.v1.Count
+	(*FileSettings)(nil),     // 194: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 195: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 196: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 197: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 198: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 199: raftboard.board.v1.Watermark
+	(*File)(nil),             // 200: raftboard.board.v1.File
+	(*FileChange)(nil),       // 201: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 202: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 203: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 204: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 205: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 206: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 207: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 208: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 209: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 210: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 211: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19673,7 +19883,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	21,  // 3: raftboard.board.v1.Batch.commands:type_name -> raftboard.board.v1.Command
 	17,  // 4: raftboard.board.v1.Command.actor:type_name -> raftboard.board.v1.Actor
 	22,  // 5: raftboard.board.v1.Command.hooked:type_name -> raftboard.board.v1.Hooked
-	160, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
+	162, // 6: raftboard.board.v1.Command.with_report:type_name -> raftboard.board.v1.Report
 	23,  // 7: raftboard.board.v1.Command.lead:type_name -> raftboard.board.v1.Lead
 	24,  // 8: raftboard.board.v1.Command.tick:type_name -> raftboard.board.v1.Tick
 	25,  // 9: raftboard.board.v1.Command.level:type_name -> raftboard.board.v1.Level
@@ -19714,64 +19924,64 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	59,  // 44: raftboard.board.v1.Command.wait_cancel:type_name -> raftboard.board.v1.WaitCancel
 	69,  // 45: raftboard.board.v1.Command.enqueue:type_name -> raftboard.board.v1.Enqueue
 	72,  // 46: raftboard.board.v1.Command.purge:type_name -> raftboard.board.v1.Purge
-	95,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
-	99,  // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
-	100, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
-	101, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
-	102, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	103, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
-	104, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
-	105, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
-	106, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
-	161, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
-	162, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
-	163, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
-	164, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
-	165, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
-	166, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
-	167, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
-	168, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
-	169, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
-	170, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	171, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
-	172, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
-	173, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
-	174, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
-	175, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
-	176, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
-	177, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
-	178, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
-	179, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
+	96,  // 47: raftboard.board.v1.Command.phase_define:type_name -> raftboard.board.v1.PhaseDefine
+	100, // 48: raftboard.board.v1.Command.phase_lock:type_name -> raftboard.board.v1.PhaseLock
+	101, // 49: raftboard.board.v1.Command.phase_renew:type_name -> raftboard.board.v1.PhaseRenew
+	102, // 50: raftboard.board.v1.Command.phase_unlock:type_name -> raftboard.board.v1.PhaseUnlock
+	103, // 51: raftboard.board.v1.Command.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	104, // 52: raftboard.board.v1.Command.phase_complete:type_name -> raftboard.board.v1.PhaseComplete
+	105, // 53: raftboard.board.v1.Command.phase_reopen:type_name -> raftboard.board.v1.PhaseReopen
+	106, // 54: raftboard.board.v1.Command.phase_resolve:type_name -> raftboard.board.v1.PhaseResolve
+	107, // 55: raftboard.board.v1.Command.phase_settle:type_name -> raftboard.board.v1.PhaseSettle
+	163, // 56: raftboard.board.v1.Command.post:type_name -> raftboard.board.v1.Post
+	164, // 57: raftboard.board.v1.Command.commit_delta:type_name -> raftboard.board.v1.CommitDelta
+	165, // 58: raftboard.board.v1.Command.note_present:type_name -> raftboard.board.v1.NotePresent
+	166, // 59: raftboard.board.v1.Command.drop_conversation:type_name -> raftboard.board.v1.DropConversation
+	167, // 60: raftboard.board.v1.Command.import_watermarks:type_name -> raftboard.board.v1.ImportWatermarks
+	168, // 61: raftboard.board.v1.Command.post_digest:type_name -> raftboard.board.v1.PostDigest
+	169, // 62: raftboard.board.v1.Command.archive_messages:type_name -> raftboard.board.v1.ArchiveMessages
+	170, // 63: raftboard.board.v1.Command.file_view:type_name -> raftboard.board.v1.FileView
+	171, // 64: raftboard.board.v1.Command.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 65: raftboard.board.v1.Command.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 66: raftboard.board.v1.Command.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 67: raftboard.board.v1.Command.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 68: raftboard.board.v1.Command.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 69: raftboard.board.v1.Command.file_rename:type_name -> raftboard.board.v1.FileRename
+	177, // 70: raftboard.board.v1.Command.file_notice:type_name -> raftboard.board.v1.FileNotice
+	178, // 71: raftboard.board.v1.Command.file_instructions:type_name -> raftboard.board.v1.FileInstructions
+	179, // 72: raftboard.board.v1.Command.file_wait:type_name -> raftboard.board.v1.FileWait
+	180, // 73: raftboard.board.v1.Command.member_start:type_name -> raftboard.board.v1.MemberStart
+	181, // 74: raftboard.board.v1.Command.member_end:type_name -> raftboard.board.v1.MemberEnd
 	74,  // 75: raftboard.board.v1.Command.cancel_items:type_name -> raftboard.board.v1.CancelItems
 	75,  // 76: raftboard.board.v1.Command.retry_items:type_name -> raftboard.board.v1.RetryItems
 	76,  // 77: raftboard.board.v1.Command.edit_items:type_name -> raftboard.board.v1.EditItems
 	79,  // 78: raftboard.board.v1.Command.queue_set:type_name -> raftboard.board.v1.QueueSet
-	92,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
-	93,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
-	180, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
+	93,  // 79: raftboard.board.v1.Command.lock_paths:type_name -> raftboard.board.v1.LockPaths
+	94,  // 80: raftboard.board.v1.Command.unlock_paths:type_name -> raftboard.board.v1.UnlockPaths
+	182, // 81: raftboard.board.v1.Command.mark_read:type_name -> raftboard.board.v1.MarkRead
 	64,  // 82: raftboard.board.v1.Command.work_batch:type_name -> raftboard.board.v1.WorkBatch
 	87,  // 83: raftboard.board.v1.Command.trigger_add:type_name -> raftboard.board.v1.TriggerAdd
 	88,  // 84: raftboard.board.v1.Command.trigger_remove:type_name -> raftboard.board.v1.TriggerRemove
-	160, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
-	181, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
-	182, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	183, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
-	184, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
-	185, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
-	186, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	131, // 92: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	162, // 85: raftboard.board.v1.Command.report:type_name -> raftboard.board.v1.Report
+	183, // 86: raftboard.board.v1.Command.review:type_name -> raftboard.board.v1.Review
+	184, // 87: raftboard.board.v1.Command.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	185, // 88: raftboard.board.v1.Command.upload_begin:type_name -> raftboard.board.v1.UploadBegin
+	186, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
+	187, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
+	188, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
+	133, // 92: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
 	18,  // 93: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	111, // 94: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	111, // 95: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	187, // 96: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	112, // 94: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 95: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	189, // 96: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
 	42,  // 97: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
 	43,  // 98: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 99: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 100: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	188, // 101: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	190, // 101: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
 	43,  // 102: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
 	43,  // 103: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	188, // 104: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	190, // 104: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
 	50,  // 105: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
 	43,  // 106: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
 	46,  // 107: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
@@ -19781,22 +19991,22 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	61,  // 111: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
 	62,  // 112: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 113: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	102, // 114: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	161, // 115: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	169, // 116: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	170, // 117: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	171, // 118: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	172, // 119: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	173, // 120: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	174, // 121: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	181, // 122: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	182, // 123: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	103, // 114: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	163, // 115: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	171, // 116: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 117: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 118: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 119: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 120: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 121: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 122: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	184, // 123: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
 	49,  // 124: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 125: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 126: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
 	58,  // 127: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	188, // 128: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	189, // 129: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	190, // 128: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	191, // 129: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
 	65,  // 130: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
 	62,  // 131: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
 	63,  // 132: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
@@ -19805,7 +20015,7 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	70,  // 135: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
 	71,  // 136: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
 	43,  // 137: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	188, // 138: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	190, // 138: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
 	5,   // 139: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
 	7,   // 140: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
 	73,  // 141: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
@@ -19813,10 +20023,10 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	73,  // 143: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
 	77,  // 144: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
 	77,  // 145: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	190, // 146: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	192, // 146: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
 	80,  // 147: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
 	82,  // 148: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	191, // 149: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	193, // 149: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
 	80,  // 150: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
 	85,  // 151: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
 	83,  // 152: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
@@ -19825,149 +20035,151 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	1,   // 155: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
 	1,   // 156: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
 	90,  // 157: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	89,  // 158: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	188, // 159: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	121, // 160: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 161: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	96,  // 162: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	97,  // 163: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 164: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 165: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	98,  // 166: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 167: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 168: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	97,  // 169: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	98,  // 170: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 171: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	110, // 172: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	192, // 173: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 174: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 175: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	188, // 176: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	115, // 177: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	118, // 178: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	122, // 179: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	113, // 180: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 181: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 182: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 183: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	119, // 184: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 185: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	121, // 186: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	193, // 187: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	1,   // 188: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	122, // 189: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	124, // 190: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 191: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 192: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	126, // 193: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	187, // 194: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 195: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 196: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	177, // 197: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	92,  // 198: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 199: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 200: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 201: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 202: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 203: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 204: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	132, // 205: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	131, // 206: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 207: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 208: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	136, // 209: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	139, // 210: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	138, // 211: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 212: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 213: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	119, // 214: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	144, // 215: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 216: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 217: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	159, // 218: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	119, // 219: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	142, // 220: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	126, // 221: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	146, // 222: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	143, // 223: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 224: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	144, // 225: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	145, // 226: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	126, // 227: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 228: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 229: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	94,  // 230: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	188, // 231: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	118, // 232: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	117, // 233: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	194, // 234: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 235: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 236: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	133, // 237: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	111, // 238: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	134, // 239: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	195, // 240: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	107, // 241: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	108, // 242: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 243: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 244: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	154, // 245: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	148, // 246: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	112, // 247: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	120, // 248: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	127, // 249: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	129, // 250: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	130, // 251: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	153, // 252: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	158, // 253: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	152, // 254: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	113, // 255: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	114, // 256: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	116, // 257: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	135, // 258: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	157, // 259: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 260: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	107, // 261: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	108, // 262: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	109, // 263: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	151, // 264: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	150, // 265: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	107, // 266: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	149, // 267: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	128, // 268: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	196, // 269: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	197, // 270: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	198, // 271: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	199, // 272: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	200, // 273: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	201, // 274: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	156, // 275: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	112, // 276: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	137, // 277: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 278: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	140, // 279: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	141, // 280: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 281: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	91,  // 282: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	202, // 283: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	203, // 284: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	204, // 285: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	205, // 286: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	206, // 287: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	207, // 288: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	208, // 289: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	123, // 290: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	125, // 291: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 292: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	209, // 293: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 294: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	133, // 295: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	296, // [296:296] is the sub-list for method output_type
-	296, // [296:296] is the sub-list for method input_type
-	296, // [296:296] is the sub-list for extension type_name
-	296, // [296:296] is the sub-list for extension extendee
-	0,   // [0:296] is the sub-list for field type_name
+	91,  // 158: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 159: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	190, // 160: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 161: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 162: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 163: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 164: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 165: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 166: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 167: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 168: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 169: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 170: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 171: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 172: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 173: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	194, // 174: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 175: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 176: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	190, // 177: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 178: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 179: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 180: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 181: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 182: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 183: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 184: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 185: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 186: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 187: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	195, // 188: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 189: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 190: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 191: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 192: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 193: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 194: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 195: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	189, // 196: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 197: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 198: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 199: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 200: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 201: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 202: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 203: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 204: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 205: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 206: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 207: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 208: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 209: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 210: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 211: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 212: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 213: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 214: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 215: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 216: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 217: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 218: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 219: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 220: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 221: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 222: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 223: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 224: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 225: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 226: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 227: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 228: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 229: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 230: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 231: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 232: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	190, // 233: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 234: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 235: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	196, // 236: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 237: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 238: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 239: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 240: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 241: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	197, // 242: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 243: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 244: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 245: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 246: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 247: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 248: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 249: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 250: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 251: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 252: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 253: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 254: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 255: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 256: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 257: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 258: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 259: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 260: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 261: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 262: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 263: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 264: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 265: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 266: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 267: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 268: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 269: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 270: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	198, // 271: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	199, // 272: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	200, // 273: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	201, // 274: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	202, // 275: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	203, // 276: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 277: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 278: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 279: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 280: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 281: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 282: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 283: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 284: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	204, // 285: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	205, // 286: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	206, // 287: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	207, // 288: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	208, // 289: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	209, // 290: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	210, // 291: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 292: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 293: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 294: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	211, // 295: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 296: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 297: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	298, // [298:298] is the sub-list for method output_type
+	298, // [298:298] is the sub-list for method input_type
+	298, // [298:298] is the sub-list for extension type_name
+	298, // [298:298] is the sub-list for extension extendee
+	0,   // [0:298] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20111,16 +20323,16 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_board_proto_msgTypes[59].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[62].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[65].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[75].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[82].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[76].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[83].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[85].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[84].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[86].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[88].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[94].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[103].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[126].OneofWrappers = []any{}
-	file_fsm_pb_board_proto_msgTypes[138].OneofWrappers = []any{
+	file_fsm_pb_board_proto_msgTypes[87].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[89].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[95].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[104].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[128].OneofWrappers = []any{}
+	file_fsm_pb_board_proto_msgTypes[140].OneofWrappers = []any{
 		(*SnapshotRecord_Head)(nil),
 		(*SnapshotRecord_Entry)(nil),
 		(*SnapshotRecord_Lease)(nil),
@@ -20177,7 +20389,7 @@ func file_fsm_pb_board_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_board_proto_rawDesc), len(file_fsm_pb_board_proto_rawDesc)),
 			NumEnums:      17,
-			NumMessages:   143,
+			NumMessages:   145,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

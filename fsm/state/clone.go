@@ -41,6 +41,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.Awaiting, to.Unmatched, to.NeedsPos, to.TimeLimitMs = l.Awaiting, l.Unmatched, l.NeedsPos, l.TimeLimitMs
 	to.Retried, to.Poster, to.LockFor = l.Retried, l.Poster, l.LockFor
 	to.LostNeed, to.ExpectedBy, to.ReplacedListBytes, to.HasAttachments = l.LostNeed, l.ExpectedBy, l.ReplacedListBytes, l.HasAttachments
+	to.Rounds = l.Rounds
 	to.Lineage = l.Lineage
 	to.RepeatedStep, to.StoredAfterRepeat = l.RepeatedStep, l.StoredAfterRepeat
 	return to
@@ -89,5 +90,5 @@ func CloneEnded(e *boardpb.Ended) *boardpb.Ended {
 func ClonePrevious(p *boardpb.Previous) *boardpb.Previous {
 	return &boardpb.Previous{Owner: p.Owner, Loop: p.Loop, Generation: p.Generation, EndedBy: p.EndedBy, Reason: p.Reason,
 		PartialRefs: p.PartialRefs, EndedTMs: p.EndedTMs, EndedWallMs: p.EndedWallMs, PartialOmitted: p.PartialOmitted,
-		InputRef: p.InputRef, OutdatedRefs: p.OutdatedRefs, Stopped: p.Stopped, BlamesItem: p.BlamesItem}
+		InputRef: p.InputRef, OutdatedRefs: p.OutdatedRefs, Stopped: p.Stopped, BlamesItem: p.BlamesItem, Refunded: p.Refunded, DroppedAfter: p.DroppedAfter}
 }

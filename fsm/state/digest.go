@@ -96,6 +96,8 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	}
 	e.writeReplacedInputs(v)
 	e.writeLineage(v)
+	e.writeAttemptCounting(v)
+	e.writeRounds(v.Rounds)
 	e.writeRepeatedStep(v)
 }
 

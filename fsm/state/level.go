@@ -181,6 +181,10 @@ var firstLevel5Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 // constant: the same for feature level 6.
 var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
+	"BoardSettings": 26,
+	"Previous":      14,
+	"Stall":         9,
+	"Trigger":       16,
 	"AttemptCounts": 3,
 	"AttemptLog":    28,
 	"Fail":          6,

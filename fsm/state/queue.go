@@ -133,7 +133,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 	case !l.Posted:
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
-		l.LostNeed, l.ExpectedBy, l.HasAttachments, l.Lineage = 0, nil, false, nil
+		l.LostNeed, l.ExpectedBy, l.HasAttachments, l.Lineage, l.Rounds = 0, nil, false, nil, nil
 		x.noteRemoval(old)
 		x.noteLost(old)
 		x.endRunsOf(old)

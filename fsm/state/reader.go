@@ -167,6 +167,8 @@ func (r *reader) lease(l *boardpb.Lease) {
 	}
 	r.replacedInputs(l)
 	r.lineage(l)
+	r.attemptCounting(l)
+	l.Rounds = r.rounds()
 	r.repeatedStep(l)
 }
 

@@ -66,7 +66,8 @@ func (p *packed) readDone(l *boardpb.Lease, room *attemptRoom) beforeDone {
 func repeatsLease(p *boardpb.Previous, l *boardpb.Lease) bool {
 	return p.Owner == l.Owner && p.Loop == l.Loop && p.Generation == l.Generation && p.EndedBy == l.EndedBy &&
 		p.EndedTMs == l.EndedTMs && p.EndedWallMs == l.EndedWallMs && p.Reason == "" && len(p.PartialRefs) == 0 && p.PartialOmitted == 0 &&
-		p.InputRef == "" && len(p.OutdatedRefs) == 0 && !p.Stopped && !p.BlamesItem
+		p.InputRef == "" && len(p.OutdatedRefs) == 0 && !p.Stopped && !p.BlamesItem &&
+		!p.Refunded && p.DroppedAfter == 0
 }
 
 // undoCompletion turns a done state into the held one, and undoClaim turns that into the ready one.

@@ -140,6 +140,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 			(!l.Cancelled || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED), "the steering of %q is not valid", key)
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
 		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
+		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}
 	s.bytes += leaseOverhead + lockKeyBytes(key) + pastOverhead*uint64(len(rec.past.versions))
