@@ -87,6 +87,15 @@ func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) 
 	}
 }
 
+// RetryingKeys is TriedItems without the parked items. It decodes no record.
+func (b *Board) RetryingKeys(from string, each func(key string) bool) {
+	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
+		tried.Ascend(from, func(key string, l *packed) bool {
+			return l.status() == boardpb.ItemStatus_ITEM_STATUS_PARKED || each(key)
+		})
+	}
+}
+
 // CountStatuses counts the items under a prefix whose keys pass a test. It decodes no record, so it leaves Assigned out.
 func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boardpb.NamespaceCounts {
 	c := new(boardpb.NamespaceCounts)

@@ -617,6 +617,176 @@ func (x *ProcessRow) GetFailingGroups() []string {
 	return nil
 }
 
+// RetryWaits lists the failed items that are retried for a time, or that wait out a ride-out.
+type RetryWaits struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Groups        []*RetryWait           `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`      // at most 10, the largest first
+	Unlisted      uint64                 `protobuf:"varint,2,opt,name=unlisted,proto3" json:"unlisted,omitempty"` // items of further groups, and tried items beyond the 2,000 that one read looks at
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryWaits) Reset() {
+	*x = RetryWaits{}
+	mi := &file_transport_pb_attempts_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryWaits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryWaits) ProtoMessage() {}
+
+func (x *RetryWaits) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_attempts_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryWaits.ProtoReflect.Descriptor instead.
+func (*RetryWaits) Descriptor() ([]byte, []int) {
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RetryWaits) GetGroups() []*RetryWait {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *RetryWaits) GetUnlisted() uint64 {
+	if x != nil {
+		return x.Unlisted
+	}
+	return 0
+}
+
+// RetryWait is the items of a namespace that have failed for the same reason and wait in the same way.
+type RetryWait struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	RidesOut       bool                   `protobuf:"varint,1,opt,name=rides_out,json=ridesOut,proto3" json:"rides_out,omitempty"` // their last attempts wait out a ride-out; otherwise they are under retry_for_ms
+	Pattern        string                 `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`                    // covers all of them; the key if there is only one
+	Failure        string                 `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`                    // the id of their FailureGroup
+	Items          uint64                 `protobuf:"varint,4,opt,name=items,proto3" json:"items,omitempty"`
+	Pausing        uint64                 `protobuf:"varint,5,opt,name=pausing,proto3" json:"pausing,omitempty"`                                       // those that are between two retries; the others run or are in the queue
+	NeedSecondSlot uint64                 `protobuf:"varint,6,opt,name=need_second_slot,json=needSecondSlot,proto3" json:"need_second_slot,omitempty"` // those whose last try waits for another slot
+	NextInMs       int64                  `protobuf:"varint,7,opt,name=next_in_ms,json=nextInMs,proto3" json:"next_in_ms,omitempty"`                   // until the first of these pauses ends
+	EndsInMs       int64                  `protobuf:"varint,8,opt,name=ends_in_ms,json=endsInMs,proto3" json:"ends_in_ms,omitempty"`                   // until the ride-out has ended for all, or until the first item has used up its pauses
+	LastErrorKey   string                 `protobuf:"bytes,9,opt,name=last_error_key,json=lastErrorKey,proto3" json:"last_error_key,omitempty"`
+	LastError      string                 `protobuf:"bytes,10,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"` // stored by another: show it fenced
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RetryWait) Reset() {
+	*x = RetryWait{}
+	mi := &file_transport_pb_attempts_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryWait) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryWait) ProtoMessage() {}
+
+func (x *RetryWait) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_attempts_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryWait.ProtoReflect.Descriptor instead.
+func (*RetryWait) Descriptor() ([]byte, []int) {
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *RetryWait) GetRidesOut() bool {
+	if x != nil {
+		return x.RidesOut
+	}
+	return false
+}
+
+func (x *RetryWait) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *RetryWait) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+func (x *RetryWait) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *RetryWait) GetPausing() uint64 {
+	if x != nil {
+		return x.Pausing
+	}
+	return 0
+}
+
+func (x *RetryWait) GetNeedSecondSlot() uint64 {
+	if x != nil {
+		return x.NeedSecondSlot
+	}
+	return 0
+}
+
+func (x *RetryWait) GetNextInMs() int64 {
+	if x != nil {
+		return x.NextInMs
+	}
+	return 0
+}
+
+func (x *RetryWait) GetEndsInMs() int64 {
+	if x != nil {
+		return x.EndsInMs
+	}
+	return 0
+}
+
+func (x *RetryWait) GetLastErrorKey() string {
+	if x != nil {
+		return x.LastErrorKey
+	}
+	return ""
+}
+
+func (x *RetryWait) GetLastError() string {
+	if x != nil {
+		return x.LastError
+	}
+	return ""
+}
+
 // RunsQuery groups the items of a pattern by the first two segments of their keys, if they have more.
 type RunsQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -629,7 +799,7 @@ type RunsQuery struct {
 
 func (x *RunsQuery) Reset() {
 	*x = RunsQuery{}
-	mi := &file_transport_pb_attempts_proto_msgTypes[5]
+	mi := &file_transport_pb_attempts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -641,7 +811,7 @@ func (x *RunsQuery) String() string {
 func (*RunsQuery) ProtoMessage() {}
 
 func (x *RunsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_attempts_proto_msgTypes[5]
+	mi := &file_transport_pb_attempts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -654,7 +824,7 @@ func (x *RunsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsQuery.ProtoReflect.Descriptor instead.
 func (*RunsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{5}
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RunsQuery) GetPattern() string {
@@ -688,7 +858,7 @@ type RunsAnswer struct {
 
 func (x *RunsAnswer) Reset() {
 	*x = RunsAnswer{}
-	mi := &file_transport_pb_attempts_proto_msgTypes[6]
+	mi := &file_transport_pb_attempts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -700,7 +870,7 @@ func (x *RunsAnswer) String() string {
 func (*RunsAnswer) ProtoMessage() {}
 
 func (x *RunsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_attempts_proto_msgTypes[6]
+	mi := &file_transport_pb_attempts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -713,7 +883,7 @@ func (x *RunsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAnswer.ProtoReflect.Descriptor instead.
 func (*RunsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{6}
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RunsAnswer) GetRuns() []*RunRow {
@@ -743,7 +913,7 @@ type RunRow struct {
 
 func (x *RunRow) Reset() {
 	*x = RunRow{}
-	mi := &file_transport_pb_attempts_proto_msgTypes[7]
+	mi := &file_transport_pb_attempts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -755,7 +925,7 @@ func (x *RunRow) String() string {
 func (*RunRow) ProtoMessage() {}
 
 func (x *RunRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_attempts_proto_msgTypes[7]
+	mi := &file_transport_pb_attempts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -768,7 +938,7 @@ func (x *RunRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunRow.ProtoReflect.Descriptor instead.
 func (*RunRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{7}
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RunRow) GetCounts() *pb.NamespaceCounts {
@@ -822,7 +992,7 @@ type StepsQuery struct {
 
 func (x *StepsQuery) Reset() {
 	*x = StepsQuery{}
-	mi := &file_transport_pb_attempts_proto_msgTypes[8]
+	mi := &file_transport_pb_attempts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -834,7 +1004,7 @@ func (x *StepsQuery) String() string {
 func (*StepsQuery) ProtoMessage() {}
 
 func (x *StepsQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_attempts_proto_msgTypes[8]
+	mi := &file_transport_pb_attempts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -847,7 +1017,7 @@ func (x *StepsQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepsQuery.ProtoReflect.Descriptor instead.
 func (*StepsQuery) Descriptor() ([]byte, []int) {
-	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{8}
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *StepsQuery) GetKey() string {
@@ -909,7 +1079,7 @@ type StepsAnswer struct {
 
 func (x *StepsAnswer) Reset() {
 	*x = StepsAnswer{}
-	mi := &file_transport_pb_attempts_proto_msgTypes[9]
+	mi := &file_transport_pb_attempts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +1091,7 @@ func (x *StepsAnswer) String() string {
 func (*StepsAnswer) ProtoMessage() {}
 
 func (x *StepsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_attempts_proto_msgTypes[9]
+	mi := &file_transport_pb_attempts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +1104,7 @@ func (x *StepsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepsAnswer.ProtoReflect.Descriptor instead.
 func (*StepsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{9}
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StepsAnswer) GetSteps() []*StepRow {
@@ -961,7 +1131,7 @@ type StepRow struct {
 
 func (x *StepRow) Reset() {
 	*x = StepRow{}
-	mi := &file_transport_pb_attempts_proto_msgTypes[10]
+	mi := &file_transport_pb_attempts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -973,7 +1143,7 @@ func (x *StepRow) String() string {
 func (*StepRow) ProtoMessage() {}
 
 func (x *StepRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_attempts_proto_msgTypes[10]
+	mi := &file_transport_pb_attempts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -986,7 +1156,7 @@ func (x *StepRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRow.ProtoReflect.Descriptor instead.
 func (*StepRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{10}
+	return file_transport_pb_attempts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *StepRow) GetStep() *pb.JobStep {
@@ -1083,7 +1253,26 @@ const file_transport_pb_attempts_proto_rawDesc = "" +
 	"\frides_out_ms\x18\n" +
 	" \x01(\x03R\n" +
 	"ridesOutMs\x12%\n" +
-	"\x0efailing_groups\x18\v \x03(\tR\rfailingGroups\"Q\n" +
+	"\x0efailing_groups\x18\v \x03(\tR\rfailingGroups\"Y\n" +
+	"\n" +
+	"RetryWaits\x12/\n" +
+	"\x06groups\x18\x01 \x03(\v2\x17.raftboard.v1.RetryWaitR\x06groups\x12\x1a\n" +
+	"\bunlisted\x18\x02 \x01(\x04R\bunlisted\"\xb7\x02\n" +
+	"\tRetryWait\x12\x1b\n" +
+	"\trides_out\x18\x01 \x01(\bR\bridesOut\x12\x18\n" +
+	"\apattern\x18\x02 \x01(\tR\apattern\x12\x18\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\x12\x14\n" +
+	"\x05items\x18\x04 \x01(\x04R\x05items\x12\x18\n" +
+	"\apausing\x18\x05 \x01(\x04R\apausing\x12(\n" +
+	"\x10need_second_slot\x18\x06 \x01(\x04R\x0eneedSecondSlot\x12\x1c\n" +
+	"\n" +
+	"next_in_ms\x18\a \x01(\x03R\bnextInMs\x12\x1c\n" +
+	"\n" +
+	"ends_in_ms\x18\b \x01(\x03R\bendsInMs\x12$\n" +
+	"\x0elast_error_key\x18\t \x01(\tR\flastErrorKey\x12\x1d\n" +
+	"\n" +
+	"last_error\x18\n" +
+	" \x01(\tR\tlastError\"Q\n" +
 	"\tRunsQuery\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
@@ -1128,45 +1317,48 @@ func file_transport_pb_attempts_proto_rawDescGZIP() []byte {
 	return file_transport_pb_attempts_proto_rawDescData
 }
 
-var file_transport_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_transport_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_transport_pb_attempts_proto_goTypes = []any{
 	(*LogsQuery)(nil),          // 0: raftboard.v1.LogsQuery
 	(*LogsAnswer)(nil),         // 1: raftboard.v1.LogsAnswer
 	(*LogPiece)(nil),           // 2: raftboard.v1.LogPiece
 	(*AttemptRow)(nil),         // 3: raftboard.v1.AttemptRow
 	(*ProcessRow)(nil),         // 4: raftboard.v1.ProcessRow
-	(*RunsQuery)(nil),          // 5: raftboard.v1.RunsQuery
-	(*RunsAnswer)(nil),         // 6: raftboard.v1.RunsAnswer
-	(*RunRow)(nil),             // 7: raftboard.v1.RunRow
-	(*StepsQuery)(nil),         // 8: raftboard.v1.StepsQuery
-	(*StepsAnswer)(nil),        // 9: raftboard.v1.StepsAnswer
-	(*StepRow)(nil),            // 10: raftboard.v1.StepRow
-	(pb.ItemStatus)(0),         // 11: raftboard.board.v1.ItemStatus
-	(*pb.Count)(nil),           // 12: raftboard.board.v1.Count
-	(*pb.Process)(nil),         // 13: raftboard.board.v1.Process
-	(pb.EndedBy)(0),            // 14: raftboard.board.v1.EndedBy
-	(*pb.NamespaceCounts)(nil), // 15: raftboard.board.v1.NamespaceCounts
-	(*pb.JobStep)(nil),         // 16: raftboard.board.v1.JobStep
+	(*RetryWaits)(nil),         // 5: raftboard.v1.RetryWaits
+	(*RetryWait)(nil),          // 6: raftboard.v1.RetryWait
+	(*RunsQuery)(nil),          // 7: raftboard.v1.RunsQuery
+	(*RunsAnswer)(nil),         // 8: raftboard.v1.RunsAnswer
+	(*RunRow)(nil),             // 9: raftboard.v1.RunRow
+	(*StepsQuery)(nil),         // 10: raftboard.v1.StepsQuery
+	(*StepsAnswer)(nil),        // 11: raftboard.v1.StepsAnswer
+	(*StepRow)(nil),            // 12: raftboard.v1.StepRow
+	(pb.ItemStatus)(0),         // 13: raftboard.board.v1.ItemStatus
+	(*pb.Count)(nil),           // 14: raftboard.board.v1.Count
+	(*pb.Process)(nil),         // 15: raftboard.board.v1.Process
+	(pb.EndedBy)(0),            // 16: raftboard.board.v1.EndedBy
+	(*pb.NamespaceCounts)(nil), // 17: raftboard.board.v1.NamespaceCounts
+	(*pb.JobStep)(nil),         // 18: raftboard.board.v1.JobStep
 }
 var file_transport_pb_attempts_proto_depIdxs = []int32{
-	11, // 0: raftboard.v1.LogsAnswer.status:type_name -> raftboard.board.v1.ItemStatus
+	13, // 0: raftboard.v1.LogsAnswer.status:type_name -> raftboard.board.v1.ItemStatus
 	3,  // 1: raftboard.v1.LogsAnswer.attempts:type_name -> raftboard.v1.AttemptRow
-	12, // 2: raftboard.v1.LogsAnswer.sums:type_name -> raftboard.board.v1.Count
+	14, // 2: raftboard.v1.LogsAnswer.sums:type_name -> raftboard.board.v1.Count
 	2,  // 3: raftboard.v1.LogsAnswer.pieces:type_name -> raftboard.v1.LogPiece
-	13, // 4: raftboard.v1.AttemptRow.process:type_name -> raftboard.board.v1.Process
-	14, // 5: raftboard.v1.AttemptRow.ended_by:type_name -> raftboard.board.v1.EndedBy
-	12, // 6: raftboard.v1.AttemptRow.counts:type_name -> raftboard.board.v1.Count
-	13, // 7: raftboard.v1.ProcessRow.process:type_name -> raftboard.board.v1.Process
-	7,  // 8: raftboard.v1.RunsAnswer.runs:type_name -> raftboard.v1.RunRow
-	15, // 9: raftboard.v1.RunRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	12, // 10: raftboard.v1.RunRow.sums:type_name -> raftboard.board.v1.Count
-	10, // 11: raftboard.v1.StepsAnswer.steps:type_name -> raftboard.v1.StepRow
-	16, // 12: raftboard.v1.StepRow.step:type_name -> raftboard.board.v1.JobStep
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	15, // 4: raftboard.v1.AttemptRow.process:type_name -> raftboard.board.v1.Process
+	16, // 5: raftboard.v1.AttemptRow.ended_by:type_name -> raftboard.board.v1.EndedBy
+	14, // 6: raftboard.v1.AttemptRow.counts:type_name -> raftboard.board.v1.Count
+	15, // 7: raftboard.v1.ProcessRow.process:type_name -> raftboard.board.v1.Process
+	6,  // 8: raftboard.v1.RetryWaits.groups:type_name -> raftboard.v1.RetryWait
+	9,  // 9: raftboard.v1.RunsAnswer.runs:type_name -> raftboard.v1.RunRow
+	17, // 10: raftboard.v1.RunRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	14, // 11: raftboard.v1.RunRow.sums:type_name -> raftboard.board.v1.Count
+	12, // 12: raftboard.v1.StepsAnswer.steps:type_name -> raftboard.v1.StepRow
+	18, // 13: raftboard.v1.StepRow.step:type_name -> raftboard.board.v1.JobStep
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_attempts_proto_init() }
@@ -1181,7 +1373,7 @@ func file_transport_pb_attempts_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_attempts_proto_rawDesc), len(file_transport_pb_attempts_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -3311,6 +3311,7 @@ type WorkersAnswer struct {
 	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
 	FromWallMs    int64                  `protobuf:"varint,3,opt,name=from_wall_ms,json=fromWallMs,proto3" json:"from_wall_ms,omitempty"` // the start of the window, or the later time from which the board has all events
 	NowWallMs     int64                  `protobuf:"varint,4,opt,name=now_wall_ms,json=nowWallMs,proto3" json:"now_wall_ms,omitempty"`
+	RetryWaits    *RetryWaits            `protobuf:"bytes,5,opt,name=retry_waits,json=retryWaits,proto3" json:"retry_waits,omitempty"` // absent if there are none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3371,6 +3372,13 @@ func (x *WorkersAnswer) GetNowWallMs() int64 {
 		return x.NowWallMs
 	}
 	return 0
+}
+
+func (x *WorkersAnswer) GetRetryWaits() *RetryWaits {
+	if x != nil {
+		return x.RetryWaits
+	}
+	return nil
 }
 
 type WorkerRow struct {
@@ -13522,13 +13530,15 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tGraphEdge\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\bR\x05after\"\x9a\x01\n" +
+	"\x05after\x18\x03 \x01(\bR\x05after\"\xd5\x01\n" +
 	"\rWorkersAnswer\x121\n" +
 	"\aworkers\x18\x01 \x03(\v2\x17.raftboard.v1.WorkerRowR\aworkers\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\x04R\x05total\x12 \n" +
 	"\ffrom_wall_ms\x18\x03 \x01(\x03R\n" +
 	"fromWallMs\x12\x1e\n" +
-	"\vnow_wall_ms\x18\x04 \x01(\x03R\tnowWallMs\"\x84\x03\n" +
+	"\vnow_wall_ms\x18\x04 \x01(\x03R\tnowWallMs\x129\n" +
+	"\vretry_waits\x18\x05 \x01(\v2\x18.raftboard.v1.RetryWaitsR\n" +
+	"retryWaits\"\x84\x03\n" +
 	"\tWorkerRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\x04R\x04held\x12\x18\n" +
@@ -14626,59 +14636,60 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*pb.Ended)(nil),             // 184: raftboard.board.v1.Ended
 	(*pb.Mark)(nil),              // 185: raftboard.board.v1.Mark
 	(pb.ItemStatus)(0),           // 186: raftboard.board.v1.ItemStatus
-	(*ProcessRow)(nil),           // 187: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 188: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 189: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 190: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 191: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 192: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 193: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 194: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 195: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 196: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 197: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 198: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 199: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 200: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 201: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 202: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 203: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 204: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 205: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 206: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 207: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 208: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 209: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 210: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 211: raftboard.v1.StepsAnswer
-	(*pb.Entry)(nil),             // 212: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 213: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 214: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 215: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 216: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 217: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 218: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 219: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 220: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 221: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 222: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 223: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 224: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 225: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 226: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 227: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 228: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 229: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 230: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 231: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 232: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 233: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 234: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 235: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 236: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 237: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 238: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 239: raftboard.board.v1.Actor
+	(*RetryWaits)(nil),           // 187: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 188: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 189: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 190: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 191: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 192: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 193: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 194: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 195: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 196: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 197: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 198: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 199: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 200: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 201: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 202: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 203: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 204: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 205: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 206: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 207: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 208: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 209: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 210: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 211: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 212: raftboard.v1.StepsAnswer
+	(*pb.Entry)(nil),             // 213: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 214: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 215: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 216: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 217: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 218: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 219: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 220: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 221: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 222: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 223: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 224: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 225: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 226: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 227: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 228: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 229: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 230: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 231: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 232: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 233: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 234: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 235: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 236: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 237: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 238: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 239: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 240: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	156, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -14760,258 +14771,259 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	186, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
 	183, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	36,  // 78: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	29,  // 79: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	187, // 80: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	38,  // 81: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	40,  // 82: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	188, // 83: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	189, // 84: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	157, // 85: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 86: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	184, // 87: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	61,  // 88: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	62,  // 89: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	64,  // 90: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	65,  // 91: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	66,  // 92: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	73,  // 93: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	74,  // 94: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	75,  // 95: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	81,  // 96: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	96,  // 97: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	83,  // 98: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	85,  // 99: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	84,  // 100: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	92,  // 101: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	93,  // 102: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	80,  // 103: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	68,  // 104: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	70,  // 105: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 106: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	87,  // 107: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	90,  // 108: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	88,  // 109: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	89,  // 110: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	91,  // 111: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	58,  // 112: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	190, // 113: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	191, // 114: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	192, // 115: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	193, // 116: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	194, // 117: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	195, // 118: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	196, // 119: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	197, // 120: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	198, // 121: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	199, // 122: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	42,  // 123: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	200, // 124: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 125: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 126: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 127: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 128: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 129: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	37,  // 130: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	39,  // 131: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	201, // 132: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	202, // 133: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	203, // 134: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	204, // 135: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	205, // 136: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	206, // 137: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	207, // 138: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	208, // 139: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	209, // 140: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	210, // 141: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	211, // 142: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	212, // 143: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	213, // 144: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	214, // 145: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	185, // 146: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	215, // 147: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	212, // 148: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	185, // 149: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	63,  // 150: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	212, // 151: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	213, // 152: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	185, // 153: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	67,  // 154: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	213, // 155: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	186, // 156: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	216, // 157: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	217, // 158: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	183, // 159: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	213, // 160: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 161: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	218, // 162: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 163: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 164: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	71,  // 165: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	185, // 166: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	185, // 167: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	186, // 168: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	217, // 169: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	219, // 170: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	219, // 171: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	220, // 172: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	218, // 173: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	221, // 174: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	222, // 175: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	183, // 176: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	223, // 177: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	76,  // 178: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	224, // 179: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	183, // 180: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	221, // 181: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	225, // 182: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	78,  // 183: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	77,  // 184: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	226, // 185: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	214, // 186: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	227, // 187: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 188: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	212, // 189: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	212, // 190: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	185, // 191: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	185, // 192: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	79,  // 193: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	82,  // 194: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	228, // 195: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	185, // 196: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	212, // 197: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	185, // 198: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	86,  // 199: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	95,  // 200: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	212, // 201: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	229, // 202: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	230, // 203: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	231, // 204: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	232, // 205: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	87,  // 206: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	233, // 207: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	95,  // 208: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	94,  // 209: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	216, // 210: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	218, // 211: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	217, // 212: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	226, // 213: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	234, // 214: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	235, // 215: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	213, // 216: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 217: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 218: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	98,  // 219: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	97,  // 220: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 221: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 222: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	100, // 223: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	99,  // 224: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	138, // 225: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 226: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	181, // 227: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	105, // 228: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	212, // 229: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	106, // 230: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	107, // 231: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	109, // 232: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	157, // 233: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	185, // 234: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	138, // 235: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	101, // 236: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	102, // 237: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	108, // 238: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	221, // 239: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	212, // 240: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	185, // 241: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	112, // 242: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	113, // 243: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	114, // 244: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	236, // 245: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	228, // 246: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	118, // 247: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 248: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	82,  // 249: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	117, // 250: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 251: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	120, // 252: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	119, // 253: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	237, // 254: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	118, // 255: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 256: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	117, // 257: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 258: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	238, // 259: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	239, // 260: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	238, // 261: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 262: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	238, // 263: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 264: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	238, // 265: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	139, // 266: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	238, // 267: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	238, // 268: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 269: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	238, // 270: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	156, // 271: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	146, // 272: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	157, // 273: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 274: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	147, // 275: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	157, // 276: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	118, // 277: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	97,  // 278: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 279: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 280: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	101, // 281: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	103, // 282: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	110, // 283: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	115, // 284: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	121, // 285: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	123, // 286: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	125, // 287: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	127, // 288: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	129, // 289: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	131, // 290: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	133, // 291: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	135, // 292: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	137, // 293: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	140, // 294: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	142, // 295: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	144, // 296: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	146, // 297: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	148, // 298: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	150, // 299: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	154, // 300: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	152, // 301: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	99,  // 302: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 303: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 304: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	102, // 305: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	104, // 306: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	111, // 307: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	116, // 308: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	122, // 309: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	124, // 310: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	126, // 311: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	128, // 312: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	130, // 313: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	132, // 314: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	134, // 315: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	136, // 316: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	138, // 317: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	141, // 318: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	143, // 319: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	145, // 320: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	147, // 321: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	149, // 322: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	151, // 323: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	155, // 324: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	153, // 325: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	302, // [302:326] is the sub-list for method output_type
-	278, // [278:302] is the sub-list for method input_type
-	278, // [278:278] is the sub-list for extension type_name
-	278, // [278:278] is the sub-list for extension extendee
-	0,   // [0:278] is the sub-list for field type_name
+	187, // 79: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	29,  // 80: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	188, // 81: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	38,  // 82: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	40,  // 83: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	189, // 84: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	190, // 85: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	157, // 86: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 87: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	184, // 88: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	61,  // 89: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	62,  // 90: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	64,  // 91: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	65,  // 92: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	66,  // 93: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	73,  // 94: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	74,  // 95: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	75,  // 96: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	81,  // 97: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	96,  // 98: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	83,  // 99: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	85,  // 100: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	84,  // 101: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	92,  // 102: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	93,  // 103: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	80,  // 104: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	68,  // 105: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	70,  // 106: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 107: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	87,  // 108: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	90,  // 109: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	88,  // 110: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	89,  // 111: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	91,  // 112: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	58,  // 113: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	191, // 114: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	192, // 115: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	193, // 116: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	194, // 117: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	195, // 118: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	196, // 119: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	197, // 120: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	198, // 121: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	199, // 122: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	200, // 123: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	42,  // 124: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	201, // 125: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 126: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 127: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 128: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 129: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 130: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	37,  // 131: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	39,  // 132: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	202, // 133: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	203, // 134: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	204, // 135: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	205, // 136: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	206, // 137: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	207, // 138: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	208, // 139: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	209, // 140: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	210, // 141: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	211, // 142: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	212, // 143: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	213, // 144: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	214, // 145: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	215, // 146: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	185, // 147: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	216, // 148: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	213, // 149: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	185, // 150: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	63,  // 151: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	213, // 152: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	214, // 153: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	185, // 154: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	67,  // 155: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	214, // 156: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	186, // 157: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	217, // 158: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	218, // 159: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	183, // 160: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	214, // 161: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 162: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	219, // 163: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	69,  // 164: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	72,  // 165: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	71,  // 166: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	185, // 167: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	185, // 168: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	186, // 169: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	218, // 170: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	220, // 171: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	220, // 172: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	221, // 173: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	219, // 174: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	222, // 175: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	223, // 176: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	183, // 177: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	224, // 178: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	76,  // 179: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	225, // 180: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	183, // 181: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	222, // 182: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	226, // 183: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	78,  // 184: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	77,  // 185: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	227, // 186: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	215, // 187: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	228, // 188: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 189: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	213, // 190: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	213, // 191: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	185, // 192: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	185, // 193: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	79,  // 194: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	82,  // 195: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	229, // 196: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	185, // 197: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	213, // 198: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	185, // 199: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	86,  // 200: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	95,  // 201: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	213, // 202: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	230, // 203: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	231, // 204: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	232, // 205: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	233, // 206: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	87,  // 207: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	234, // 208: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	95,  // 209: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	94,  // 210: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	217, // 211: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	219, // 212: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	218, // 213: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	227, // 214: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	235, // 215: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	236, // 216: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	214, // 217: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 218: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 219: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	98,  // 220: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	97,  // 221: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 222: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 223: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	100, // 224: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	99,  // 225: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	138, // 226: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 227: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	181, // 228: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	105, // 229: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	213, // 230: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	106, // 231: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	107, // 232: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	109, // 233: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	157, // 234: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	185, // 235: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	138, // 236: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	101, // 237: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	102, // 238: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	108, // 239: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	222, // 240: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	213, // 241: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	185, // 242: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	112, // 243: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	113, // 244: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	114, // 245: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	237, // 246: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	229, // 247: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	118, // 248: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 249: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	82,  // 250: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	117, // 251: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 252: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	120, // 253: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	119, // 254: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	238, // 255: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	118, // 256: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 257: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	117, // 258: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 259: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	239, // 260: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	240, // 261: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	239, // 262: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 263: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	239, // 264: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 265: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	239, // 266: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	139, // 267: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	239, // 268: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	239, // 269: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	139, // 270: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	239, // 271: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	156, // 272: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	146, // 273: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	157, // 274: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 275: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	147, // 276: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	157, // 277: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	118, // 278: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	97,  // 279: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 280: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 281: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	101, // 282: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	103, // 283: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	110, // 284: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	115, // 285: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	121, // 286: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	123, // 287: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	125, // 288: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	127, // 289: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	129, // 290: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	131, // 291: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	133, // 292: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	135, // 293: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	137, // 294: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	140, // 295: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	142, // 296: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	144, // 297: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	146, // 298: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	148, // 299: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	150, // 300: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	154, // 301: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	152, // 302: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	99,  // 303: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 304: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 305: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	102, // 306: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	104, // 307: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	111, // 308: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	116, // 309: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	122, // 310: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	124, // 311: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	126, // 312: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	128, // 313: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	130, // 314: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	132, // 315: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	134, // 316: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	136, // 317: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	138, // 318: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	141, // 319: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	143, // 320: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	145, // 321: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	147, // 322: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	149, // 323: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	151, // 324: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	155, // 325: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	153, // 326: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	303, // [303:327] is the sub-list for method output_type
+	279, // [279:303] is the sub-list for method input_type
+	279, // [279:279] is the sub-list for extension type_name
+	279, // [279:279] is the sub-list for extension extendee
+	0,   // [0:279] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }

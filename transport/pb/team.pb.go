@@ -838,6 +838,7 @@ type WhoAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          []*WhoRow              `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"` // by name; if there are too many, those that were seen last
 	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
+	RetryWaits    *RetryWaits            `protobuf:"bytes,3,opt,name=retry_waits,json=retryWaits,proto3" json:"retry_waits,omitempty"` // absent if there are none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -884,6 +885,13 @@ func (x *WhoAnswer) GetTotal() uint64 {
 		return x.Total
 	}
 	return 0
+}
+
+func (x *WhoAnswer) GetRetryWaits() *RetryWaits {
+	if x != nil {
+		return x.RetryWaits
+	}
+	return nil
 }
 
 type WhoRow struct {
@@ -1120,10 +1128,12 @@ const file_transport_pb_team_proto_rawDesc = "" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x126\n" +
 	"\awaiting\x18\x03 \x03(\v2\x1c.raftboard.board.v1.PathLockR\awaiting\" \n" +
 	"\bWhoQuery\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\rR\x05limit\"K\n" +
+	"\x05limit\x18\x01 \x01(\rR\x05limit\"\x86\x01\n" +
 	"\tWhoAnswer\x12(\n" +
 	"\x04rows\x18\x01 \x03(\v2\x14.raftboard.v1.WhoRowR\x04rows\x12\x14\n" +
-	"\x05total\x18\x02 \x01(\x04R\x05total\"\xb6\x03\n" +
+	"\x05total\x18\x02 \x01(\x04R\x05total\x129\n" +
+	"\vretry_waits\x18\x03 \x01(\v2\x18.raftboard.v1.RetryWaitsR\n" +
+	"retryWaits\"\xb6\x03\n" +
 	"\x06WhoRow\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x14\n" +
@@ -1171,8 +1181,9 @@ var file_transport_pb_team_proto_goTypes = []any{
 	(*ProjectRow)(nil),        // 13: raftboard.v1.ProjectRow
 	(*pb.Ended)(nil),          // 14: raftboard.board.v1.Ended
 	(*pb.PathLock)(nil),       // 15: raftboard.board.v1.PathLock
-	(*ProcessRow)(nil),        // 16: raftboard.v1.ProcessRow
-	(*AttemptRow)(nil),        // 17: raftboard.v1.AttemptRow
+	(*RetryWaits)(nil),        // 16: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),        // 17: raftboard.v1.ProcessRow
+	(*AttemptRow)(nil),        // 18: raftboard.v1.AttemptRow
 }
 var file_transport_pb_team_proto_depIdxs = []int32{
 	12, // 0: raftboard.v1.InboxQuery.job:type_name -> raftboard.board.v1.AttemptRef
@@ -1187,13 +1198,14 @@ var file_transport_pb_team_proto_depIdxs = []int32{
 	15, // 9: raftboard.v1.LocksAnswer.locks:type_name -> raftboard.board.v1.PathLock
 	15, // 10: raftboard.v1.LocksAnswer.waiting:type_name -> raftboard.board.v1.PathLock
 	11, // 11: raftboard.v1.WhoAnswer.rows:type_name -> raftboard.v1.WhoRow
-	16, // 12: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
-	17, // 13: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	16, // 12: raftboard.v1.WhoAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	17, // 13: raftboard.v1.WhoRow.processes:type_name -> raftboard.v1.ProcessRow
+	18, // 14: raftboard.v1.WhoRow.running:type_name -> raftboard.v1.AttemptRow
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_team_proto_init() }

@@ -75,6 +75,7 @@ var Actions = map[string]Action{
 	"retry-cancelled":   {"retry", "$1 --status cancelled", onBoard, `POST /items/retry with {"key":$1,"status":"cancelled"}`},
 	"retry-dependents":  {"retry", "$1 --dependents", onBoard, `POST /items/retry with {"key":$1,"dependents":true}`},
 	"retry-done":        {"retry", "$1 --status done", onBoard, `POST /items/retry with {"key":$1,"status":"done"}`},
+	"retry-pausing":     {"retry", "$1 --status delayed --failure $2", onBoard, `POST /items/retry with {"pattern":$1,"status":"delayed","failure":$2}`},
 	"edit":              {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
 	"edit-needs":        {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":KEYS}`},
 	"unassign":          {"edit", "$1 --for=", onBoard, `POST /items/edit with {"key":$1,"for":""}`},
