@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/testing/planted"
 )
 
@@ -137,6 +138,8 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	}
 	if lostBetweenJobs(x, l, cause) {
 		l = refunded(x, l)
+	} else if crash := crashOf(x, l, cause); crash != "" {
+		l, reason = withCrash(x, l), crash
 	}
 	noteEnding(x, l, to, cause)
 	next := x.CloneLease(l)
@@ -187,8 +190,11 @@ func exhausted(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
 	switch cause {
 	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_FAILED,
 		boardpb.EndedBy_ENDED_BY_RELEASED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
-		space := x.Space(l.Key)
-		return atClaimLimit(l) || space != nil && space.MaxAttempts > 0 && l.Attempts-min(l.EarlierAttempts, l.Attempts) >= space.MaxAttempts
+		ofNamespace := uint32(0)
+		if space := x.Space(l.Key); space != nil {
+			ofNamespace = space.MaxAttempts
+		}
+		return leaseinfo.AttemptsLeft(l, l.MaxAttempts, ofNamespace) == 0
 	}
 	return false
 }

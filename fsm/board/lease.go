@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/retryfor"
 )
 
 // constant: the operations on a lease that exists.
@@ -34,11 +35,14 @@ var (
 		usesLevel2: func(o *boardpb.Complete) bool { return o.GetNext() != nil }, recall: recallComplete, usesLevel4: attaches[*boardpb.Complete],
 		usesLevel3: func(o *boardpb.Complete) bool { return limitsAttempt(o.GetNext()) }, usesLevel5: attachesProgram[*boardpb.Complete]})
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
+		usesLevel6: failUsesLevel6,
 		check: func(o *boardpb.Fail) *boardpb.Result {
-			return firstBad(checkRetryAfter(o.RetryAfterMs), checkKey(o.Key), checkText("reason", o.Reason, state.MaxText))
+			return firstBad(checkRetryAfter(o.RetryAfterMs), checkKey(o.Key), checkText("reason", o.Reason, state.MaxText), checkFailureKind(o.Kind))
 		},
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
-			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+			if k.Field == fieldRetryFor {
+				r.RetryAfterMs = int64(k.Got)
+			} else if k.Outcome == boardpb.Outcome_OUTCOME_OK {
 				r.RetryAfterMs = x.Command().GetFail().RetryAfterMs
 			}
 		}})
@@ -413,18 +417,13 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	to := free
-	if o.Park && !x.Key(o.Key).Deleted() {
-		to = parked
+	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0
+	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
+	r.RetryAfterMs = failLease(x, l, boardpb.EndedBy_ENDED_BY_FAILED, o)
+	if retriesForATime { // a remembered answer keeps these two
+		r.Field, r.Got = fieldRetryFor, uint64(r.RetryAfterMs)
 	}
-	l = endLease(x, l, to, boardpb.EndedBy_ENDED_BY_FAILED, o.Reason)
-	if o.RetryAfterMs > 0 && l.State == free {
-		next := x.CloneLease(l)
-		next.FreeTMs = x.T() + o.RetryAfterMs
-		x.PutLease(next)
-	}
-	emitEnd(x, boardpb.Kind_KIND_FAIL, l, l.Previous[0])
-	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, RetryAfterMs: o.RetryAfterMs}
+	return r
 }
 
 // ForceRelease fences a holder out: the generation rises and the key is free (SPEC LS-9).

@@ -18,6 +18,9 @@ func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
 	}
 	c := x.Command()
 	l.MaxAttempts = max(c.GetClaimNext().GetMaxAttempts(), c.GetComplete().GetNext().GetMaxAttempts())
+	if takesNext := c.GetClaimNext() != nil || c.GetComplete() != nil; takesNext && l.MaxAttempts == 0 {
+		l.MaxAttempts = attempts.ClaimLimit(x.Loop(l.Loop), 0)
+	}
 	l.TimeLimitMs = max(c.GetClaimNext().GetTimeLimitMs(), c.GetComplete().GetNext().GetTimeLimitMs())
 	switch {
 	case reopened || l.EarlierAttempts >= l.Attempts: // the count starts again when an item is deleted
@@ -63,8 +66,7 @@ func endIfOverdue(x *state.Txn, l *boardpb.Lease) bool {
 	if isUnconfirmed(l) {
 		l = refunded(x, l) // nobody has tried the item
 	}
-	l = endLease(x, l, free, boardpb.EndedBy_ENDED_BY_TIME_LIMIT, reason)
-	emitEnd(x, boardpb.Kind_KIND_FAIL, l, l.Previous[0])
+	failLease(x, l, boardpb.EndedBy_ENDED_BY_TIME_LIMIT, &boardpb.Fail{Reason: reason})
 	return true
 }
 
@@ -120,11 +122,6 @@ func attemptSinceReopening(l *boardpb.Lease) uint32 {
 		return 0
 	}
 	return l.Attempts - l.EarlierAttempts
-}
-
-// atClaimLimit tells whether a held lease is the last attempt that its claim allows.
-func atClaimLimit(l *boardpb.Lease) bool {
-	return l.MaxAttempts > 0 && l.Attempts-min(l.EarlierAttempts, l.Attempts) >= l.MaxAttempts
 }
 
 // isUnconfirmed tells that a lease was granted to a waiting claim whose caller has not answered since.

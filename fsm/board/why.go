@@ -131,6 +131,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
+	rows = append(rows, whyRetries(l)...)
 	rows = append(rows, whyEdited(l)...)
 	rows = append(rows, whyInputs(b, l)...)
 	rows = append(rows, whyRepeatedStep(l)...)

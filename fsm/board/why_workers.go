@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/retryfor"
 )
 
 // whyWorkers says where a held item runs, or why no worker takes a ready one.
@@ -43,6 +44,8 @@ func whyNotTaken(crew *attempts.Crew, w *boardpb.Loop, l *boardpb.Lease) WhyRow 
 	case h.Draining:
 	case h.RestsMs > 0:
 		return WhyRow{What: "resting", EndsIn: h.RestsMs, About: "rests, as one of its jobs has asked"}
+	case retryfor.Ms(w) > 0 && !wait.KeepsOutput:
+		return whyNotRetried(crew.Board, w, l, h)
 	case h.BacksOff:
 		about := fmt.Sprintf("backs off after %d failures in a row", h.Streak.Failures)
 		if h.RidesOutMs > 0 {

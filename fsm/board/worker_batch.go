@@ -14,6 +14,9 @@ import (
 // because each takes a rev of its own.
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
+	usesLevel6: func(o *boardpb.WorkBatch) bool {
+		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool { return failUsesLevel6(s.GetFail()) })
+	},
 	usesLevel5: func(o *boardpb.WorkBatch) bool {
 		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {
 			return releaseUsesLevel5(s.GetRelease()) || attachesProgram(s.GetComplete())

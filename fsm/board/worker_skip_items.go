@@ -10,8 +10,10 @@ import (
 // or leaves the item to others. It then gets a later item of the spaces, if those are given. A commit
 // that has changed items gives none, because the queues do not show its changes.
 func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pattern, spaces []*state.Space) *boardpb.Result {
-	if !x.HasAttemptRecords() || x.Loop(x.Command().Loop).GetProcess().GetWorkerId() == "" {
-		return grant(x, x.Space(key), key, x.Lease(key), o.DurationMs)
+	first := x.Lease(key)
+	hasHistory := x.HasAttemptRecords() || first.GetRetries() != nil
+	if !hasHistory || x.Loop(x.Command().Loop).GetProcess().GetWorkerId() == "" {
+		return grant(x, x.Space(key), key, first, o.DurationMs)
 	}
 	c := attempts.Choose(x, attempts.Claim{Op: o, First: key, Pattern: p, Spaces: spaces, Claimant: claimant(x)})
 	if c.Key == "" { // the pause goes into Got, which a remembered answer keeps
@@ -32,6 +34,9 @@ func explainPassedOver(r *boardpb.Result) {
 		r.Message = "this worker has failed several items in a row, so it gets one at a time, with pauses, until it completes one"
 	case boardpb.FieldLeftToOtherSlots:
 		r.Message = "the last job of this slot has failed, so the ready items of " + r.Key + " wait for another slot"
+	case boardpb.FieldSlotPaused:
+		r.Message = "several new items have failed in a row, so this slot takes the next of them in " + span((r.RetryAfterMs+999)/1000*1000) +
+			"; its pauses grow to at most 2 minutes, and end when one succeeds or you restart the worker"
 	case boardpb.FieldRidingOut:
 		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends"
 	}

@@ -258,7 +258,7 @@ func (x *WorkerPolicy) GetRetryForMs() int64 {
 // Retries is what an item remembers of its failures until it is done or somebody retries it (feature level 6).
 type Retries struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
-	Crashed bool                   `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"` // the last attempt that counted has crashed, or was lost with its worker
+	Crashed bool                   `protobuf:"varint,1,opt,name=crashed,proto3" json:"crashed,omitempty"` // an attempt has crashed, or was lost with its worker
 	// These are of the failures under WorkerPolicy.retry_for_ms.
 	Failures        uint32 `protobuf:"varint,2,opt,name=failures,proto3" json:"failures,omitempty"`                         // they do not count against the limit that parks an item for crashes and failed checks
 	PausedMs        int64  `protobuf:"varint,3,opt,name=paused_ms,json=pausedMs,proto3" json:"paused_ms,omitempty"`         // the sum of their pauses, with the one that may be running
@@ -266,6 +266,7 @@ type Retries struct {
 	WorkerHash      uint64 `protobuf:"varint,5,opt,name=worker_hash,json=workerHash,proto3" json:"worker_hash,omitempty"`
 	Slot            uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
 	NeedsSecondSlot bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"` // its attempts and pauses are used up, and a failure on another slot parks it
+	PauseMs         int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                           // after its last failure
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -347,6 +348,13 @@ func (x *Retries) GetNeedsSecondSlot() bool {
 		return x.NeedsSecondSlot
 	}
 	return false
+}
+
+func (x *Retries) GetPauseMs() int64 {
+	if x != nil {
+		return x.PauseMs
+	}
+	return 0
 }
 
 // Output is a piece of what an attempt printed. A piece without data only says how far its stream has got.
@@ -1195,7 +1203,7 @@ type FailureStreak struct {
 	FailsAlone    bool           `protobuf:"varint,18,opt,name=fails_alone,json=failsAlone,proto3" json:"fails_alone,omitempty"`            // it has failed again after others had succeeded
 	History       *WorkerHistory `protobuf:"bytes,19,opt,name=history,proto3" json:"history,omitempty"`
 	// Feature level 6. A worker with retry_for_ms has a streak only for each slot. There, strikes counts the untried items that
-	// it has failed since any success, probes its pauses, and back_off_t_ms is the time of its first failure.
+	// it has failed since any success, probes its pauses, and back_off_t_ms is when it slowed down.
 	Groups        []*GroupStrikes `protobuf:"bytes,20,rep,name=groups,proto3" json:"groups,omitempty"` // the one that failed last comes last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1547,7 +1555,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\bdraining\x18\x04 \x01(\bR\bdraining\x12 \n" +
 	"\fretry_for_ms\x18\x05 \x01(\x03R\n" +
 	"retryForMsB\x0e\n" +
-	"\f_ride_out_ms\"\xdf\x01\n" +
+	"\f_ride_out_ms\"\xfa\x01\n" +
 	"\aRetries\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12\x1a\n" +
 	"\bfailures\x18\x02 \x01(\rR\bfailures\x12\x1b\n" +
@@ -1557,7 +1565,8 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\vworker_hash\x18\x05 \x01(\x04R\n" +
 	"workerHash\x12\x12\n" +
 	"\x04slot\x18\x06 \x01(\rR\x04slot\x12*\n" +
-	"\x11needs_second_slot\x18\a \x01(\bR\x0fneedsSecondSlot\"L\n" +
+	"\x11needs_second_slot\x18\a \x01(\bR\x0fneedsSecondSlot\x12\x19\n" +
+	"\bpause_ms\x18\b \x01(\x03R\apauseMs\"L\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +

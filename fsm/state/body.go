@@ -191,6 +191,7 @@ func (e *encoder) fail(o *boardpb.Fail) {
 	e.textField(3, o.Reason)
 	e.signedField(4, o.RetryAfterMs)
 	e.flagField(5, o.Park)
+	e.signedField(6, int64(o.Kind))
 }
 
 func (e *encoder) release(o *boardpb.Release) {

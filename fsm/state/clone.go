@@ -44,6 +44,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.Rounds = l.Rounds
 	to.Lineage = l.Lineage
 	to.RepeatedStep, to.StoredAfterRepeat = l.RepeatedStep, l.StoredAfterRepeat
+	to.Retries = l.Retries
 	return to
 }
 

@@ -99,6 +99,7 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	e.writeAttemptCounting(v)
 	e.writeRounds(v.Rounds)
 	e.writeRepeatedStep(v)
+	e.writeRetries(v.Retries)
 }
 
 // Fields of nested messages have no number in a Lease, so they borrow those of fields that are written without one.
@@ -180,6 +181,7 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 			e.i64(v.GetRideOutMs())
 			e.flag(v.UntilEmpty)
 			e.flag(v.Draining)
+			e.added(5, uint64(v.RetryForMs))
 		}
 	}
 	return e.sum()

@@ -170,6 +170,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	r.attemptCounting(l)
 	l.Rounds = r.rounds()
 	r.repeatedStep(l)
+	l.Retries = r.retries()
 }
 
 func (r *reader) replacedInputs(l *boardpb.Lease) {

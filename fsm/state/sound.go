@@ -138,6 +138,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		s.must(soundOrder(l) && l.PostedPos < max(1, s.b.head.nextQueuePos), "the priority or the prerequisites of %q are not valid", key)
 		s.must(soundAfter(l) && within(l.TimeLimitMs) && l.NeedsPos < max(1, s.b.head.nextQueuePos) && (l.Assignee == "" || CheckName(l.Assignee) == "") &&
 			(!l.Cancelled || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED), "the steering of %q is not valid", key)
+		s.must(isSoundRetries(l.Retries), "the retries of %q are not valid", key)
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
 		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
 		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)

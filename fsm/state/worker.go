@@ -1,6 +1,7 @@
 package state
 
 import (
+	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -33,6 +34,10 @@ func CheckProcess(p *boardpb.Process) (why string) {
 		return "a worker has at most 65,536 slots"
 	case p.GetPolicy().GetRideOutMs() < 0 || p.GetPolicy().GetRideOutMs() > MaxLeaseMs:
 		return "the ride-out lasts from 0 to 24 hours"
+	case p.GetPolicy().GetRetryForMs() < 0 || p.GetPolicy().GetRetryForMs() > MaxLeaseMs:
+		return "retry_for_ms is from 0 to 24 hours"
+	case p.GetPolicy().GetRetryForMs() > 0 && p.Policy.RideOutMs != nil:
+		return "retry_for_ms replaces the ride-out, so leave out ride_out_ms"
 	case p.GetPattern() != "":
 		_, why = ParsePattern(p.Pattern)
 	}
@@ -45,6 +50,11 @@ func WorkerOf(l *boardpb.Loop) string {
 		return ""
 	}
 	return nameInIndex(l) + "/" + l.Process.WorkerId
+}
+
+// SlotName is that of the streak of one slot of a loop's worker.
+func SlotName(worker *boardpb.Loop, slot uint32) string {
+	return WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
 }
 
 // workerName remembers the last answer of WorkerOf, because a worker's claims and completions come together.

@@ -152,6 +152,7 @@ func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
 	x.forgetSpentSteps(old, l)
 	x.forgetRepeatedStep(old, l)
+	forgetRetries(l)
 	replaced := l == nil || old.GetPosted() != l.Posted
 	if old == nil || !replaced && len(old.Previous) < MaxPrevious {
 		return

@@ -73,6 +73,7 @@ var Actions = map[string]Action{
 	"cancel-dependents": {"cancel", "$1 --dependents", onBoard, `POST /items/cancel with {"key":$1,"dependents":true}`},
 	"retry":             {"retry", "$1", onBoard, `POST /items/retry with {"key":$1,"status":"parked"}`},
 	"retry-cancelled":   {"retry", "$1 --status cancelled", onBoard, `POST /items/retry with {"key":$1,"status":"cancelled"}`},
+	"retry-delayed":     {"retry", "$1 --status delayed", onBoard, `POST /items/retry with {"key":$1,"status":"delayed"}`},
 	"retry-dependents":  {"retry", "$1 --dependents", onBoard, `POST /items/retry with {"key":$1,"dependents":true}`},
 	"retry-done":        {"retry", "$1 --status done", onBoard, `POST /items/retry with {"key":$1,"status":"done"}`},
 	"retry-pausing":     {"retry", "$1 --status delayed --failure $2", onBoard, `POST /items/retry with {"pattern":$1,"status":"delayed","failure":$2}`},

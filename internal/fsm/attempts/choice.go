@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/retryfor"
 )
 
 const (
@@ -77,10 +78,18 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	if ms := restsMs(x, worker); ms > 0 {
 		return Choice{Why: boardpb.FieldLeftToOthers, PauseMs: ms}
 	}
-	if !isFailing(worker) && !isFailing(slot) && len(x.Lease(claim.First).Previous) == 0 {
+	mayBackOff := isFailing(worker) || isFailing(slot)
+	if retryfor.Ms(loop) > 0 {
+		mayBackOff = retryfor.SlotOf(x, loop, loop.Process.GetSlot()).HoldsBack(claim.First)
+	}
+	if !mayBackOff && len(x.Lease(claim.First).Previous) == 0 {
 		return Choice{Key: claim.First}
 	}
 	c := &chooser{Crew: Crew{Board: x}, Choice: Choice{Why: boardpb.FieldLeftToOthers, PauseMs: askAgainMs}, x: x, loop: loop, claim: claim}
+	if retryfor.Ms(loop) > 0 {
+		c.chooseWithRetryFor()
+		return c.Choice
+	}
 	// A slot whose last job has succeeded goes on: among many slots, five bad items in a row are common.
 	if (slot != nil || slotsOf(loop) == 0) && c.backsOff(loop, worker, claim.First) {
 		c.probes = append(c.probes, worker)
@@ -91,7 +100,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	if len(c.probes) > 0 {
 		c.chooseProbe()
 	} else {
-		c.chooseFirst()
+		c.chooseFirst(c.skips)
 	}
 	return c.Choice
 }
@@ -102,9 +111,14 @@ type chooser struct {
 	x     *state.Txn
 	loop  *boardpb.Loop
 	claim Claim
+
+	crashed []*boardpb.Lease // see runningAfterCrash
 }
 
 func (c *chooser) skips(key string) bool {
+	if c.keepsApart(c.x.Lease(key)) {
+		return true
+	}
 	why := c.WaitOf(c.loop, c.x.Lease(key), c.claim.isLast(c.x, key)).Why
 	if why != "" && c.Why != boardpb.FieldLeftToOtherSlots && (why != boardpb.FieldRidingOut || setsRideOut(c.loop)) {
 		c.Why = why
@@ -113,8 +127,8 @@ func (c *chooser) skips(key string) bool {
 }
 
 // chooseFirst looks behind a long line of waiting items too, because those may wait for the success of another.
-func (c *chooser) chooseFirst() {
-	avoids := func(key string) bool { return c.skips(key) || c.keepsPausing(c.x.Lease(key)) }
+func (c *chooser) chooseFirst(skips func(key string) bool) {
+	avoids := func(key string) bool { return skips(key) || c.keepsPausing(c.x.Lease(key)) }
 	if c.Key = c.claim.firstExcept(c.x, avoids); c.Key != "" || c.claim.Spaces == nil {
 		return
 	}
@@ -124,7 +138,7 @@ func (c *chooser) chooseFirst() {
 		}
 	})
 	if c.Key == "" {
-		c.Key = c.claim.firstExcept(c.x, c.skips)
+		c.Key = c.claim.firstExcept(c.x, skips)
 	}
 }
 
@@ -207,18 +221,10 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if len(l.Previous) == 0 {
 		return Wait{}
 	}
-	now := c.Board.T()
-	if log := c.Board.AttemptLog(l.Key, l.Previous[0].Generation); log.GetKeepsOutputTMs() > 0 && now < log.KeepsOutputTMs+lastAttemptWaitMs {
-		if log.Process.GetHost() == loop.Process.Host {
-			return Wait{}
-		}
-		hasOutput := func(m member) bool { // even if it rests, since anybody else would pay for the job again
-			return m.loop.Process.Host == log.Process.GetHost() && !failsEverywhere(c.Board, m.loop)
-		}
-		if keeper := c.find(l.Key, hasOutput); keeper != nil {
-			return Wait{Why: boardpb.FieldLeftToOthers, For: keeper, KeepsOutput: true, Ms: log.KeepsOutputTMs + lastAttemptWaitMs - now}
-		}
+	if w, hasKeeper := c.waitForKeeper(loop, l); hasKeeper || retryfor.Ms(loop) > 0 {
+		return w
 	}
+	now := c.Board.T()
 	if w := c.leavesToWorker(loop, l, last); w.Why != "" || !isTried(l) || !c.Board.AtLevel(state.Level5) {
 		return w
 	}
@@ -244,6 +250,28 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots, Ms: ms}
 	}
 	return Wait{}
+}
+
+// waitForKeeper sends an item to the host that has kept its job's output, if a worker runs there. On that host, the wait is empty.
+func (c *Crew) waitForKeeper(loop *boardpb.Loop, l *boardpb.Lease) (_ Wait, hasKeeper bool) {
+	if len(l.Previous) == 0 {
+		return Wait{}, false
+	}
+	log := c.Board.AttemptLog(l.Key, l.Previous[0].Generation)
+	leftMs := log.GetKeepsOutputTMs() + lastAttemptWaitMs - c.Board.T()
+	if log.GetKeepsOutputTMs() <= 0 || leftMs <= 0 {
+		return Wait{}, false
+	}
+	if log.Process.GetHost() == loop.Process.Host {
+		return Wait{}, true
+	}
+	hasOutput := func(m member) bool { // even if it rests, since anybody else would pay for the job again
+		return m.loop.Process.Host == log.Process.GetHost() && !failsEverywhere(c.Board, m.loop)
+	}
+	if keeper := c.find(l.Key, hasOutput); keeper != nil {
+		return Wait{Why: boardpb.FieldLeftToOthers, For: keeper, KeepsOutput: true, Ms: leftMs}, true
+	}
+	return Wait{}, false
 }
 
 // isFromAnotherClock tells that an item was restored from a cluster whose board time was ahead, so no wait can count from its attempts.

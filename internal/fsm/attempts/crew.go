@@ -3,6 +3,7 @@ package attempts
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/retryfor"
 )
 
 const (
@@ -44,13 +45,18 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 	if !b.AtLevel(state.Level5) {
 		return isSuspect(b.FailureStreak(worker))
 	}
+	if retryfor.Ms(worker) > 0 {
+		var h Health
+		h.addSlowSlots(b, worker)
+		return h.BacksOff
+	}
 	return isFailing(b.FailureStreak(worker)) || slotsOf(worker) > 0 && !hasSlotBelow(b, worker, backOffAfter)
 }
 
 // hasSlotBelow tells whether a slot of a worker has failed fewer items in a row.
 func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 	for slot := range slotsOf(worker) {
-		if b.StreakNamed(slotName(worker, slot)).GetStrikes() < strikes {
+		if b.StreakNamed(state.SlotName(worker, slot)).GetStrikes() < strikes {
 			return true
 		}
 	}
@@ -210,6 +216,7 @@ type Health struct {
 	Streak                       *boardpb.FailureStreak // of the worker if that backs off or no slot does, else of the first such slot
 	BacksOff, Draining           bool
 	FailingSlots                 []uint32 // unless the whole worker backs off
+	FailingGroups                []string // with retry_for_ms under a fair rule: the prefixes of the keys for which those slots back off
 	PauseMs, RidesOutMs, RestsMs int64
 }
 
@@ -221,6 +228,10 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 		h.BacksOff, h.PauseMs = c.backOffAtLevel4(worker)
 		return h
 	}
+	if retryfor.Ms(worker) > 0 {
+		h.addSlowSlots(c.Board, worker)
+		return h
+	}
 	backsOff := func(s *boardpb.FailureStreak) bool {
 		return len(s.GetKeys()) > 0 && c.backsOff(worker, s, s.Keys[len(s.Keys)-1])
 	}
@@ -229,7 +240,7 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 		return h
 	}
 	for slot := range slotsOf(worker) {
-		if s := c.Board.StreakNamed(slotName(worker, slot)); backsOff(s) {
+		if s := c.Board.StreakNamed(state.SlotName(worker, slot)); backsOff(s) {
 			if h.FailingSlots = append(h.FailingSlots, slot); len(h.FailingSlots) == 1 {
 				h.Streak, h.PauseMs = s, c.pauseMs(s, longestPauseMs)
 			}

@@ -4,6 +4,7 @@
 // decisions, and not each client, because only the board knows who else serves a queue and how they fare.
 // docs/outages.md states that policy, and client/outage_test.go has the scenarios that it is tuned against.
 // streak.go keeps the records, crew.go judges workers by them, and choice.go picks the item of a claim.
+// A worker with retry_for_ms follows package retryfor instead, through retry_for.go.
 //
 // A worker sends at most one bounded report a second for all its slots, and a short job's log rides on its completion.
 package attempts

@@ -3,6 +3,7 @@ package attempts
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/retryfor"
 )
 
 // Ending is how the attempt of a held lease ends.
@@ -37,6 +38,8 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	switch {
 	case !x.AtLevel(state.Level5):
 		endAtLevel4(x, l, loop, e)
+	case retryfor.Ms(loop) > 0 && isLivingWorker(x, loop):
+		endWithRetryFor(x, l, loop, e)
 	case completed && isLivingWorker(x, loop):
 		recordSuccess(x, l, loop)
 	case completed && x.HasAttemptRecords():

@@ -4,18 +4,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/retryfor"
 )
 
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
 type Board interface {
-	T() int64
+	retryfor.Board
 	AtLevel(level uint32) bool
-	StreakNamed(name string) *boardpb.FailureStreak
-	Lease(key string) *boardpb.Lease
-	Loop(id string) *boardpb.Loop
 	AttemptLog(key string, generation uint64) *boardpb.AttemptLog
-	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
-	Workers(each func(*boardpb.Loop))
 }
 
 // Listed returns the attempts that a lease lists, the newest first. The one that runs has no EndedBy.
@@ -37,7 +33,7 @@ func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog
 }
 
 // used is how many attempts count against the item's limit.
-func used(l *boardpb.Lease) uint32 { return l.Attempts - min(l.EarlierAttempts, l.Attempts) }
+func used(l *boardpb.Lease) uint32 { return leaseinfo.UsedAttempts(l) }
 
 // numberOf counts back from the newest attempt. It returns 0 from a release on, which may or may not have counted.
 func numberOf(l *boardpb.Lease, generation uint64) uint32 {

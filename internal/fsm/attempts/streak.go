@@ -3,7 +3,6 @@ package attempts
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -29,14 +28,10 @@ func slotsOf(worker *boardpb.Loop) uint32 {
 	return 0
 }
 
-func slotName(worker *boardpb.Loop, slot uint32) string {
-	return state.WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
-}
-
 // streaksOf returns the records of a loop's worker and slot, which may be nil.
 func streaksOf(b Board, loop *boardpb.Loop) (worker, slot *boardpb.FailureStreak) {
 	if worker = b.FailureStreak(loop); worker.GetHistory().GetHasFailed() && slotsOf(loop) > 0 {
-		slot = b.StreakNamed(slotName(loop, loop.Process.GetSlot()))
+		slot = b.StreakNamed(state.SlotName(loop, loop.Process.GetSlot()))
 	}
 	return worker, slot
 }
@@ -69,7 +64,7 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	}
 	// A slot that probes for its whole worker is not at fault, and must resume with it.
 	if slotsOf(loop) > 0 && (slot == nil || isFailing(slot) || !isProbe(worker, l)) {
-		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: slotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
+		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: state.SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
 		extend(x, slot, l)
 	}
 	if isFailing(slot) && !isFailing(worker) { // one dead slot must not stop the others
@@ -213,7 +208,7 @@ func LoopEnded(x *state.Txn, loop *boardpb.Loop) {
 	withdraw(x, loop, x.T())
 	forget(x, x.FailureStreak(loop))
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
-		if s.Strikes > 0 && strings.HasPrefix(s.Worker, name+"#") {
+		if isOfSlot := s.Strikes > 0 || len(s.Groups) > 0; isOfSlot && strings.HasPrefix(s.Worker, name+"#") {
 			forget(x, s)
 		}
 	})

@@ -1,0 +1,85 @@
+package board
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/retryfor"
+)
+
+// fieldRetryFor marks the answer to a failure whose pause the board has chosen.
+const fieldRetryFor = "retry_for"
+
+func failUsesLevel6(o *boardpb.Fail) bool {
+	return o.GetKind() != boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED
+}
+
+func checkFailureKind(kind boardpb.FailureKind) *boardpb.Result {
+	if kind < 0 || kind > boardpb.FailureKind_FAILURE_KIND_TIME_LIMIT {
+		return bad("kind", "%d; use crash, check or time_limit, or leave it out", kind)
+	}
+	return nil
+}
+
+// failLease ends a failed attempt, and parks the item or gives it a pause. It returns that pause.
+func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb.Fail) (pauseMs int64) {
+	park, pauseMs := o.Park, o.RetryAfterMs
+	isCrash, isCheck := o.Kind == boardpb.FailureKind_FAILURE_KIND_CRASH, o.Kind == boardpb.FailureKind_FAILURE_KIND_CHECK
+	if isCrash {
+		l = withCrash(x, l)
+	}
+	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && !isUnconfirmed(l)
+	if retriesForATime && !park {
+		l = x.CloneLease(l)
+		if isCrash || isCheck {
+			l.Retries = retryfor.AfterCrashOrCheck(x, l, o.RetryAfterMs)
+		} else {
+			l.Retries, park = retryfor.AfterFailure(x, l, o.RetryAfterMs)
+			l.MaxAttempts = 0 // only the namespace's limit can overrule that
+		}
+		pauseMs = l.Retries.PauseMs
+	}
+	to := free
+	if park && !x.Key(l.Key).Deleted() {
+		to = parked
+	}
+	l = endLease(x, l, to, cause, o.Reason)
+	if pauseMs > 0 && l.State == free {
+		next := x.CloneLease(l)
+		next.FreeTMs = x.T() + pauseMs
+		x.PutLease(next)
+	}
+	emitEnd(x, boardpb.Kind_KIND_FAIL, l, l.Previous[0])
+	if retriesForATime && l.State == parked {
+		return 0
+	}
+	return pauseMs
+}
+
+// withCrash returns a copy of a lease that remembers a crash.
+func withCrash(x *state.Txn, l *boardpb.Lease) *boardpb.Lease {
+	l = x.CloneLease(l)
+	l.Retries = cmp.Or(proto.CloneOf(l.Retries), new(boardpb.Retries))
+	l.Retries.Crashed = true
+	return l
+}
+
+// crashOf says how a running job was lost with its worker, or is "" if it ends in another way.
+func crashOf(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) (reason string) {
+	switch {
+	case cause == boardpb.EndedBy_ENDED_BY_EXPIRED:
+		reason = "the lease expired, because its worker crashed or was cut off"
+	case cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED && x.Command().GetLoopClose().GetAbandoned():
+		reason = "its worker crashed or was killed"
+	default:
+		return ""
+	}
+	isJob := l.Posted && !isUnconfirmed(l) && state.WorkerOf(x.Loop(l.Loop)) != ""
+	if !isJob || !x.AtLevel(state.Level6) {
+		return ""
+	}
+	return reason
+}

@@ -1,0 +1,41 @@
+package board
+
+import (
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/retryfor"
+)
+
+// whyRetries says what the failures and crashes of a waiting item mean for its next attempts.
+func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
+	r := l.GetRetries()
+	if r == nil || l.State != free {
+		return nil
+	}
+	if r.NeedsSecondSlot {
+		rows = append(rows, WhyRow{What: "retries", About: "its pauses are used up, and it waits for a last try on another slot or worker"})
+	} else if r.Failures > 0 {
+		row := WhyRow{What: "retries", About: fmt.Sprintf("its pauses add up to %s, and it is retried for %s", span(r.PausedMs), span(r.RetryForMs))}
+		if l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED {
+			row.Wording = hint.New("{retry-delayed $key}", l.Key)
+		}
+		rows = append(rows, row)
+	}
+	if r.Crashed {
+		rows = append(rows, WhyRow{What: "crashed", About: "an attempt ended in a crash, so its last one runs apart from other such items"})
+	}
+	return rows
+}
+
+// whyNotRetried is whyNotTaken for a worker with retry_for_ms.
+func whyNotRetried(b attempts.Board, w *boardpb.Loop, l *boardpb.Lease, h attempts.Health) WhyRow {
+	for slot := range retryfor.Slots(w) {
+		if !retryfor.SlotOf(b, w, slot).HoldsBack(l.Key) {
+			return WhyRow{}
+		}
+	}
+	return WhyRow{What: "failing", EndsIn: h.PauseMs, About: "keeps failing, and pauses between jobs until one succeeds or it is restarted"}
+}

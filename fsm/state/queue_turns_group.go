@@ -1,0 +1,34 @@
+package state
+
+import "strings"
+
+// FairGroup is the prefix that a key shares with its group under the innermost fair rule, or "" if it is under none.
+func (x *Txn) FairGroup(key string) (prefix string) {
+	if x.b.fairRules == 0 {
+		return ""
+	}
+	for _, r := range x.b.rulesOf(key) {
+		if r.fair() {
+			prefix = max(prefix, groupPrefix(r.pattern, key))
+		}
+	}
+	return prefix
+}
+
+// FairGroup is that of a View.
+func (b *Board) FairGroup(key string) (prefix string) {
+	for _, r := range b.RuleStates() {
+		if r.Fair && r.Matcher.Match(key) {
+			prefix = max(prefix, groupPrefix(r.Matcher, key))
+		}
+	}
+	return prefix
+}
+
+func groupPrefix(rule Pattern, key string) string {
+	start := strings.LastIndexByte(rule.Prefix(), '/') + 1
+	if length := strings.IndexByte(key[start:], '/'); length >= 0 {
+		return key[:start+length+1]
+	}
+	return key
+}

@@ -1,0 +1,64 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+const retriesTag = 55 // the number of the field in a Lease
+
+// forgetRetries runs for each new state of a lease. What an item remembers of its failures goes with its count of attempts.
+func forgetRetries(l *boardpb.Lease) {
+	if l.GetRetries() != nil && (l.Attempts == 0 || isDone(l)) {
+		l.Retries = nil
+	}
+}
+
+func (e *encoder) writeRetries(r *boardpb.Retries) {
+	if r == nil {
+		return
+	}
+	e.u64(retriesTag)
+	e.flag(r.Crashed)
+	e.u64(uint64(r.Failures))
+	e.i64(r.PausedMs)
+	e.i64(r.RetryForMs)
+	e.u64(r.WorkerHash)
+	e.u64(uint64(r.Slot))
+	e.flag(r.NeedsSecondSlot)
+	e.i64(r.PauseMs)
+}
+
+func (r *reader) retries() *boardpb.Retries {
+	if !r.has(retriesTag) {
+		return nil
+	}
+	return &boardpb.Retries{Crashed: r.flag(), Failures: r.u32(), PausedMs: r.i64(), RetryForMs: r.i64(),
+		WorkerHash: r.u64(), Slot: r.u32(), NeedsSecondSlot: r.flag(), PauseMs: r.i64()}
+}
+
+func isSoundRetries(r *boardpb.Retries) bool {
+	return within(r.GetPausedMs()) && within(r.GetPauseMs()) && within(r.GetRetryForMs())
+}
+
+// LeasesOfWorker calls each for the leases that a worker holds, and may repeat some.
+func (x *Txn) LeasesOfWorker(worker string, each func(*boardpb.Lease)) {
+	visit := func(l *boardpb.Lease) {
+		if isHeld(l) && WorkerOf(x.Loop(l.Loop)) == worker {
+			each(l)
+		}
+	}
+	x.b.workers.pairs.Ascend(worker+"\x00", func(pair string) bool {
+		loop, ours := strings.CutPrefix(pair, worker+"\x00")
+		if ours {
+			for _, key := range x.Holdings(loop, MaxLeases, false) {
+				visit(x.Lease(key))
+			}
+		}
+		return ours
+	})
+	for _, staged := range x.leasesOfStep() {
+		visit(staged.v)
+	}
+}

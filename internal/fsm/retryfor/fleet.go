@@ -1,0 +1,122 @@
+package retryfor
+
+import (
+	"hash/fnv"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// handOverMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
+const handOverMs = 2000
+
+// Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
+type Board interface {
+	T() int64
+	Lease(key string) *boardpb.Lease
+	Loop(id string) *boardpb.Loop
+	FairGroup(key string) string
+	StreakNamed(name string) *boardpb.FailureStreak
+	FailureStreak(*boardpb.Loop) *boardpb.FailureStreak
+	Workers(each func(*boardpb.Loop))
+}
+
+// Fleet compares the slot of one loop with all others. It holds for one decision or one read.
+type Fleet struct {
+	board   Board
+	loop    *boardpb.Loop
+	workers []worker
+}
+
+type worker struct {
+	loop    *boardpb.Loop
+	hash    uint64
+	pattern state.Pattern
+}
+
+// NewFleet takes the loop of the slot that asks.
+func NewFleet(b Board, loop *boardpb.Loop) *Fleet { return &Fleet{board: b, loop: loop} }
+
+// hashOf stands for the name of a loop's worker, which every state of a failed item would otherwise have to store.
+func hashOf(loop *boardpb.Loop) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(state.WorkerOf(loop)))
+	return h.Sum64()
+}
+
+// findSlot returns the worker of a slot that fits and may take an item, or nil.
+func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
+	if f.workers == nil {
+		f.board.Workers(func(loop *boardpb.Loop) {
+			if !f.board.FailureStreak(loop).GetHistory().GetDraining() {
+				pattern, _ := state.ParsePattern(loop.Process.Pattern) // the board has checked it
+				f.workers = append(f.workers, worker{loop, hashOf(loop), pattern})
+			}
+		})
+	}
+	for _, w := range f.workers {
+		if !w.pattern.Match(l.Key) || !l.MayGoTo(w.loop.Principal) {
+			continue
+		}
+		for slot := range Slots(w.loop) {
+			if fits(w, slot) {
+				return w.loop
+			}
+		}
+	}
+	return nil
+}
+
+func (f *Fleet) hasSecondSlot(l *boardpb.Lease) bool {
+	own := hashOf(f.loop)
+	return f.findSlot(l, func(w worker, _ uint32) bool { return w.hash != own || Slots(w.loop) > 1 }) != nil
+}
+
+// The ranks of a slot for a retry, from the best to the worst.
+const (
+	otherWorker = iota
+	otherSlot
+	sameSlot
+	slowSlot
+	sameSlotAtTheEnd
+)
+
+func (f *Fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
+	isSameWorker := w.hash == l.Retries.WorkerHash
+	isSameSlot := isSameWorker && (slot == l.Retries.Slot || Slots(w.loop) == 1)
+	switch {
+	case isSameSlot && l.Retries.NeedsSecondSlot:
+		return sameSlotAtTheEnd
+	case SlotOf(f.board, w.loop, slot).isSlowFor(l.Key):
+		return slowSlot
+	case isSameSlot:
+		return sameSlot
+	case isSameWorker:
+		return otherSlot
+	}
+	return otherWorker
+}
+
+// LeavesTo returns the worker of a better slot for which a ready item waits, or nil if the slot that asks may take it.
+// last says that the item's next attempt may park it.
+func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
+	if l.Retries.GetWorkerHash() == 0 || !f.isWorthWaiting(l, last) {
+		return nil
+	}
+	own := f.rank(l, worker{loop: f.loop, hash: hashOf(f.loop)}, f.loop.Process.GetSlot())
+	if own == otherWorker {
+		return nil
+	}
+	return f.findSlot(l, func(w worker, slot uint32) bool { return f.rank(l, w, slot) < own })
+}
+
+func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
+	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause
+	switch {
+	case !last:
+		return 0 <= waitedMs && waitedMs < handOverMs
+	case l.GetLineage().GetParentPoster() != "": // the job that has posted it may be waiting for it in the better slot
+		return 0 <= waitedMs && waitedMs < l.Retries.RetryForMs
+	}
+	return true // a dead slot is always free, while the others may be busy for hours
+}

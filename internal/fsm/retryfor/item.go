@@ -1,0 +1,61 @@
+package retryfor
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+const (
+	firstPauseMs   = 1000
+	longestPauseMs = 5 * 60_000
+
+	// DefaultAttempts is the limit of a claim that sets none. Without one, no item would ever have used its attempts.
+	DefaultAttempts = 3
+)
+
+// Ms is the time for which the worker of a loop retries an item, or 0 if this package does not apply to it.
+func Ms(loop *boardpb.Loop) int64 { return loop.GetProcess().GetPolicy().GetRetryForMs() }
+
+// AfterFailure decides what follows when the job of a held lease fails: a pause of at least askedMs, or parking.
+func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries, park bool) {
+	loop := b.Loop(l.Loop)
+	r = failedOn(loop, l)
+	usedAttempts := leaseinfo.UsedAttempts(l) >= l.MaxAttempts
+	leftMs := r.RetryForMs - r.PausedMs
+	pauseMs := doublingPauseMs(r.Failures)
+	r.Failures++
+
+	switch {
+	case leftMs > 0:
+		pauseMs = min(pauseMs, leftMs)
+	case !usedAttempts:
+	case l.Retries.GetNeedsSecondSlot() || !NewFleet(b, loop).hasSecondSlot(l):
+		return r, true
+	default: // this slot may be dead
+		r.NeedsSecondSlot, pauseMs = true, firstPauseMs
+	}
+	r.PauseMs = max(pauseMs, askedMs)
+	r.PausedMs += r.PauseMs
+	return r, false
+}
+
+// AfterCrashOrCheck is for a failure that gets no extra tries. Waiting mends neither, so only the limit on attempts applies.
+func AfterCrashOrCheck(b Board, l *boardpb.Lease, askedMs int64) *boardpb.Retries {
+	r := failedOn(b.Loop(l.Loop), l)
+	r.PauseMs = max(firstPauseMs, askedMs)
+	return r
+}
+
+// failedOn begins the record of an item that has just failed on the slot of a loop.
+func failedOn(loop *boardpb.Loop, l *boardpb.Lease) *boardpb.Retries {
+	old := l.Retries
+	return &boardpb.Retries{
+		Crashed: old.GetCrashed(), Failures: old.GetFailures(), PausedMs: old.GetPausedMs(),
+		RetryForMs: Ms(loop), WorkerHash: hashOf(loop), Slot: loop.Process.GetSlot(),
+	}
+}
+
+// doublingPauseMs is the pause that follows so many earlier ones.
+func doublingPauseMs(earlier uint32) int64 {
+	return min(int64(firstPauseMs)<<min(earlier, 16), longestPauseMs)
+}

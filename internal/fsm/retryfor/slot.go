@@ -1,0 +1,149 @@
+package retryfor
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// A strike is the failure of an untried item. Failed retries are none, or the bad items at the end of a run would
+// hold each other up, and nobody could say when the run ends.
+const (
+	strikesForGroup = 5  // in a row in one group slow the slot down for that group
+	strikesForAll   = 12 // in a row in any groups slow it down for all, or an outage would cost calls for each group
+
+	longestSlotPauseMs = 2 * 60_000
+	rememberedGroups   = 64
+	rememberedKeys     = 5
+)
+
+// Slot is one slot of a worker with what it has failed lately.
+type Slot struct {
+	Streak *boardpb.FailureStreak // nil without strikes
+	board  Board
+	worker *boardpb.Loop
+}
+
+// SlotOf takes any loop of the worker.
+func SlotOf(b Board, worker *boardpb.Loop, number uint32) Slot {
+	return Slot{Streak: b.StreakNamed(state.SlotName(worker, number)), board: b, worker: worker}
+}
+
+// Slots is how many slots a worker has.
+func Slots(worker *boardpb.Loop) uint32 { return max(1, worker.Process.GetPolicy().GetSlots()) }
+
+// SlowGroups lists the prefixes of the groups for which the slot has slowed down. "" stands for no group in particular.
+func (s Slot) SlowGroups() (prefixes []string) {
+	if s.Streak.GetStrikes() >= strikesForAll {
+		return []string{""}
+	}
+	for _, g := range s.Streak.GetGroups() {
+		if g.Strikes >= strikesForGroup {
+			prefixes = append(prefixes, g.Prefix)
+		}
+	}
+	return prefixes
+}
+
+func (s Slot) isSlowFor(key string) bool {
+	if s.Streak == nil {
+		return false
+	}
+	return s.Streak.Strikes >= strikesForAll || s.strikesIn(s.board.FairGroup(key)) >= strikesForGroup
+}
+
+func (s Slot) strikesIn(group string) uint32 {
+	for _, g := range s.Streak.GetGroups() {
+		if g.Prefix == group {
+			return g.Strikes
+		}
+	}
+	return 0
+}
+
+// HoldsBack tells whether an item has to wait for the slot's pauses. Once the slot has been slow for as long as
+// an item is retried, only untried items do, so that the others come to an end.
+func (s Slot) HoldsBack(key string) bool {
+	if !s.isSlowFor(key) {
+		return false
+	}
+	return s.board.T()-s.Streak.BackOffTMs < Ms(s.worker) || s.board.Lease(key).GetRetries() == nil
+}
+
+// PauseLeftMs is the rest of the pause of a slow slot. Its first job has none, because the strikes may have been bad items.
+func (s Slot) PauseLeftMs() int64 {
+	if s.Streak.GetProbes() == 0 {
+		return 0
+	}
+	pauseMs := min(doublingPauseMs(s.Streak.Probes-1), Ms(s.worker)/10, longestSlotPauseMs)
+	return max(0, s.Streak.TMs+pauseMs-s.board.T())
+}
+
+// HasFailedLately is false for a slot that is slow only because it has had no item with which to prove itself.
+func (s Slot) HasFailedLately() bool {
+	return s.Streak != nil && s.board.T()-s.Streak.TMs <= longestPauseMs
+}
+
+// NoteFailure records that the job of a held lease has failed on the slot of a loop.
+func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
+	s := SlotOf(x, loop, loop.Process.GetSlot())
+	if s.Streak = proto.CloneOf(s.Streak); s.Streak == nil {
+		s.Streak = &boardpb.FailureStreak{Worker: state.SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
+	}
+	streak := s.Streak
+	switch sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev; {
+	case sameBatch:
+		return
+	case s.HoldsBack(l.Key):
+		streak.Probes++
+	case leaseinfo.UsedAttempts(l) == 1:
+		s.addStrike(l.Key)
+	default:
+		return
+	}
+	streak.Failures++
+	streak.Loop, streak.Rev = strings.Clone(l.Loop), x.Rev()
+	streak.Keys = lastOf(append(streak.Keys, strings.Clone(l.Key)), rememberedKeys)
+	// A failure in another group must not prolong the pause.
+	if s.isSlowFor(l.Key) || len(s.SlowGroups()) == 0 {
+		streak.TMs = x.T()
+	}
+	x.PutFailureStreak(streak)
+}
+
+func (s Slot) addStrike(key string) {
+	group := strings.Clone(s.board.FairGroup(key))
+	struck := &boardpb.GroupStrikes{Prefix: group, Strikes: s.strikesIn(group) + 1}
+	s.forgetGroup(group)
+	s.Streak.Groups = lastOf(append(s.Streak.Groups, struck), rememberedGroups)
+	s.Streak.Strikes++
+	if s.isSlowFor(key) { // new trouble begins with short pauses
+		s.Streak.Probes, s.Streak.BackOffTMs = 0, s.board.T()
+	}
+}
+
+func (s Slot) forgetGroup(group string) {
+	s.Streak.Groups = slices.DeleteFunc(s.Streak.Groups, func(g *boardpb.GroupStrikes) bool { return g.Prefix == group })
+}
+
+// NoteSuccess brings the slot of a loop back to full speed for the group of a key.
+func NoteSuccess(x *state.Txn, loop *boardpb.Loop, key string) {
+	s, group := SlotOf(x, loop, loop.Process.GetSlot()), x.FairGroup(key)
+	if s.Streak.GetStrikes() == 0 && s.strikesIn(group) == 0 {
+		return
+	}
+	s.Streak = proto.CloneOf(s.Streak)
+	s.Streak.Strikes = 0
+	s.forgetGroup(group)
+	if len(s.Streak.Groups) == 0 {
+		s.Streak.Failures = 0 // which removes the record
+	}
+	x.PutFailureStreak(s.Streak)
+}
+
+func lastOf[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
