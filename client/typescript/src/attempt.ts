@@ -10,6 +10,7 @@ import { describeLostGetters } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
+import { outlook, pauseAfter } from "./retrying.js";
 import { type Call, PARTING } from "./session.js";
 import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
@@ -98,7 +99,7 @@ export class Attempt {
       if (lostGetters) this.#steps.complain(lostGetters);
       const askedAt = now();
       const { claim } = await this.#end("complete", { result: result ?? null, ...nextClaim() }).catch((error) => {
-        throw unstorable("the result", error);
+        throw lease.rejected(unstorable("the result", error));
       });
       if (claim?.lease) this.next = { grant: claim, askedAt };
       return "done";
@@ -156,7 +157,7 @@ export class Attempt {
       },
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (text) => this.journal.progress(text),
-      count: (name, amount) => amount === undefined || this.journal.count(name, amount),
+      count: (name, amount) => this.journal.count(name, amount),
       resultOf: async (needed) => {
         const ref = needs.find((need: Answer) => need.key === needed)?.result_ref;
         if (!ref) throw failure("not_found", `${key} has no prerequisite ${needed} with a result`, "look at job.needs");
@@ -169,11 +170,15 @@ export class Attempt {
   async #settle(error: unknown): Promise<Ending> {
     const { lease, journal } = this;
     const { key, attempt } = lease.grant;
-    const { retryAfterMs } = this.options;
     const cause = lease.loss ?? lease.job.signal.reason ?? error;
     const reason = journal.line(cause instanceof Error || typeof cause === "string" ? String(cause) : inspect(cause));
     if (error !== lease.loss) journal.log(error instanceof RetryAfter ? reason : inspect(error));
-    if (error !== lease.loss || lease.cause !== "completed") lease.session.warn(`attempt ${attempt} at ${key}: ${reason}`);
+    const line = `attempt ${attempt} at ${key}: ${reason}`;
+    const isExcused = error instanceof RetryAfter || error instanceof StopWork;
+    const isStopped = lease.loss || lease.job.signal.aborted || lease.gaveUp;
+    const warnsWithAnswer = !(isExcused || isStopped || this.#steps.running); // Only the board knows when the item is tried again.
+    const wasCompleted = error === lease.loss && lease.cause === "completed";
+    if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line);
     await this.#awaitSteps();
     if (error instanceof StopWork) throw error; // The slot gives the item back once no other slot can claim it.
     try {
@@ -184,16 +189,28 @@ export class Attempt {
       } else if (lease.job.signal.aborted || lease.gaveUp) {
         await this.#end("release", { refund: true }); // The trouble was the cluster's, not the item's.
       } else {
-        const how = error instanceof Permanent ? { park: true } : { retry_after_ms: retryAfterMs ?? Math.min(500 * 2 ** attempt, 300_000) };
-        await this.#end("fail", { ...how, reason }, { ...how, reason: "a hook rejected the reason; see the worker's log" });
+        lease.session.warn(`${line}; ${await this.#fail(error, reason)}`);
         return "failed";
       }
       return "givenBack";
     } catch (refusal) {
+      if (warnsWithAnswer) lease.session.warn(line);
       if (!lease.loss && !isTransient(refusal)) throw refusal;
       if (refusal !== cause) lease.session.warn(`the board has not heard how that attempt at ${key} ended: ${refusal}`);
       return BY_CAUSE[lease.cause] ?? "lost";
     }
+  }
+
+  /** Fails the attempt, and says what becomes of the item. */
+  async #fail(error: unknown, reason: string): Promise<string> {
+    const { session, grant, rejections } = this.lease;
+    const { retryForMs, retryAfterMs = pauseAfter(grant.attempt), maxAttempts } = this.options;
+    const park = error instanceof Permanent;
+    const how = park ? { park } : { retry_after_ms: retryForMs ? undefined : retryAfterMs };
+    const body = { ...how, kind: rejections.has(error) ? "check" : undefined, reason };
+    const answer = await this.#end("fail", body, { ...body, reason: "a hook rejected the reason; see the worker's log" });
+    const isLast = !retryForMs && maxAttempts && grant.attempt >= maxAttempts;
+    return park || isLast ? "it is parked" : outlook(session, answer, Boolean(retryForMs));
   }
 
   /** Promise.all rejects while other steps still run. They are paid for, and only this lease can store them. */
@@ -217,6 +234,8 @@ export class Attempt {
       report?.delivered();
       return answer;
     } catch (error) {
+      if (report?.json.rising && this.journal.reporter.noteOldNode(error)) return this.#end(route, body, plain);
+      if (body.kind && isUnsupported(error)) return this.#end(route, { ...body, kind: undefined }, plain && { ...plain, kind: undefined });
       if (!plain || !(isUnsupported(error) || (hasCode(error, "forbidden") && error.details.field === "hook"))) throw error;
       this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without a reason or a pause of the worker: ${error}`);
       return this.#end(route, plain);
@@ -228,7 +247,8 @@ export class Attempt {
     this.#steps.stop();
     this.lease.job.abort(failure("no_lease", "the worker was stopped", "stop the work"));
     this.lease.endedBy("released");
-    const body = { refund: true, report: this.journal.lastReport()?.json };
+    const report = this.journal.lastReport()?.json;
+    const body = { refund: true, report: report && { ...report, rising: undefined } }; // Any node must take it at the first try.
     await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...PARTING, body }).finally(() => this.close());
   }
 

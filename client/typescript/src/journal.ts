@@ -1,5 +1,6 @@
 // The logs, progress and counts of attempts. The board takes output by its offset and counts as totals, so any report may be sent twice.
-import { isTransient } from "./errors.js";
+import { inspect } from "node:util";
+import { isTransient, isUnsupported } from "./errors.js";
 import { masked, secretsIn } from "./masking.js";
 import { type Call, PARTING, type Session } from "./session.js";
 import { now } from "./time.js";
@@ -10,6 +11,8 @@ const LINE_BYTES = 512;
 const REQUEST_BYTES = 512 << 10;
 const MAX_COUNT_NAMES = 16;
 const LAST_COUNTS_MS = 60_000;
+const OLD_NODE_MS = 60_000; // It may be upgraded meanwhile.
+const EXAMPLE = 'as in job.count("usd", 0.02)';
 
 export class Journal {
   readonly counts = new Map<string, number>();
@@ -19,11 +22,13 @@ export class Journal {
   #printed = 0;
   #printedAt = 0;
   #changes = 0;
+  #additions = 0;
+  #additionsSent = 0;
   #closed = false;
 
   constructor(
     readonly lease: string,
-    private readonly reporter: Reporter,
+    readonly reporter: Reporter,
   ) {}
 
   #masked(text: string): Buffer {
@@ -49,13 +54,35 @@ export class Journal {
     this.#changed();
   }
 
-  count(name: string, amount: number): void {
-    const total = (this.counts.get(name) ?? 0) + amount;
-    if (!/^[\w.-]{1,32}$/.test(name)) throw new RangeError(`"${name}" cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_"`);
-    if (!Number.isFinite(amount) || amount < 0 || total > 1e15) throw new RangeError(`${name} is ${amount}: count a number from 0 to 1e15`);
+  count(name: string, amount: number | undefined): void {
+    if (!/^[\w.-]{1,32}$/.test(name)) {
+      throw new RangeError(`${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`);
+    }
+    if (amount === undefined) return;
+    const total = (this.counts.get(name) ?? 0) + Number(amount);
+    if (!Number.isFinite(amount) || amount < 0 || total > 1e15) {
+      throw new RangeError(`${name} is ${inspect(amount)}: count a number from 0 to 1e15, ${EXAMPLE}`);
+    }
     if (!this.counts.has(name) && this.counts.size === MAX_COUNT_NAMES) throw new RangeError(`use at most ${MAX_COUNT_NAMES} counts`);
     this.counts.set(name, total);
+    this.#additions++;
     this.#changed();
+  }
+
+  /** The board never lowers a total that is `rising`, so requests may overtake each other. */
+  #totals(): Answer {
+    const rising = this.counts.size && !this.reporter.hasOldNode ? [...this.counts.keys()] : undefined;
+    return { counts: Object.fromEntries(this.counts), rising };
+  }
+
+  /** Gives `commit` the totals that the board may lack, if there are any. */
+  async withUnsentTotals(commit: (totals?: Answer) => Promise<unknown>): Promise<void> {
+    const additions = this.#additions;
+    try {
+      await commit(additions > this.#additionsSent ? this.#totals() : undefined);
+    } finally {
+      if (this.#additions > additions) this.#changed(); // Below feature level 6, the commit may have put older totals back.
+    }
   }
 
   close(): void {
@@ -76,12 +103,13 @@ export class Journal {
 
   /** Returns the news, and a function to call when the board has them. */
   report(): { json: Answer; delivered: () => void } {
-    const [changes, end] = [this.#changes, this.#printed];
-    const json: Answer = { progress: this.#progress, counts: Object.fromEntries(this.counts), last: this.#closed };
+    const [changes, additions, end] = [this.#changes, this.#additions, this.#printed];
+    const json: Answer = { progress: this.#progress, ...this.#totals(), last: this.#closed };
     if (this.unsent.length) json.output = [{ offset: end - this.unsent.length, data: this.unsent.toString("base64") }];
     if (end) json.quiet_ms = Math.ceil(now() - this.#printedAt);
     const delivered = () => {
       this.unsent = this.unsent.subarray(Math.max(this.unsent.length - (this.#printed - end), 0));
+      this.#additionsSent = additions;
       this.reporter.due.delete(this);
       if (this.#changes > changes) this.reporter.due.add(this);
     };
@@ -93,8 +121,21 @@ export class Journal {
 export class Reporter {
   /** The journals that have news, in the order of their turns. */
   readonly due = new Set<Journal>();
+  #oldNodeAt = -Infinity;
 
   constructor(readonly session: Session) {}
+
+  /** Whether a node before 0.6.0 has lately refused the `rising` of a report, or the counts of a step. */
+  get hasOldNode(): boolean {
+    return now() - this.#oldNodeAt < OLD_NODE_MS;
+  }
+
+  /** Returns whether the refusal is that of an older node. */
+  noteOldNode(refusal: unknown): boolean {
+    if (!isUnsupported(refusal)) return false;
+    this.#oldNodeAt = now();
+    return true;
+  }
 
   /** Returns false if an outage has kept the reports from the board. */
   async send(call: Call): Promise<boolean> {
@@ -112,6 +153,7 @@ export class Reporter {
       for (const row of results) if (row.code && row.code !== "not_found") refused(row.message); // A purged item needs no log.
     } catch (error) {
       if (isTransient(error) || call.signal?.aborted) return false;
+      if (reports.some(({ json }) => json.rising) && this.noteOldNode(error)) return this.send(call);
       refused(error);
     }
     for (const report of reports) report.delivered();

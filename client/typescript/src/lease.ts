@@ -14,6 +14,8 @@ export class Lease {
   loss: RaftboardError | undefined;
   /** A request has waited in vain for the cluster, or for room. */
   gaveUp = false;
+  /** The refusals of work that the job has finished. */
+  readonly rejections = new Set<unknown>();
   readonly #timers: { renewal?: NodeJS.Timeout; expiry?: NodeJS.Timeout; limit?: NodeJS.Timeout } = {};
   readonly #turns = new Turns(MAX_IN_FLIGHT);
   #renewing: AbortController | undefined;
@@ -77,6 +79,12 @@ export class Lease {
   endedBy(cause: string): void {
     const what = { cancelled: "was cancelled", time_limit: "exceeded its time limit" }[cause] ?? `is no longer yours (${cause})`;
     this.lose(failure("no_lease", `${this.grant.key} ${what}`, "stop the work", { your_lease: { cause } }));
+  }
+
+  /** Remembers why a result or a step was not stored, unless the cluster is at fault, and returns that error. */
+  rejected(error: unknown): unknown {
+    if (!isTransient(error)) this.rejections.add(error);
+    return error;
   }
 
   get cause(): string {

@@ -5,7 +5,7 @@ const PROVENANCE = ["summary", "source", "cites"];
 const WRITE = [...PROVENANCE, "lease", "signal", "idempotencyKey"];
 const ITEM = ["priority", "delayMs", "needs", "after", "assignee", "attachments"];
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as"];
-const RETRIES = ["maxAttempts", "retryAfterMs", "rideOutMs", "backOffAlone"];
+const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs", "rideOutMs", "backOffAlone"];
 
 const OPTIONS = {
   connect: ["url", "board", ...CREDENTIALS, "agent", "timeoutMs", "warn"],

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
-import { failure, hasCode, isUnsupported, Permanent, StopWork, unstorable } from "./errors.js";
+import { failure, hasCode, isTransient, isUnsupported, Permanent, StopWork, unstorable } from "./errors.js";
 import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
@@ -143,7 +143,7 @@ export class Steps {
       use.storing = storing.catch(() => {});
       return await storing;
     } catch (error) {
-      throw this.#parking(unstorable(`the result of the step "${name}"`, error));
+      throw this.#parking(this.lease.rejected(unstorable(`the result of the step "${name}"`, error)));
     }
   }
 
@@ -163,12 +163,29 @@ export class Steps {
     const steps = [{ name, value }];
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
     try {
-      await this.lease.send("POST", "steps", { body: { steps } });
+      await this.journal.withUnsentTotals((totals) => this.#commit(steps, totals));
       return { value, members };
     } catch (error) {
       if (members === "too_large" || !members.length || !hasCode(error, "too_large")) throw error;
       return this.#store(name, { value, members: "too_large" });
     }
+  }
+
+  /** The commit carries the totals, so that no crash keeps a result and loses its cost. An older node gets them first. */
+  async #commit(steps: Answer[], totals?: Answer): Promise<unknown> {
+    if (totals?.rising) {
+      try {
+        return await this.lease.send("POST", "steps", { body: { steps, ...totals } });
+      } catch (error) {
+        if (!this.journal.reporter.noteOldNode(error)) throw error;
+      }
+    }
+    if (totals) {
+      await this.lease.send("POST", "report", { body: { counts: totals.counts } }).catch((error) => {
+        if (isTransient(error)) throw error; // A refusal must not cost the step, and the next regular report warns of it.
+      });
+    }
+    return this.lease.send("POST", "steps", { body: { steps } });
   }
 
   async #forget(name: string, use: Use): Promise<void> {

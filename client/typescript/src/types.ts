@@ -196,7 +196,7 @@ export interface Job<Input = unknown> {
   /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
   log(...parts: unknown[]): void;
   progress(text: string): void;
-  /** Adds to a count of this attempt, such as "tokens" or "usd". An undefined amount adds nothing. */
+  /** Adds to a count such as "tokens" or "usd". Call it inside the step that has paid, so that it counts once. An undefined amount adds nothing. */
   count(name: string, amount: number | undefined): void;
 }
 
@@ -210,6 +210,11 @@ export interface WorkOptions {
   untilEmpty?: boolean;
   /** Parks an item after so many attempts. The default is the namespace's limit, or else 3. With 0 the worker sets none. */
   maxAttempts?: number;
+  /**
+   * Tries a failed item again after pauses that double from 1 s to 5 min, and parks it once it has used its attempts and its pauses add
+   * up to this time, at most a day. It needs feature level 6, and excludes `maxAttempts: 1`, `retryAfterMs` and `rideOutMs`.
+   */
+  retryForMs?: number;
   /** The delay after a failure. By default it doubles with each attempt, from 1 s to 5 min. */
   retryAfterMs?: number;
   timeLimitMs?: number;

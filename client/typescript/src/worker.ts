@@ -10,6 +10,7 @@ import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
 import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
 import { countQueue } from "./queue.js";
+import { ADVICE, checkRetryFor, warnOfHardLimits } from "./retrying.js";
 import { type Call, PARTING, randomName, type Session } from "./session.js";
 import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
@@ -31,6 +32,7 @@ export class Worker {
   readonly #draining = this.#drain.signal;
   readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
   readonly #waiting = new Turns(1); // A board allows only so many waits, so one idle slot waits for all.
+  readonly #toldOf = new Map<string, Slot>(); // The reasons for waiting that were logged, and who has heard each.
   readonly #reporter: Reporter;
   readonly #keeper: Keeper;
   #claim: Answer = {};
@@ -60,6 +62,7 @@ export class Worker {
     if (!isWhole(retryAfterMs, 0, 86_400_000)) throw new RangeError("retryAfterMs must be a whole number from 0 to 86400000, a day");
     if (!isWhole(drainTimeoutMs ?? 0, 0, 86_400_000))
       throw new RangeError("drainTimeoutMs must be a whole number from 0 to 86400000, a day");
+    checkRetryFor(this.options);
     if (typeof this.fn !== "function") throw new TypeError("call work(pattern, async (job) => result, options)");
     if (signal?.aborted) return this.#summary;
     const drain = () => this.#stop();
@@ -120,11 +123,14 @@ export class Worker {
   };
 
   async #attemptLimit(): Promise<number> {
-    if (this.options.maxAttempts !== undefined) return this.options.maxAttempts;
+    const { maxAttempts, retryForMs } = this.options;
+    if (maxAttempts !== undefined && !retryForMs) return maxAttempts;
     const { namespaces } = await this.session.send("GET", "schema", this.#untilDrained);
     const overlaps = (space: Answer) => matcher(space.pattern).test(this.pattern) || matcher(this.pattern).test(space.pattern);
+    const reached: Answer[] = namespaces.filter(overlaps);
+    if (retryForMs) warnOfHardLimits(this.session, retryForMs, reached);
     // A lower limit of the item's own namespace still applies.
-    return Math.max(DEFAULT_ATTEMPTS, ...namespaces.filter(overlaps).map((space: Answer) => space.max_attempts ?? 0));
+    return maxAttempts ?? Math.max(DEFAULT_ATTEMPTS, ...reached.map((space) => space.max_attempts ?? 0));
   }
 
   async #serve(slot: Slot): Promise<void> {
@@ -147,14 +153,17 @@ export class Worker {
 
   async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
     const lease = new Lease(this.session, grant, this.#draining, !this.options.untilEmpty, () => this.#keeper.renewedAt(slot.loop));
-    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.options);
+    const options = { ...this.options, maxAttempts: this.#claim.max_attempts };
+    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, options);
     this.#keeper.expect(grant.ttl_ms);
     this.#running.add(attempt);
     try {
       await lease.start(askedAt);
       if (this.#draining.aborted) return undefined;
       const nextClaim = () => (this.#draining.aborted || attempt.wasAgent ? {} : this.#claim);
-      this.#summary[await attempt.run(this.fn, nextClaim)]++;
+      const ending = await attempt.run(this.fn, nextClaim);
+      this.#summary[ending]++;
+      if (ending === "done") this.#noteSuccess(slot);
       return attempt.next;
     } finally {
       this.#running.delete(attempt);
@@ -167,7 +176,7 @@ export class Worker {
 
   async #acquire(slot: Slot): Promise<Granted | undefined> {
     let asked = await this.#ask(slot, 0);
-    const settled = () => asked.grant.lease || asked.grant.field === "left_to_other_slots";
+    const settled = () => asked.grant.lease || ["left_to_other_slots", "slot_paused"].includes(asked.grant.field);
     const rest = () => pause(Math.min(asked.grant.retry_after_ms ?? 100, PASSED_OVER_MS), this.#draining);
     if (!settled()) {
       await this.#noteNearMiss();
@@ -191,23 +200,34 @@ export class Worker {
       return { askedAt, grant: await this.session.send("POST", "claims", { ...call, body, waitMs, headers: CLAIM_HEADERS }) };
     } catch (error) {
       if (!hasCode(error, "timeout", "not_ready", "held", "done", "cancelled")) throw error;
-      if (["backing_off", "riding_out"].includes(error.details.field)) {
-        this.session.warnSeldom("backing off", `${error.details.message}: check this machine and the services that its jobs call`);
-      }
+      this.#explainPause(error.details, slot);
       return { askedAt, grant: error.details };
     }
   }
 
+  #explainPause({ field, message }: Answer, slot: Slot): void {
+    if (!ADVICE[field] || this.#toldOf.has(field)) return;
+    this.#toldOf.set(field, slot);
+    this.session.warn(`${field === "slot_paused" ? `slot ${slot.number}: ` : ""}${message}: ${ADVICE[field]}`);
+  }
+
+  /** A broken slot stays paused while the others succeed, which is no news. */
+  #noteSuccess(slot: Slot): void {
+    for (const [why, hearer] of this.#toldOf) if (why !== "slot_paused" || hearer === slot) this.#toldOf.delete(why);
+  }
+
   async #openLoop(nonce: string, call: Call, slot?: number): Promise<string> {
-    const { concurrency, rideOutMs, backOffAlone, untilEmpty } = this.options;
+    const { concurrency, retryForMs, rideOutMs, backOffAlone, untilEmpty } = this.options;
     const host = hostname().replace(/[^\w.-]/g, "-");
     const worker = { worker_id: this.#id, pattern: this.pattern, backs_off_alone: backOffAlone };
     const where = { host: host.slice(0, 64), pid: process.pid, slot, ...worker };
-    const policy = { slots: concurrency ?? 1, ride_out_ms: rideOutMs, until_empty: untilEmpty, draining: this.#draining.aborted };
+    const retries = { retry_for_ms: retryForMs || undefined, ride_out_ms: rideOutMs };
+    const policy = { slots: concurrency ?? 1, ...retries, until_empty: untilEmpty, draining: this.#draining.aborted };
     const open = async (process: Answer) =>
       (await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process } })).loop;
     const loop = await open({ ...where, policy }).catch((error) => {
       if (!isUnsupported(error)) throw error;
+      if (retryForMs) throw failure("not_active", "retryForMs needs feature level 6", "upgrade every node to 0.6.0, or leave it out");
       if (rideOutMs) this.session.warnSeldom("policy", "rideOutMs needs feature level 5, so an outage can park items: upgrade all nodes");
       return open(where);
     });

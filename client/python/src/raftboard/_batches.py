@@ -122,6 +122,7 @@ class BatchCalls(QueueCalls):
         ttl: float | None = None,
         until_empty: bool = False,
         max_attempts: int | None = None,
+        retry_for: float | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
         drain_timeout: float | None = None,
@@ -154,5 +155,5 @@ class BatchCalls(QueueCalls):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self, pattern, *options, drain_timeout, call, size)
+        worker = BatchWorker(self, pattern, *options, drain_timeout, retry_for, call, size)
         return await worker.run(concurrency)

@@ -10,9 +10,9 @@ from ._causes import StopWork, postponement
 from ._claiming import Claim
 from ._engine import now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
-from ._holding import Hold, failure_reason, retry_delay
+from ._holding import Hold, failure_request
 from ._postponing import release_for
-from ._records import Object, decode, encode, millis
+from ._records import Object, decode, encode
 from ._riding import send_with_reports
 from ._session import MAX_BODY_BYTES, Request, Session, post
 
@@ -55,13 +55,7 @@ class Ending:
             return cls.giving_back(hold)
         if (delay := postponement(outcome)) is not None:
             return cls(hold, release_for(hold.journal, outcome, delay), "postponed")
-        if park:
-            retry_after = None
-        elif retry_after is None:
-            retry_after = retry_delay(hold.grant)
-        request = post(
-            f"claims/{handle}/fail", reason=failure_reason(hold, outcome), retry_after_ms=millis(retry_after), park=park
-        )
+        request = failure_request(hold, outcome, None if park else retry_after, park, hold.kind_of(outcome))
         return cls(hold, request, "failed")
 
     @classmethod
@@ -100,12 +94,14 @@ def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
 async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
     """Send a finish_request, and note which leases it ends. The answer is empty if they have to go one by one."""
     for ending in endings:
+        await ending.hold.flush_additions()
+    for ending in endings:
         ending.hold.ending = True
     try:
         bodies = [(ending.hold.journal, ending.request.body) for ending in endings]
         answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
     except Error as error:
-        if is_unknown_to_node(error) or error.code == "too_large":
+        if is_unknown_to_node(error) or error.code in ("too_large", "not_active"):
             return {}
         raise
     finally:

@@ -1,14 +1,22 @@
 """The worker loop for a function that takes several items at once."""
 
 import math
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence, Set
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence, Set
 from concurrent.futures import Future, InvalidStateError
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
 from ._batching import BatchClaim, Ending, check_size, finish_request, in_parts
-from ._causes import RetryAfter, StopWork, holds_up_files, is_interruption, is_stray_cancellation, postponement
+from ._causes import (
+    RetryAfter,
+    StopWork,
+    ends_worker,
+    holds_up_files,
+    is_interruption,
+    is_stray_cancellation,
+    postponement,
+)
 from ._claiming import ChainedClaim, Claim
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
@@ -17,8 +25,9 @@ from ._jobagent import as_agent
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
 from ._records import Object
+from ._retrying import outlook
 from ._step_ending import finishing_steps, outcomes_after_steps
-from ._worker import BaseWorker, ends_worker, logging_cause, passes, some
+from ._worker import BaseWorker, logging_cause, passes, some
 
 
 class BatchJob:
@@ -62,7 +71,14 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
     """Like one_for_each, but a function that has ended every lease itself need not return anything."""
     if results is None and all(lease._held.ended or lease._held.ended_elsewhere or lease.lost for lease in leases):
         results = [None] * len(leases)
-    return one_for_each(results, len(leases))
+    if isinstance(results, Iterator):  # What a generator raises is a failure of the job, and not of its results.
+        results = list(results)
+    try:
+        return one_for_each(results, len(leases))
+    except (TypeError, ValueError) as error:
+        for lease in leases:
+            lease._held.rejections.append(error)
+        raise
 
 
 def next_call(holds: Sequence[Hold]) -> list[Hold]:
@@ -248,7 +264,9 @@ class BatchWorker(BaseWorker[BatchClaim]):
     def _report(self, failed: Sequence[tuple[AsyncLease, BaseException]], shared: bool) -> None:
         if shared and failed:
             keys = some(lease.key for lease, _ in failed)
-            log.warning("the batch of %s failed", keys, exc_info=failed[0][1])
+            log.warning(
+                "the batch of %s failed%s", keys, outlook(failed[0][0]._held, self.pattern), exc_info=failed[0][1]
+            )
             return
         for lease, error in failed:
             self._log_failure(lease, error)

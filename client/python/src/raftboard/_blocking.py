@@ -254,6 +254,7 @@ class Board(Client):
         ttl: float | None = None,
         until_empty: bool = False,
         max_attempts: int | None = None,
+        retry_for: float | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
         drain_timeout: float | None = None,
@@ -279,7 +280,7 @@ class Board(Client):
             return result
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self._async, pattern, *options, drain_timeout, call)
+        worker = Worker(self._async, pattern, *options, drain_timeout, retry_for, call)
         with closing(threads):
             return drive(worker.run(concurrency))
 
@@ -295,6 +296,7 @@ class Board(Client):
         ttl: float | None = None,
         until_empty: bool = False,
         max_attempts: int | None = None,
+        retry_for: float | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
         drain_timeout: float | None = None,
@@ -322,7 +324,7 @@ class Board(Client):
             return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self._async, pattern, *options, drain_timeout, call, size)
+        worker = BatchWorker(self._async, pattern, *options, drain_timeout, retry_for, call, size)
         with closing(threads):
             return drive(worker.run(concurrency))
 

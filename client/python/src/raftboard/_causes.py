@@ -173,6 +173,11 @@ def is_clean_exit(cause: BaseException | None) -> bool:
     return isinstance(cause, SystemExit) and cause.code in (None, 0)
 
 
+def ends_worker(error: BaseException) -> bool:
+    """sys.exit(2) reports that a job has failed. sys.exit(0) and unknown BaseExceptions ask for more."""
+    return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError)
+
+
 def is_stray_cancellation(cause: BaseException) -> bool:
     """Whether the work awaited something that was cancelled, while nobody cancelled the current task."""
     if not isinstance(cause, asyncio.CancelledError):

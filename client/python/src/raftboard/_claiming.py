@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 
+from ._additions import BoardAdditions
 from ._causes import is_clean_exit, is_interruption, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
 from ._errors import (
@@ -35,6 +36,7 @@ FINAL_ANSWERS = (
     ("not_ready", "deadlock"),
     ("timeout", "finished"),
     ("timeout", "left_to_other_slots"),
+    ("timeout", "slot_paused"),
 )
 
 # With these fields, a worker's claim does not wait in line although the queue has items.
@@ -102,7 +104,7 @@ class Claim:
         await asyncio.shield(self._asking)  # `close` needs the answer.
         while self._worth_waiting and (left := deadline - now()) > 0:
             if self.slot and self.answer.get("field") in PASSED_OVER:
-                self.slot.presence.hear(self.answer)
+                self.slot.presence.hear(self.answer, self.slot.number)
                 await self.pause()
                 failures = 0
             try:
@@ -121,8 +123,9 @@ class Claim:
         await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
 
     @property
-    def left_to_other_slots(self) -> bool:
-        return self.answer.get("field") == "left_to_other_slots"
+    def rests_slot(self) -> bool:
+        """Whether only this slot was passed over, so that another of the worker may get an item."""
+        return self.answer.get("field") in ("left_to_other_slots", "slot_paused")
 
     def _waits_on_after(self, error: Error) -> bool:
         return isinstance(error, LeaseLost) or error.code in ("limit_waits", "loop_ended")
@@ -238,6 +241,10 @@ class Claim:
             await self._settle(cause)
         for hold in self.holds:
             hold.close_journal()
+            try:
+                await hold.flush_additions()
+            except Unavailable as error:
+                log.warning("%s, so its sums may lack that", error.message)
             if hold.workspace.close():
                 await in_thread(hold.remove_workspace)
         if not self.slot:  # A worker's last words go with its next report.
@@ -325,6 +332,7 @@ class AdoptedClaim(Claim):
         printed = await self._printed()
         self.holds = [hold := self._hold(self.answer, sent)]
         hold.adopted = True
+        hold.additions = BoardAdditions(self.session, self.answer)
         hold.journal.continue_at(printed)
 
     async def _printed(self) -> int:
@@ -348,7 +356,8 @@ class BorrowedClaim(Claim):
     async def acquire(self, wait: float = 0) -> None:
         self.holds = [self._hold(self.answer, now())]
         self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
-        self.holds[0].journal.to_stderr = True
+        self.holds[0].journal.inherit()
+        self.holds[0].additions = BoardAdditions(self.session, self.answer)
         await self.holds[0].renew()  # This proves that the lease lives.
 
     async def _settle(self, cause: BaseException | None) -> None:

@@ -106,6 +106,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             if began_with != given:
                 self._report_other_input(thread_id, is_known=bool(began_with), is_new_attempt=is_first_run)
         if resumes and is_first_run and isinstance(place, Steps):
+            place.hold.steps.resumed = True
             place.hold.journal.write(f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n")
         config = {
             **config,

@@ -84,6 +84,9 @@ class Steps:
 
     hold: Hold
 
+    def __post_init__(self) -> None:
+        self.hold.steps.has_checkpoints = True
+
     async def read(self, name: str) -> Row:
         return next(map(self._row, await _steps.read(self.hold, [GRAPH_PREFIX + name])), Row(name))
 

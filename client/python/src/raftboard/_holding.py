@@ -2,14 +2,15 @@
 
 import asyncio
 import math
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
-from ._causes import Permanent, StopWork, describe, is_recursion_limit, postponement
+from ._additions import BoardAdditions
+from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, postponement
 from ._config import setting
 from ._engine import log, now
 from ._errors import (
@@ -18,12 +19,13 @@ from ._errors import (
     LeaseLost,
     RateLimited,
     Unavailable,
+    is_unknown_to_node,
     unless_node_lacks,
 )
 from ._journal import Journal
 from ._origin import writes_for
 from ._postponing import NOT_PAUSED, plainer_release
-from ._records import Object, decode, encode, millis
+from ._records import Object, decode, encode, given, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, post
 from ._step_ledger import StepLedger
@@ -47,6 +49,24 @@ def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
         return REJECTED_REASON
     cause = hold.steps.fatal or cause
     return hold.journal.line(cause if isinstance(cause, str) else describe(cause))
+
+
+def failure_request(
+    hold: "Hold", cause: str | BaseException, retry_after: float | None, park: bool, kind: str | None
+) -> Request:
+    if retry_after is None and not (park or hold.board_retries):
+        retry_after = retry_delay(hold.grant)
+    hold.asked_to_park = park
+    path = f"claims/{hold.grant['lease']}/fail"
+    return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, kind=kind)
+
+
+def _without_kind(request: Request, refusal: Error) -> Request | None:
+    """Below feature level 6, a failure has no kind."""
+    is_old = refusal.code == "not_active" or is_unknown_to_node(refusal)
+    if is_old and request.path.endswith("/fail") and "kind" in (body := decode(request.body)):
+        return replace(request, body=encode(given(**body | {"kind": None})))
+    return None
 
 
 class _RejectedReason(Exception):
@@ -86,6 +106,11 @@ class Hold:
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
         self.unfit_values: list[BaseException] = []  # The same for its result and its steps.
+        self.rejections: list[BaseException] = []  # Refusals of work that the job has finished.
+        self.board_retries = False  # Its worker has `retry_for`, so the board chooses the pause after a failure.
+        self.pause: float | None = None  # The seconds for which its ending has delayed the item.
+        self.asked_to_park = False
+        self.additions: BoardAdditions | None = None  # Only a lease that came from another process has them.
         self.steps = StepLedger()
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
@@ -145,6 +170,28 @@ class Hold:
         if isinstance(cause, BaseExceptionGroup):
             return any(map(self.is_unfit, cause.exceptions))
         return isinstance(cause, BaseException) and (cause is self.unfit_files or cause in self.unfit_values)
+
+    def kind_of(self, cause: object) -> str | None:
+        """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""
+        if isinstance(cause, BaseException) and ends_worker(cause):
+            return "crash"
+        if isinstance(cause, BaseExceptionGroup):
+            return next(filter(None, map(self.kind_of, cause.exceptions)), None)
+        return "check" if cause in self.rejections else None
+
+    @contextmanager
+    def handing_in(self) -> Iterator[None]:
+        """Remember what the block raises as a rejection of finished work, unless the cluster is at fault."""
+        try:
+            yield
+        except Exception as error:
+            if not isinstance(error, Unavailable | RateLimited):
+                self.rejections.append(error)
+            raise
+
+    async def flush_additions(self) -> None:
+        if self.additions:
+            await self.additions.flush()
 
     def warn(self, notice: str) -> None:
         """Write to the attempt's log and to the program's."""
@@ -283,6 +330,7 @@ class Hold:
 
     async def finish(self, request: Request, how: str) -> Object:
         """Send the request even if the lease seems lost, because only the board knows."""
+        await self.flush_additions()
         self.ending = True
         try:
             answer = await send_with_reports(self.session, request, [(self.journal, request.body)], b"".join)
@@ -290,7 +338,7 @@ class Hold:
             await self.refused(error)
             raise
         except Error as error:
-            if plainer := plainer_release(request, error):
+            if plainer := plainer_release(request, error) or _without_kind(request, error):
                 if "pause_worker_ms" in decode(request.body).keys() - decode(plainer.body):
                     self.session.reporter.warn_once(NOT_PAUSED)
                 return await self.finish(plainer, how)
@@ -308,6 +356,7 @@ class Hold:
     async def accepted(self, answer: Object, how: str) -> None:
         if answer.get("message") == NOT_PAUSED:
             self.session.reporter.warn_once(NOT_PAUSED)
+        self.pause = answer.get("retry_after_ms", 0) / 1000
         await self.stop(how)
 
     async def stop(self, how: str = "") -> None:
@@ -365,6 +414,8 @@ async def send_txn(session: Session, request: Request, ops: Sequence[Object]) ->
         if (hold := holds_of(session).get((lease["key"], lease["generation"])))
     ]
     limited = [hold for hold, how in endings if how == "given_back" and hold.worker_limit]
+    for hold, _ in endings:
+        await hold.flush_additions()
     for hold, _ in endings:
         hold.ending = True
     try:

@@ -3,28 +3,26 @@
 import base64
 import logging
 import math
-import re
 import sys
 import threading
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
-from pathlib import Path
 from typing import Protocol
 
 from ._capture import printing_to
 from ._causes import describe, is_clean_exit, job_traceback
-from ._config import Config, setting
+from ._config import Config
+from ._counts_file import CountsFile
 from ._engine import Engine, now
 from ._masking import masked, secrets_in_environment, settled
 from ._records import Object, given
 from ._redraw import Rows
+from ._totals import Totals
 
 TAIL_BYTES = 32 << 10
 MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
-MAX_COUNT_NAMES = 16
-MAX_COUNT = 1e15
 
 
 @dataclass(frozen=True)
@@ -35,6 +33,7 @@ class Report:
     json: Object
     end: int  # The offset behind its output.
     changes: int
+    totals: Totals
 
 
 class Sender(Protocol):
@@ -62,7 +61,8 @@ class Journal:
         self._printed = self._sent = 0
         self._printed_at = 0.0
         self._progress: str | None = None
-        self._counts: dict[str, float] = {}
+        self._totals = self._totals_sent = Totals()
+        self._counts_file: CountsFile | None = None
         self._changes = self._changes_sent = 0  # Of all but the output.
         self._last = self._last_sent = False
         self._cause: BaseException | None = None
@@ -160,15 +160,6 @@ class Journal:
                 self._changes += 1
 
     def progress(self, text: str | None, counts: Mapping[str, float]) -> None:
-        for name, value in counts.items():
-            if not re.fullmatch(r"[A-Za-z0-9._-]{1,32}", name):
-                raise ValueError(f"{name!r} cannot name a count: use 1 to 32 letters, digits, '.', '-' and '_'")
-            try:
-                in_range = bool(0 <= value <= MAX_COUNT)
-            except (TypeError, ValueError, ArithmeticError):  # An array and Decimal's NaN raise the last two.
-                raise TypeError(f"the count {name} is {value!r:.40}: give a number, or None to leave it out") from None
-            if not in_range:
-                raise ValueError(f"the count {name} is {value}: give a number from 0 to {MAX_COUNT:g}")
         if not isinstance(text, str | None):
             raise TypeError("progress takes a text and named counts, as in progress('page 3', pages=3)")
         if self._carrier and text is not None:
@@ -176,23 +167,49 @@ class Journal:
             text = None
         with self._lock:
             shown = self._progress if text is None else self.line(text)
-            totals = self._counts | {name: float(value) for name, value in counts.items()}
-            if len(totals) > MAX_COUNT_NAMES:
-                raise ValueError(f"an item has at most {MAX_COUNT_NAMES} counts: use fewer names")
-            self._changes += (shown, totals) != (self._progress, self._counts)
-            self._progress, self._counts = shown, totals
-            self._note_counts({name: totals[name] for name in counts}, stored=False)
+            totals = self._totals.set_to(counts).checked()
+            self._changes += (shown, totals) != (self._progress, self._totals)
+            self._progress, self._totals = shown, totals
+            if self._counts_file:
+                self._counts_file.note(counts, stored=False)
         self._announce()
 
-    def _note_counts(self, counts: Mapping[str, float], *, stored: bool) -> None:
-        """The `raftboard work` that has started this process delivers the counts that the process leaves unsent."""
-        if self.to_stderr and counts and (top := Path(setting(None, "IN")).parent).name.startswith("raftboard-files-"):
-            with suppress(OSError), open(top / "counts", "a") as file:  # This process sends them too.
-                file.writelines(f"{self._grant['key']} {name} {total} {stored}\n" for name, total in counts.items())
+    def add(self, amounts: Mapping[str, float]) -> None:
+        with self._lock:
+            totals = self.totals().plus(amounts).checked()
+            if self._counts_file:
+                self._counts_file.add(amounts)
+            self._changes += totals != self._totals
+            self._totals = totals
+        self._announce()
+
+    def totals(self) -> Totals:
+        with self._lock:
+            if self._counts_file and self.shares_additions:
+                self._totals = self._totals.with_sums_of(self._counts_file.totals())
+            return self._totals
+
+    def unsent_totals(self) -> Totals | None:
+        return None if (totals := self.totals()) == self._totals_sent else totals
+
+    def resend_if_newer_than(self, totals: Totals) -> None:
+        """A step that has carried these totals may have put them back over those of a later report."""
+        with self._lock:
+            self._changes += totals != self._totals
+        self._announce()
+
+    def inherit(self) -> None:
+        """Share the log and the counts with the `raftboard work` that has started this process."""
+        self.to_stderr = True
+        self._counts_file = CountsFile.inherited(self._grant)
+
+    @property
+    def shares_additions(self) -> bool:
+        return bool(self._counts_file and self._counts_file.takes_additions)
 
     @property
     def has_unsent_counts(self) -> bool:
-        return bool(self._counts) and self.has_changes
+        return bool(self._totals.values) and self.has_changes
 
     def continue_at(self, offset: int) -> None:
         self._printed = self._sent = offset
@@ -250,10 +267,11 @@ class Journal:
     def handle(self) -> str:
         return str(self._grant["lease"])
 
-    def report(self, room: int, *, with_data: bool, ending: bool = False) -> Report:
+    def report(self, room: int, *, with_data: bool, with_rising: bool, ending: bool = False) -> Report:
         """Take the oldest output that fits, because the board cannot fill a gap later."""
         with self._lock:
-            json = given(progress=self._progress, counts=self._counts or None)
+            totals = self.totals()
+            json = given(progress=self._progress) | totals.json(with_rising=with_rising)
             unsent = self.unsent_bytes if with_data else 0
             offset, data = self._printed - unsent, self._tail[len(self._tail) - unsent :][:room]
             if self.unsent_bytes:
@@ -264,13 +282,16 @@ class Journal:
                 json["last"] = (ending or self._last) and len(data) == unsent
             if self._carrier and self._carrier._has_text:
                 json["shares"] = self._carrier.handle
-            return Report(self, json, offset + len(data), self._changes)
+            return Report(self, json, offset + len(data), self._changes, totals)
 
     def delivered(self, report: Report) -> None:
         with self._lock:
             self._sent, self._changes_sent = max(self._sent, report.end), max(self._changes_sent, report.changes)
             self._last_sent |= report.json.get("last", False)
-            self._note_counts(report.json.get("counts", {}), stored=True)
+            self._totals_sent = sent = report.totals
+            if self._counts_file:
+                counts = {name: total for name, total in sent.values.items() if name not in sent.rising}
+                self._counts_file.note(counts, stored=True)
 
 
 class _JobLogger(logging.Logger):

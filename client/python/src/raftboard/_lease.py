@@ -6,20 +6,21 @@ import warnings
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, overload
+from typing import Any, Never, overload
 
 from ._block import AsyncBlock, lock_block
 from ._causes import seconds_of
 from ._config import File
+from ._counting import ADD_EXAMPLE, add_amounts, set_totals
 from ._disk import Attach
 from ._engine import Runner, T, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
-from ._holding import Hold, failure_reason, retry_delay
+from ._holding import Hold, failure_request
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths
 from ._postponing import release_later
-from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given, millis
+from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given
 from ._refusals import checked_grant
 from ._session import Request, post
 from ._step_ending import let_steps_finish
@@ -170,11 +171,22 @@ class ItemGrant(Grant):
         return self._held.journal.logger
 
     def progress(self, text: str | None = None, /, **counts: float | None) -> None:
-        """Say how far the job is, as in `progress("page 3", tokens=1200)`. This never waits, so it needs no `await`.
+        """Say how far the job is, as in `progress("page 3", pages=3)`. This never waits, so it needs no `await`.
 
         Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
+        Report what a call has cost with `add` instead.
         """
-        self._held.journal.progress(text, {name: value for name, value in counts.items() if value is not None})
+        set_totals(self._held, text, counts)
+
+    def add(self, /, *unnamed: Never, **amounts: float | None) -> None:
+        """Add what one call has cost, as in `add(usd=0.02, tokens=1200)`. This never waits, so it needs no `await`.
+
+        Call it inside the step that makes the call. The amount then counts once, also if the step fails, and the board
+        never keeps the step's result without it. An item has at most 16 names. None adds nothing.
+        """
+        if unnamed:
+            raise TypeError(f"add takes named amounts, as in {ADD_EXAMPLE}")
+        add_amounts(self._held, amounts)
 
     @property
     def _claimed(self) -> Object:
@@ -296,26 +308,27 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if fatal := self._held.steps.fatal:
             raise fatal
         completion = {"result": result} | given(results_key=results_key, cites=cites)
-        files = await store_outputs(self._held, self._run, completion, attach, progress)
-        body = self._held.encode_result(completion | files)
-        return await self._finish(
-            Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None), "done"
-        )
+        with self._held.handing_in():
+            files = await store_outputs(self._held, self._run, completion, attach, progress)
+            body = self._held.encode_result(completion | files)
+            request = Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None)
+            return await self._finish(request, "done")
 
     async def fail(
         self, reason: str | BaseException, *, retry_after: float | str | None = None, park: bool = False
     ) -> Result:
         """Give the item back, or park it. By default its delay doubles with each attempt, from 1 s to 5 min."""
+        return await self._fail(reason, retry_after, park, self._held.kind_of(reason))
+
+    async def _fail(
+        self, reason: str | BaseException, retry_after: float | str | None, park: bool, kind: str | None
+    ) -> Result:
         if self._held.steps.fatal and (self._held.is_item or self._held.adopted):
             retry_after, park = None, True
-        if retry_after is None and not park:
-            retry_after = retry_delay(self.json)
         if isinstance(reason, BaseException):
             self._held.log_cause(reason)
-        shown = failure_reason(self._held, reason)
         delay = None if retry_after is None else seconds_of(retry_after)
-        request = post(f"claims/{self.handle}/fail", reason=shown, retry_after_ms=millis(delay), park=park)
-        return await self._finish(request, "failed")
+        return await self._finish(failure_request(self._held, reason, delay, park, kind), "failed")
 
     async def release(
         self,

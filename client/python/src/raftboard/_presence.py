@@ -19,6 +19,13 @@ RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5
 MAX_RETIRED = 64  # Older loops end by themselves.
 
+_CHECK = "check this machine and the services that its jobs call"
+ADVICE = {
+    "backing_off": _CHECK,
+    "riding_out": f"{_CHECK}; to end the wait, start a worker with ride_out=0",
+    "slot_paused": f"{_CHECK}; to end the wait, restart the worker",
+}
+
 
 class Presence:
     def __init__(self, session: Session, pattern: str, back_off_alone: bool, draining: Callable[[], bool]) -> None:
@@ -31,7 +38,7 @@ class Presence:
             "pattern": pattern,
             "backs_off_alone": back_off_alone,
         }
-        self.backing_off = False
+        self._told_of: dict[str, int] = {}  # The reasons for waiting that were logged, and which slot has heard each.
         self.spares: dict[int, tuple[str, str]] = {}  # Ids and nonces, by slot. They are empty and unused.
         self.retired: deque[str] = deque(maxlen=MAX_RETIRED)  # They may still hold a lease, such as a detached one.
         self._standing = ""
@@ -47,6 +54,9 @@ class Presence:
             except Error as error:
                 if not (error.code == "not_active" or is_unknown_to_node(error)):
                     raise
+                if self.policy.get("retry_for_ms"):
+                    hint = "upgrade every node to 0.6.0 or later, or leave out retry_for"
+                    raise Error.make("not_active", "retry_for needs feature level 6", hint) from error
             if self.policy.get("ride_out_ms"):
                 log.warning(
                     "ride_out needs feature level 5, so an outage can park items: "
@@ -54,7 +64,7 @@ class Presence:
                 )
             self.policy = {}
         request = post("loops", nonce=nonce, label="work", process=process)
-        request = replace(request, plainer=lambda: post("loops", nonce=nonce, label="work").body)
+        request = replace(request, plainer=lambda _: post("loops", nonce=nonce, label="work").body)
         return str((await self._session.send(request))["loop"])
 
     async def _keep(self) -> None:
@@ -74,10 +84,18 @@ class Presence:
             self._standing = self._standing or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))
 
-    def hear(self, answer: Object) -> None:
-        if answer.get("field") in ("backing_off", "riding_out") and not self.backing_off:
-            self.backing_off = True
-            log.warning("%s: check this machine and the services that its jobs call", answer["message"])
+    def hear(self, answer: Object, slot: int) -> None:
+        why = answer.get("field", "")
+        if why in ADVICE and why not in self._told_of:
+            self._told_of[why] = slot
+            who = f"slot {slot}: " if why == "slot_paused" else ""
+            log.warning("%s%s: %s", who, answer["message"], ADVICE[why])
+
+    def note_success(self, slot: int | None) -> None:
+        """A broken slot stays paused while the others succeed, which is no news."""
+        for why, hearer in self._told_of.copy().items():
+            if why != "slot_paused" or hearer == slot:
+                self._told_of.pop(why, None)
 
     async def close(self) -> None:
         """Other workers would leave their retries to this one for as long as one of its loops lives."""

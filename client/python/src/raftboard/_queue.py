@@ -216,6 +216,7 @@ class QueueCalls(Client):
         ttl: float | None = None,
         until_empty: bool = False,
         max_attempts: int | None = None,
+        retry_for: float | None = None,
         retry_after: float | None = None,
         stop: Flag | None = None,
         drain_timeout: float | None = None,
@@ -233,6 +234,10 @@ class QueueCalls(Client):
         is the limit of the namespace, or else 3, and 0 leaves only that of the namespace. RetryAfter
         delays the item without using an attempt, PauseWorker leaves it to other workers, and Permanent parks it.
 
+        With `retry_for`, a failed item is tried again after pauses that double from 1 s to 5 minutes. It is parked once
+        it has used its attempts and its pauses add up to so many seconds, at most a day. Crashes and rejected results
+        get no extra tries. It needs feature level 6, and excludes `max_attempts=1`, `retry_after` and `ride_out`.
+
         The item's files are in `lease.input_dir`, and what the job leaves in `lease.output_dir` is attached to
         its result. While the store is down or full, such items are delayed without using attempts. If the cluster
         has no store, `until_empty` finishes the other items, and raises an error that is both Stuck and NotDone.
@@ -248,7 +253,7 @@ class QueueCalls(Client):
         That needs CPython, and like Ctrl-C it may leave shared data half changed. A cancelled async job
         keeps its slot until it returns.
 
-        A worker that fails several items in a row backs off during its ride-out, and while another does better.
+        Without `retry_for`, a worker that keeps failing backs off during its ride-out, and while another does better.
         With `back_off_alone`, it keeps backing off until a job succeeds.
         While all workers fail, last attempts wait for `ride_out` seconds. By default they wait for as long as this
         worker has been succeeding, with `until_empty` a tenth of that, and at most 30 minutes.
@@ -277,7 +282,7 @@ class QueueCalls(Client):
                 return await run_until_halted(result, lease._held)
 
         options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self, pattern, *options, drain_timeout, checked)
+        worker = Worker(self, pattern, *options, drain_timeout, retry_for, checked)
         return await worker.run(concurrency)
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:

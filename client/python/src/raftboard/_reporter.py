@@ -30,7 +30,7 @@ class Reporter:
         self._task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
         self._room = FIRST_BYTES
-        self._logs_off_at = self._unsupported_at = -math.inf
+        self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
         self._warned: set[str] = set()
 
     def add(self, journal: Journal) -> None:
@@ -73,6 +73,22 @@ class Reporter:
             return []
         return self._share([journal for journal in journals if journal.has_last_words], MOST_BYTES, ending=True)
 
+    @property
+    def has_old_node(self) -> bool:
+        """Whether a node before 0.6.0 has lately refused the `rising` of a report, or the counts of a step."""
+        return now() - self._old_node_at < TRY_AGAIN_AFTER
+
+    def note_old_node(self) -> None:
+        self._old_node_at = now()
+
+    def drop_rising(self, reports: Iterable[Report], refusal: Error) -> bool:
+        """Make reports fit for the older node that has refused them, and return whether that has changed any."""
+        newer = [report for report in reports if "rising" in report.json and is_unknown_to_node(refusal)]
+        for report in newer:
+            del report.json["rising"]
+            self.note_old_node()
+        return bool(newer)
+
     def is_unanswered(self, journal: Journal) -> bool:
         return journal in self._unanswered
 
@@ -92,7 +108,7 @@ class Reporter:
         with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
         for journal in sorted(journals, key=lambda journal: journal.unsent_bytes):
             share = min(room // (len(journals) - len(reports)), journal.unsent_bytes)
-            reports.append(journal.report(share, with_data=with_data, ending=ending))
+            reports.append(journal.report(share, with_data=with_data, with_rising=not self.has_old_node, ending=ending))
             room -= share
         return reports
 
@@ -126,6 +142,10 @@ class Reporter:
         began, filled = now(), sum(report.journal.unsent_bytes for report in reports) >= self._room
         try:
             answer = await self._send([{"lease": report.journal.handle, **report.json} for report in reports])
+        except Error as error:
+            if not self.drop_rising(reports, error):
+                raise
+            return await self._post(reports)
         finally:
             if filled and now() - began > REPORT_EVERY:
                 self._room = max(self._room // 2, LEAST_BYTES)

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from ._errors import Error
 from ._journal import Journal
 from ._records import Object, encode
 from ._session import MAX_BODY_BYTES, Request, Session
@@ -15,19 +16,23 @@ async def send_with_reports(
     reports = session.reporter.riders(journal for journal, _ in bodies)
     if not reports:
         return await session.send(request)
-    starts = {report.journal: b'{"report":%b,' % encode(report.json) for report in reports}
-    body = join([starts.get(journal, b"{") + one[1:] for journal, one in bodies])
-    if len(body) > MAX_BODY_BYTES:
-        return await session.send(request)
-    # An earlier report that is still on its way could put older counts back, so these are sent once more.
-    reports = [report for report in reports if not session.reporter.is_unanswered(report.journal)]
 
-    def without_reports() -> bytes:
+    def with_reports() -> bytes:
+        starts = {report.journal: b'{"report":%b,' % encode(report.json) for report in reports}
+        return join([starts.get(journal, b"{") + one[1:] for journal, one in bodies])
+
+    def plainer(refusal: Error) -> bytes:
+        if session.reporter.drop_rising(reports, refusal):
+            return with_reports()
         reports.clear()
         return request.body
 
-    answer = await session.send(replace(request, body=body, plainer=without_reports))
-    refused = {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
+    if len(body := with_reports()) > MAX_BODY_BYTES:
+        return await session.send(request)
+    # An earlier report that is still on its way could put older counts back, so these are sent once more.
+    in_doubt = {report.journal.handle for report in reports if session.reporter.is_unanswered(report.journal)}
+    answer = await session.send(replace(request, body=body, plainer=plainer))
+    in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
     if answer["outcome"] == "ok" and not answer.get("replayed"):
-        session.reporter.delivered(report for report in reports if report.journal.handle not in refused)
+        session.reporter.delivered(report for report in reports if report.journal.handle not in in_doubt)
     return answer

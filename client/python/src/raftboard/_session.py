@@ -67,7 +67,7 @@ class Request:
     job_agent: str = ""  # The name of a job that acts in place of the session's agent.
     renews: float = 0  # The duration of the lease that the request renews.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
-    plainer: Callable[[], bytes] | None = None  # Gives the body for a node that does not know or take all of this one.
+    plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
     piece: range | None = None  # The bytes of a file that it moves. Those of a download come as `data`.
 
     @property
@@ -331,8 +331,10 @@ class Call:
             else:
                 code = answer.get("code")
                 if code and self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
-                    self.request = replace(self.request, body=self.request.plainer(), plainer=None)
-                    continue
+                    plainer = self.request.plainer(Error(answer))
+                    if plainer != self.request.body:
+                        self.request = replace(self.request, body=plainer)
+                        continue
                 if not (self.in_doubt and node in self.causes and _only_this_try_failed(answer)):
                     self.causes[node] = refusal(answer)
                 if code == "unauthenticated":

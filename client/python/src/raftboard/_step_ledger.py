@@ -31,6 +31,8 @@ class StepLedger:
         self.fatal: Exception | None = None  # It parks the item, even if the job catches it.
         self.closed = False  # The attempt has failed, so no step may start.
         self.failures = 0
+        self.resumed = False  # It has skipped a step of an earlier attempt.
+        self.has_checkpoints = False  # A graph stores its nodes as steps.
         self._names: dict[str, StepName] = {}
         self._calls: set[StepCall] = set()
         self._topics: set[object] = set()

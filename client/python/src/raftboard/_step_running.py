@@ -80,6 +80,7 @@ class _Step:
             if self.hold.steps.is_news(report_repeat):
                 await self.run(report_repeat(self.hold, self.name))
         else:
+            self.hold.steps.resumed = True
             self.hold.journal.write(f"the step {self.name} has run before, so its stored result is used\n")
         return self._replay(rows[0])
 
@@ -102,7 +103,8 @@ class _Step:
         except (TypeError, ValueError, RecursionError) as error:
             message = f"the step {self.name!r} must return a JSON value: {place_without_json(given)}: {error}"
             raise self._unfit(TypeError(message)) from error
-        value = self._read_back(given, data)
+        with self.hold.handing_in():
+            value = self._read_back(given, data)
         if self.hold.workspace.files_of_result() != files:  # An attempt that skipped the step would lack them.
             self._warn("is not stored, because the job's files changed while it ran")
         else:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from ._causes import RetryAfter, StopWork
@@ -37,14 +38,32 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
     """Store encoded values and forget others in one commit, which takes up to 256 names and 1 MiB."""
     rows = b",".join(b'{"name":%b,"value":%b}' % (encode(name), value) for name, value in steps.items())
     body = b'{"steps":[%b],"forget":%b}' % (rows, encode(list(forget)))
+    with hold.handing_in():
+        try:
+            answer = await _send_with_counts(hold, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
+        except Error as error:
+            if error.code in ("too_large", "bad_request", "bad_encoding"):
+                hold.unfit_values.append(error)
+            raise
+        if answer["outcome"] != "ok":  # A hook can answer with a conflict.
+            raise Error(answer)
+
+
+async def _send_with_counts(hold: Hold, request: Request) -> Object:
+    """Let the commit carry the counts that the board may lack, so that no crash keeps a result and loses its cost."""
+    send, reporter = partial(_send, hold, hold.final_loss), hold.session.reporter
+    if not (totals := hold.journal.unsent_totals()):
+        return await send(request)
     try:
-        answer = await _send(hold, hold.final_loss, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
-    except Error as error:
-        if error.code in ("too_large", "bad_request", "bad_encoding"):
-            hold.unfit_values.append(error)
-        raise
-    if answer["outcome"] != "ok":  # A hook can answer with a conflict.
-        raise Error(answer)
+        if not reporter.has_old_node:
+            body = b"%b,%b" % (encode(totals.json(with_rising=True))[:-1], request.body[1:])
+            with suppress(NoSteps):
+                return await send(replace(request, body=body))
+            reporter.note_old_node()
+        await send(post("claims/report", reports=[{"lease": hold.grant["lease"], "counts": totals.values}]))
+        return await send(request)
+    finally:
+        hold.journal.resend_if_newer_than(totals)
 
 
 async def report_repeat(hold: Hold, name: str) -> None:
@@ -58,6 +77,7 @@ async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Reque
     worker, failures = hold.workspace.worker, 0
     while True:
         try:
+            await hold.flush_additions()
             with needs_new_node("0.5.0", "feature level 5"):
                 return await hold.session.send(request)
         except LeaseLost as error:

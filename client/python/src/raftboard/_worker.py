@@ -15,6 +15,7 @@ from . import _kept
 from ._causes import (
     NoRoomOnDisk,
     StopWork,
+    ends_worker,
     holds_up_files,
     is_clean_exit,
     is_interruption,
@@ -40,6 +41,7 @@ from ._patterns import may_overlap
 from ._postponing import release_for
 from ._presence import Presence, Slot
 from ._records import Object, given, millis
+from ._retrying import check_retry_for, outlook, warn_of_hard_limits
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
@@ -73,11 +75,6 @@ def some(keys: Iterable[str]) -> str:
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
 
-def ends_worker(error: BaseException) -> bool:
-    """sys.exit(2) reports that a job has failed. sys.exit(0) and unknown BaseExceptions ask for more."""
-    return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError)
-
-
 @contextmanager
 def logging_cause(hold: Hold) -> Iterator[None]:
     """The log keeps what a job raises, also if the board takes no reason, as after a cancel or with RetryAfter."""
@@ -109,6 +106,7 @@ class BaseWorker(ABC, Generic[C]):
     ride_out: float | None
     keep_failed: bool
     drain_timeout: float | None
+    retry_for: float | None
 
     def __post_init__(self) -> None:
         self._session = self.client._session
@@ -129,6 +127,7 @@ class BaseWorker(ABC, Generic[C]):
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
+        self._needs_schema = bool(self.retry_for) or (self.max_attempts is None and self._session.config.strict)
         self._choosing_limit = asyncio.Lock()
         self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
 
@@ -147,8 +146,12 @@ class BaseWorker(ABC, Generic[C]):
             raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
         if not (self.drain_timeout or 0) >= 0:
             raise ValueError("drain_timeout must be 0 or more seconds")
+        check_retry_for(self.retry_for, self.max_attempts, self.ride_out, self.retry_after)
         self._presence.policy = given(
-            slots=min(concurrency, MAX_SLOTS), ride_out_ms=millis(self.ride_out), until_empty=bool(self.until_empty)
+            slots=min(concurrency, MAX_SLOTS),
+            ride_out_ms=millis(self.ride_out),
+            retry_for_ms=millis(self.retry_for) or None,
+            until_empty=bool(self.until_empty),
         )
         _kept.sweep()
         signals = draining_on_signals(self) if self._session.config.strict else nullcontext()
@@ -273,14 +276,19 @@ class BaseWorker(ABC, Generic[C]):
     async def _choose_attempt_limit(self) -> None:
         """The default is never below the limit of a namespace, so that such a limit decides wherever there is one."""
         async with self._choosing_limit:
-            if self.max_attempts is None and not self._stopping:
-                namespaces = (await self._session.send(get("schema")))["namespaces"]
-                reached = (space for space in namespaces if may_overlap(self.pattern, space["pattern"]))
+            if self._stopping or not self._needs_schema:
+                return
+            namespaces = (await self._session.send(get("schema")))["namespaces"]
+            reached = [space for space in namespaces if may_overlap(self.pattern, space["pattern"])]
+            if self.max_attempts is None:
                 self.max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
+            if self.retry_for:
+                warn_of_hard_limits(self.retry_for, reached, self._session.config.board)
+            self._needs_schema = False
 
     async def _series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
-        if self.max_attempts is None and self._session.config.strict:
+        if self._needs_schema:
             await self.client._run(self._choose_attempt_limit())
         limit = self.max_attempts if self._offers_limit else None
         claim = self._new_claim(
@@ -304,7 +312,8 @@ class BaseWorker(ABC, Generic[C]):
             try:
                 await run(self._acquire(claim))
             except Error as error:
-                if not (limit and error.code == "not_active"):  # Below feature level 3 a claim has no max_attempts.
+                refused_limit = limit and error.code == "not_active"  # Below feature level 3 a claim has none.
+                if self.retry_for or not refused_limit:
                     raise
                 self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
             await self._work_through(claim)
@@ -320,6 +329,7 @@ class BaseWorker(ABC, Generic[C]):
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
             hold.workspace.worker = self._files
+            hold.board_retries = bool(self.retry_for)
             hold.worker_limit = bool(claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts)
         try:
             yield
@@ -339,7 +349,8 @@ class BaseWorker(ABC, Generic[C]):
                         self._outage = Outage()
                 claim.left_leases |= not hold.settled
                 claim.needs_loop |= not (hold.settled or hold.ended_elsewhere or hold.halt() == "cancelled")
-                self._presence.backing_off &= hold.ended != "done"
+                if hold.ended == "done":
+                    self._presence.note_success(hold.slot)
             with self._counting:
                 self._counts.update(map(counted_as, holds))
 
@@ -350,11 +361,12 @@ class BaseWorker(ABC, Generic[C]):
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
             await claim.acquire()
-        if not (claim.holds or claim.left_to_other_slots):
+        if not (claim.holds or claim.rests_slot):
             async with self._turn:
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
-        if claim.left_to_other_slots:  # It pauses without the turn, which a healthier slot needs.
+        if claim.slot and claim.rests_slot:  # It pauses without the turn, which a healthier slot needs.
+            self._presence.hear(claim.answer, claim.slot.number)
             await first(claim.pause(), self._until_stopped())
 
     async def _until_stopped(self) -> None:
@@ -434,7 +446,8 @@ class BaseWorker(ABC, Generic[C]):
     async def _deliver(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
         try:
             if not lease._held.ended:
-                await self._complete(claim, lease, result)
+                with lease._held.handing_in():
+                    await self._complete(claim, lease, result)
         except (TypeError, ValueError, RecursionError, OSError) as error:  # The result is not JSON, or a file is unfit.
             await self._fail(lease, error)
         except LeaseLost:
@@ -487,17 +500,20 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
         """A `shared` error has ended a whole batch, so it does not show that this item is hopeless."""
-
-        async def send(park: bool) -> None:
-            delay = None if park else self.retry_after
-            await with_reason(error, lambda shown: lease.fail(shown, retry_after=delay, park=park))
-
         lease.check()
         if lease._held.ended and is_clean_exit(error):
             return
-        self._log_failure(lease, error)
-        if lease._held.ended:
-            return
+        try:
+            if not lease._held.ended:
+                await self._send_failure(lease, error, shared)
+        finally:
+            self._log_failure(lease, error)
+
+    async def _send_failure(self, lease: AsyncLease, error: BaseException, shared: bool) -> None:
+        async def send(park: bool) -> None:
+            delay, kind = None if park else self.retry_after, lease._held.kind_of(error)
+            await with_reason(error, lambda shown: lease._fail(shown, delay, park, kind))
+
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
         if oversized or lease._held.is_hopeless(error, shared):
             try:
@@ -512,11 +528,13 @@ class BaseWorker(ABC, Generic[C]):
         await send(park=self._is_last(lease))
 
     def _is_last(self, lease: AsyncLease) -> bool:
-        return bool(self.max_attempts and lease.attempt >= self.max_attempts)
+        """Under `retry_for`, only the board knows which attempt is the last."""
+        return not self.retry_for and bool(self.max_attempts and lease.attempt >= self.max_attempts)
 
     def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
-        log.warning("attempt %d at %s failed", lease.attempt, lease.key, exc_info=error)
-        endless = not (self.max_attempts or lease._held.is_hopeless(error) or error is lease._held.oversized)
+        log.warning("attempt %d at %s failed%s", lease.attempt, lease.key, outlook(lease._held), exc_info=error)
+        has_limit = self.max_attempts or self.retry_for
+        endless = not (has_limit or lease._held.is_hopeless(error) or error is lease._held.oversized)
         if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
             self._warned = True
             log.warning(

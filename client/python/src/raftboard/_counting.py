@@ -1,0 +1,54 @@
+"""Takes a job's counts, and warns where it sets a total although it should add."""
+
+import sys
+from collections.abc import Mapping
+from contextlib import suppress
+
+from ._holding import Hold
+from ._step_ending import enclosing_calls
+from ._totals import Totals, checked_counts
+
+ADD_EXAMPLE = "lease.add(usd=0.02)"
+
+
+def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
+    for name, amount in amounts.items():
+        if isinstance(amount, bool):
+            raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")
+    numbers = checked_counts(amounts, ADD_EXAMPLE)
+    if not hold.additions:
+        return hold.journal.add(numbers)
+    if hold.journal.shares_additions:
+        with suppress(OSError):  # The disk with the job's file of counts may be full.
+            return hold.journal.add(numbers)
+    hold.additions.add(numbers)
+
+
+def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
+    numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.journal.totals()
+    hold.journal.progress(text, numbers)
+    for name, total in numbers.items():
+        doubt = _doubt(hold, before, name, total)
+        if doubt and hold.steps.is_news((set_totals, name)):
+            hold.warn(f"the count {name} {doubt}; to add the cost of one call, use lease.add({name}=AMOUNT)")
+
+
+def _doubt(hold: Hold, before: Totals, name: str, total: float) -> str:
+    if name in before.rising:
+        return "was added to and is now set, but a count is the attempt's total"
+    if total < before.values.get(name, 0):
+        return f"fell from {before.values[name]:.15g} to {total:.15g}, but a count is the attempt's total"
+    if enclosing_calls.get() or (hold.steps.has_checkpoints and _is_in_graph()):
+        return "was set inside a step, but a count is the total of the whole attempt, and a later one skips the step"
+    if hold.steps.resumed:
+        return "was set after a step was skipped, so it may include what an earlier attempt has reported"
+    return ""
+
+
+def _is_in_graph() -> bool:
+    """Whether a node of a LangGraph graph is the caller. This does not import LangGraph."""
+    module = sys.modules.get("langgraph.config")
+    try:
+        return bool(module and module.get_config())
+    except RuntimeError:
+        return False

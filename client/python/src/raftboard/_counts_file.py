@@ -1,0 +1,62 @@
+"""The file in which the processes of one `raftboard work` job note their counts.
+
+The worker delivers what a process leaves unsent. A line has the item's key, and then "- attempt GENERATION",
+"NAME add AMOUNT", or "NAME TOTAL STORED".
+"""
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Self
+
+from ._config import setting
+from ._records import Object
+from ._totals import Totals
+
+
+class CountsFile:
+    def __init__(self, path: Path, grant: Object) -> None:
+        self._path, self._key, self._generation = path, grant["key"], str(grant["generation"])
+        self._totals = Totals()
+        self._offset = 0
+        self.takes_additions = False  # The worker has named this attempt in it. A container may have a look-alike.
+        self.totals()
+
+    @classmethod
+    def inherited(cls, grant: Object) -> Self | None:
+        top = Path(setting(None, "IN")).parent
+        return cls(top / "counts", grant) if top.name.startswith("raftboard-files-") else None
+
+    def note(self, counts: Mapping[str, float], *, stored: bool) -> None:
+        with suppress(OSError):  # This process sends them too.
+            self._append(f"{name} {total} {stored}" for name, total in counts.items())
+
+    def add(self, amounts: Mapping[str, float]) -> None:
+        self._append(f"{name} add {amount}" for name, amount in amounts.items())
+
+    def _append(self, lines: Iterable[str]) -> None:
+        """Write once, so that the lines of several processes do not mix."""
+        if text := "".join(f"{self._key} {line}\n" for line in lines):
+            with self._path.open("ab") as file:
+                file.write(text.encode())
+
+    def totals(self) -> Totals:
+        """Return the totals of all processes. The worker removes the file once it has taken them over."""
+        with suppress(OSError), self._path.open("rb") as file:
+            file.seek(self._offset)
+            for line in file:
+                if not line.endswith(b"\n"):
+                    break
+                self._offset += len(line)
+                with suppress(ValueError):  # The worker also skips a line that a full disk has torn.
+                    self._replay(line.decode().split())
+        return self._totals
+
+    def _replay(self, words: list[str]) -> None:
+        match words:
+            case [self._key, "-", "attempt", self._generation]:
+                self.takes_additions = True
+            case [self._key, name, "add", amount]:
+                self._totals = self._totals.plus({name: float(amount)})
+            case [self._key, name, total, "false" | "False"]:
+                self._totals = self._totals.set_to({name: float(total)})

@@ -1,0 +1,65 @@
+"""Checks a worker's `retry_for`, and says when a failed item is tried again. The board runs the retries."""
+
+import time
+from collections.abc import Iterable
+from numbers import Real
+
+from ._engine import log
+from ._holding import Hold
+from ._records import Object
+
+MAX_RETRY_FOR = 86_400
+LONGEST_PAUSE = 300
+
+
+def check_retry_for(
+    seconds: float | None, max_attempts: int | None, ride_out: float | None, retry_after: float | None
+) -> None:
+    if seconds is None:
+        return
+    is_number = isinstance(seconds, Real) and not isinstance(seconds, bool)
+    if not (is_number and 0 <= seconds <= MAX_RETRY_FOR):
+        raise ValueError(f"retry_for must be from 0 to {MAX_RETRY_FOR} seconds, as in retry_for=1800 for 30 minutes")
+    if seconds and max_attempts == 1:
+        raise ValueError("retry_for tries a failed item again, which max_attempts=1 forbids: leave out max_attempts")
+    if seconds and ride_out is not None:
+        raise ValueError("retry_for already waits out an outage: leave out ride_out")
+    if seconds and retry_after is not None:
+        raise ValueError("under retry_for the board chooses the pauses: leave out retry_after")
+
+
+def warn_of_hard_limits(seconds: float, namespaces: Iterable[Object], board: str) -> None:
+    for space in namespaces:
+        limit = space.get("max_attempts", 0)
+        attempts, paused = 1, 0
+        while attempts < limit and paused < seconds:
+            paused += min(2 ** (attempts - 1), LONGEST_PAUSE)
+            attempts += 1
+        if limit and paused < seconds:
+            log.warning(
+                "%s parks an item at attempt %d, after pauses of %d s, which cuts retry_for=%g short: run %s",
+                space["pattern"],
+                limit,
+                paused,
+                seconds,
+                _command(f"board settings '{space['pattern']}:max_attempts=0'", board),
+            )
+
+
+def outlook(hold: Hold, batch_of: str = "") -> str:
+    """End the log line of a failure. `batch_of` is the worker's pattern, if the line is about a whole batch."""
+    if hold.ended != "failed" or hold.pause is None:
+        return ""
+    if hold.asked_to_park or (hold.board_retries and not hold.pause):
+        return "; they are parked" if batch_of else "; it is parked"
+    retry = "each is tried again alone" if batch_of else "it is tried again"
+    when = f"in {hold.pause:g} s, at {time.strftime('%H:%M:%S', time.localtime(time.time() + hold.pause))}"
+    if not hold.board_retries:  # The board's answer then does not say whether the namespace's limit has parked it.
+        return f"; if attempts are left, {retry} {when if hold.pause else 'at once'}"
+    items = f"'{batch_of}'" if batch_of else hold.name
+    command = _command(f"retry {items} --status delayed", hold.session.config.board)
+    return f"; {retry} {when}; to end the wait, run {command}"
+
+
+def _command(words: str, board: str) -> str:
+    return f"`raftboard {words}`" if board == "default" else f"`raftboard {words} -b {board}`"

@@ -1,0 +1,131 @@
+"""The board tries a failed item again for a time, and the worker says when."""
+
+import asyncio
+import re
+import sys
+import threading
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from cluster import Cluster
+from test_attempts import eventually, post
+
+import raftboard
+from raftboard import Permanent, Stuck
+
+
+@pytest.fixture(params=["blocking", "async batch"])
+def work(request, board, options):
+    def run(job, **arguments):
+        async def batch(leases):
+            return [job(lease) for lease in leases]
+
+        arguments = {"until_empty": True, "max_attempts": 2} | arguments
+        if request.param == "blocking":
+            return board.work("claims/*", job, **arguments)
+        return asyncio.run(raftboard.AsyncBoard(**options).work_batch("claims/*", batch, size=4, **arguments))
+
+    return run
+
+
+def down(_):
+    raise OSError("503")
+
+
+def test_an_item_outlasts_its_attempts_and_the_log_says_when_it_runs(board, work, caplog):
+    post(board)
+    assert work(lambda lease: lease.attempt > 2 or down(lease), retry_for=1.2).done == 1
+    first, second = caplog.messages
+    assert re.match(r"attempt 1 at claims/0 failed; it is tried again in 1 s, at \d\d:\d\d:\d\d", first)
+    assert "in 0.2 s" in second and "raftboard retry claims/0 --status delayed -b test-" in second
+
+
+def test_a_bad_item_is_parked_after_two_slots_have_failed_it_and_spares_its_batch(board, caplog):
+    def job(leases):
+        if any(lease.input == 0 for lease in leases):
+            calls.append((len(leases), leases[0].slot))
+            raise ValueError("bad")
+        return [1] * len(leases)
+
+    calls = []
+    post(board, 8)
+    with pytest.raises(Stuck, match="1 parked") as stuck:
+        board.work_batch("claims/*", job, size=8, concurrency=2, until_empty=True, max_attempts=2, retry_for=0.1)
+    assert (stuck.value.summary.done, calls[0][0], set(calls[-2:])) == (7, 8, {(1, 0), (1, 1)})
+    assert "each is tried again alone in" in caplog.text and "at claims/0 failed; it is parked" in caplog.text
+
+
+def test_a_rejected_result_and_a_hopeless_item_get_no_extra_tries(board, work):
+    def job(lease):
+        calls[lease.input] += 1
+        if lease.input:
+            raise Permanent("400")
+        return object()
+
+    calls = Counter()
+    post(board, 2)
+    with pytest.raises(Stuck, match="2 parked"):
+        work(job, retry_for=60)
+    assert calls[0] <= 3 and calls[1] <= 2
+
+
+def test_a_job_that_ends_its_worker_is_a_crash_and_its_own_failure_has_no_delay(relay):
+    post(relay.board, 2)
+    with pytest.raises(SystemExit):
+        relay.board.work("claims/*", lambda lease: sys.exit(0) if lease.input else lease.fail("503"), retry_for=60)
+    own, crash = (request for request in relay.requests.queue if b'"reason"' in request)
+    assert b'"kind":"crash"' in crash and b'"kind"' not in own and b"retry_after_ms" not in own + crash
+
+
+def test_a_paused_slot_says_so_and_leaves_the_queue_to_the_other(board, caplog):
+    def job(lease):
+        return eventually(lambda: "slot 0: " in caplog.text) if lease.slot else down(lease)
+
+    post(board, 12)
+    assert board.work("claims/*", job, concurrency=2, until_empty=True, retry_for=60).done == 12
+    assert caplog.text.count("slot 0: ") == 1
+
+
+def test_a_ride_out_says_how_long_it_lasts_and_how_to_end_it(board, caplog):
+    stop = threading.Event()
+    post(board, 3)
+    with ThreadPoolExecutor() as pool:
+        pool.submit(board.work, "claims/*", down, max_attempts=3, retry_after=0, ride_out=1800, stop=stop)
+        try:
+            eventually(lambda: "ride_out=0" in caplog.text)
+        finally:
+            stop.set()
+
+
+@pytest.mark.parametrize(
+    ("wrong", "fix"),
+    [
+        ({"max_attempts": 1}, "leave out max_attempts"),
+        ({"ride_out": 0}, "leave out ride_out"),
+        ({"retry_after": 0}, "leave out retry_after"),
+        *(({"retry_for": time}, "retry_for=1800") for time in (-1, 86_401, float("nan"), "30m", True)),
+    ],
+)
+def test_options_that_contradict_it_are_refused(board, wrong, fix):
+    with pytest.raises(ValueError, match=fix):
+        board.work("claims/*", down, until_empty=True, **{"retry_for": 60} | wrong)
+
+
+def test_the_worker_warns_of_a_namespace_that_cuts_the_time_short(board, configure, caplog):
+    configure("claims/**:max_attempts=3")
+    board.work("claims/*", down, until_empty=True, retry_for=3)
+    assert not caplog.text
+    board.work("claims/*", down, until_empty=True, retry_for=4, concurrency=2)
+    (warning,) = caplog.messages
+    assert "pauses of 3 s" in warning and "'claims/**:max_attempts=0'" in warning
+
+
+def test_an_older_cluster_refuses_it_but_takes_every_failure(binary, tmp_path):
+    flags = ("--max-feature-level=5",)
+    with Cluster(binary, tmp_path, size=1, secure=False, flags=flags) as node, node.operator() as board:
+        post(board, 2)
+        with pytest.raises(raftboard.Error, match="not_active: retry_for needs feature level 6"):
+            board.work("claims/*", down, until_empty=True, retry_for=60)
+        with pytest.raises(Stuck, match="2 parked"):
+            board.work_batch("claims/*", lambda _: [], size=2, until_empty=True, max_attempts=1)

@@ -1,0 +1,48 @@
+// Checks a worker's retryForMs, and says what waits and until when. The board runs the retries.
+import type { Session } from "./session.js";
+import type { Answer, WorkOptions } from "./types.js";
+
+const DAY_MS = 86_400_000;
+const CHECK = "check this machine and the services that its jobs call";
+
+/** What to do about each reason for which the board holds a worker back. */
+export const ADVICE: Record<string, string> = {
+  backing_off: CHECK,
+  riding_out: `${CHECK}; to end the wait, start a worker with rideOutMs: 0`,
+  slot_paused: `${CHECK}; to end the wait, restart the worker`,
+};
+
+export const pauseAfter = (attempt: number) => Math.min(500 * 2 ** attempt, 300_000);
+
+export function checkRetryFor({ retryForMs = 0, maxAttempts, rideOutMs, retryAfterMs }: WorkOptions): void {
+  if (!Number.isInteger(retryForMs) || retryForMs < 0 || retryForMs > DAY_MS) {
+    throw new RangeError(`retryForMs must be a whole number from 0 to ${DAY_MS}, a day, as in retryForMs: 30 * 60_000`);
+  }
+  if (!retryForMs) return;
+  if (maxAttempts === 1) throw new RangeError("retryForMs tries a failed item again, which maxAttempts: 1 forbids: leave out maxAttempts");
+  if (rideOutMs !== undefined) throw new RangeError("retryForMs already waits out an outage: leave out rideOutMs");
+  if (retryAfterMs !== undefined) throw new RangeError("under retryForMs the board chooses the pauses: leave out retryAfterMs");
+}
+
+export function warnOfHardLimits(session: Session, retryForMs: number, namespaces: Answer[]): void {
+  for (const { pattern, max_attempts: limit = 0 } of namespaces) {
+    let pausedMs = 0;
+    for (let attempt = 1; attempt < limit && pausedMs < retryForMs; attempt++) pausedMs += pauseAfter(attempt);
+    if (!limit || pausedMs >= retryForMs) continue;
+    const effect = `${pattern} parks an item at attempt ${limit}, after pauses of ${pausedMs / 1000} s, which cuts retryForMs short`;
+    session.warn(`${effect}: run ${command(session, `board settings '${pattern}:max_attempts=0'`)}`);
+  }
+}
+
+/** Says what follows a failure, from the board's answer to it. */
+export function outlook(session: Session, { key, retry_after_ms: pauseMs = 0 }: Answer, boardRetries: boolean): string {
+  const when = `in ${pauseMs / 1000} s, at ${new Date(Date.now() + pauseMs).toTimeString().slice(0, 8)}`;
+  // Without retryForMs, the answer does not say whether the namespace's limit has parked the item.
+  if (!boardRetries) return `if attempts are left, it is tried again ${pauseMs ? when : "at once"}`;
+  if (!pauseMs) return "it is parked";
+  return `it is tried again ${when}; to end the wait, run ${command(session, `retry ${key} --status delayed`)}`;
+}
+
+function command({ board }: Session, words: string): string {
+  return `\`raftboard ${words}${board === "default" ? "" : ` -b ${board}`}\``;
+}

@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { describe, test } from "node:test";
+import { connect, type Job } from "raftboard";
+import { freshBoard, resultsOf, startNode, startProgram, startRelay, until } from "./nodes.js";
+
+const hooks = resolve(mkdtempSync("hooks-"));
+const hook = `#!/bin/sh\nwhile read -r l; do case $l in *rubbish*) echo '{"reject":"no"}';; *) echo '{}';; esac; done`;
+writeFileSync(`${hooks}/before-write`, hook, { mode: 0o755 });
+const node = await startNode("n0", [], `--hooks=${hooks}`);
+const twice = { untilEmpty: true, handleSignals: false, maxAttempts: 2 };
+const down = () => Promise.reject(new Error("503"));
+
+async function withItems(count: number, on = node) {
+  const fresh = await freshBoard(on);
+  await fresh.board.postAll(Array.from({ length: count }, (_, n) => ({ key: `claims/${n}`, value: n })));
+  return fresh;
+}
+
+describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
+  test("under retryForMs an item outlasts its attempts, and is parked when its pauses add up and two slots have failed it", async () => {
+    const { board, warnings } = await withItems(1);
+    const slots: number[] = [];
+    const job = (job: Job) => slots.push(job.slot) && down();
+    await assert.rejects(board.work("claims/*", job, { ...twice, concurrency: 2, retryForMs: 1200 }), { code: "stuck" });
+    assert.deepEqual(slots.slice(-2).sort(), [0, 1]);
+    const story = /^attempt 1 at claims\/0: Error: 503; it is tried again in 1 s, at .*--status delayed -b .*in 0.2 s.*it is parked$/;
+    assert.match(warnings.join(), story);
+  });
+
+  test("under retryForMs a rejected result or step gets no extra tries", async () => {
+    const { board } = await withItems(2);
+    const job = (job: Job) => (job.input ? "rubbish" : job.step("ask", () => "rubbish"));
+    const { details } = await board.work("claims/*", job, { ...twice, retryForMs: 10_000 }).catch((error) => error);
+    assert.equal(details.summary.failed, 4);
+  });
+
+  test("under retryForMs a paused slot says so, and leaves the queue to the other", async () => {
+    const { board, warnings } = await withItems(12);
+    const job = (job: Job) => (job.slot ? until(() => /slot 0: /.test(warnings.join())) : down());
+    assert.equal((await board.work("claims/*", job, { ...twice, concurrency: 2, retryForMs: 60_000 })).done, 12);
+  });
+
+  test("retryForMs refuses options that contradict it, and warns of a namespace that cuts it short", async () => {
+    const { board, warnings } = await freshBoard(node, "claims/**:max_attempts=3");
+    const work = (options: object) => board.work("claims/*", down, { ...twice, retryForMs: 3000, ...options });
+    for (const name of ["maxAttempts", "rideOutMs", "retryAfterMs"]) await assert.rejects(work({ [name]: 1 }), RegExp(`leave out ${name}`));
+    for (const retryForMs of [-1, 86_400_001, "30m"]) await assert.rejects(work({ retryForMs }), /as in retryForMs/);
+    await work({});
+    assert.equal(warnings.join(), "");
+    await work({ retryForMs: 4000 });
+    assert.match(warnings.join(), /pauses of 3 s.*max_attempts=0/);
+  });
+
+  test("an older cluster refuses retryForMs, but takes every failure and count", async () => {
+    const { board } = await withItems(1, await startNode("old", [], "--max-feature-level=5", `--hooks=${hooks}`));
+    await assert.rejects(board.work("claims/*", down, { ...twice, retryForMs: 1000 }), /not_active: retryForMs needs feature level 6/);
+    const job = (job: Job) => job.step(`s${job.attempt}`, () => job.count("usd", 1)).then(() => job.attempt > 1 || "rubbish");
+    assert.equal((await board.work("claims/*", job, { ...twice, retryAfterMs: 0 })).failed, 1);
+    assert.deepEqual((await resultsOf(board))[0]?.sums, { usd: 2 });
+  });
+
+  test("a crash just after a step keeps its count", async (t) => {
+    const { board, env } = await withItems(1);
+    const code = `await board.work("claims/*", async (job) => {
+      await job.step("ask", () => job.count("usd", 1));
+      process.kill(process.pid, 9);
+    });`;
+    await startProgram(t, env, code).exit;
+    assert.deepEqual((await board.request("GET", "logs", { query: { key: "claims/0" } })).sums, { usd: 1 });
+  });
+
+  test("a count is added once through failed steps and lost answers, and a malformed one is refused", async (t) => {
+    const { board, options } = await withItems(1);
+    const relay = await startRelay(t, node, (route, nth) => ["steps", "fail", "complete"].includes(route) && nth % 2 === 1 && "lose");
+    const job = async (job: Job) => {
+      for (const wrong of [["usd", -1], ["usd", "0.02"], ["usd", 1n], ["usd", NaN], ["usd=1"], [{ usd: 1 }]]) {
+        assert.throws(() => Reflect.apply(job.count, job, wrong), /as in job.count\("usd", 0.02\)/);
+      }
+      const call = (n: number) => {
+        job.count("usd", 1);
+        assert.notEqual(n, job.attempt);
+      };
+      for (const n of [0, 1]) await job.step(`call-${n}`, call, n);
+    };
+    await (await connect({ ...options, url: relay.url })).work("claims/*", job, { ...twice, retryAfterMs: 0 });
+    assert.deepEqual((await resultsOf(board))[0]?.sums, { usd: 3 });
+  });
+});
