@@ -234,11 +234,12 @@ class Journal:
         self.show_rows(last=True)
 
     @property
-    def _has_text(self) -> bool:
-        return bool(self._tail or self._progress)
+    def _has_content(self) -> bool:
+        """Counts matter too: a budget charges no estimate to the items of a batch whose carrier has reported."""
+        return bool(self._tail or self._progress or self._totals.values)
 
     def _announce(self) -> None:
-        if self._untold and self._has_text:
+        if self._untold and self._has_content:
             untold, self._untold = self._untold, ()
             for other in untold:
                 with other._lock:
@@ -280,7 +281,7 @@ class Journal:
                 json["quiet_ms"] = math.ceil((now() - self._printed_at) * 1000)
             if self._tail:
                 json["last"] = (ending or self._last) and len(data) == unsent
-            if self._carrier and self._carrier._has_text:
+            if self._carrier and self._carrier._has_content:
                 json["shares"] = self._carrier.handle
             return Report(self, json, offset + len(data), self._changes, totals)
 

@@ -48,8 +48,11 @@ class Budget(Record):
     spent: float
     reserved: float  # What the running jobs are still expected to spend.
     stops: bool
-    unreported: int  # Jobs that completed without this count.
+    unreported: int  # Jobs that completed without this count, or were lost without it and without an estimate.
     by_operator: bool
+    per_job: float = 0  # The estimate for one item, or 0 for none.
+    estimated: float = 0  # The part of `spent` that was charged for crashes and time limits without a report.
+    unreported_lost: int = 0  # The part of `unreported` that crashed or reached a time limit.
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -121,6 +124,12 @@ def _rate_json(rate: str | tuple[int, float] | int) -> Object:
     return {"count": int(parts[1]), "per_ms": math.ceil(per_ms)}
 
 
+def _amounts_text(amounts: str | Mapping[str, float | str | None] | None) -> str | None:
+    if isinstance(amounts, Mapping):
+        return ",".join(f"{name}={amount}" for name, amount in amounts.items())
+    return amounts
+
+
 class RuleCalls(Client):
     async def pause_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:
         """Grant no more items of a pattern. Held items finish. Return the rules that overlap the pattern."""
@@ -141,6 +150,7 @@ class RuleCalls(Client):
         running: int | None = None,
         rate: str | tuple[int, float] | int | None = None,
         budget: str | Mapping[str, float | str | None] | None = None,
+        per_job: str | Mapping[str, float | str | None] | None = None,
         fair: bool | None = None,
         reason: str = "",
     ) -> list[Rule]:
@@ -149,13 +159,16 @@ class RuleCalls(Client):
         `rate` is a text such as "100/m" or "5/10s", or (grants, seconds). 0 removes a limit, and None keeps it.
         `budget` stops the queue once jobs have reported so much of a count: "usd=50, tokens=90000/m" or {"usd": 50}.
         Other budgets stay, and "usd=none" removes one. With `fair`, the groups below the pattern's prefix take turns.
+        `per_job` estimates what one item costs a budget, in the same form: "usd=1". The board reserves that for each
+        running item, and charges it for a crash or a time limit without a report. It needs feature level 6.
         """
-        if running is None and rate is None and budget is None and fair is None:
+        if all(change is None for change in (running, rate, budget, per_job, fair)):
             raise ValueError('give running=N or rate="100/m", or 0 to remove a limit; or budget="usd=50" or fair=True')
-        if isinstance(budget, Mapping):
-            budget = ",".join(f"{name}={amount}" for name, amount in budget.items())
+        amounts = {"budget": _amounts_text(budget), "per_job": _amounts_text(per_job)}
+        if not isinstance(per_job, str | Mapping | None):
+            raise TypeError('per_job needs the name of a count, as in per_job="usd=1"')
         per_time = None if rate is None else _rate_json(rate)
-        rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, budget=budget, fair=fair)
+        rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, fair=fair, **amounts)
         no_running, no_rate = running == 0, per_time and not per_time["count"]
         _warn_of("limits them", pattern, [r for r in rules if (no_running and r.max_running) or (no_rate and r.rate)])
         return rules
@@ -176,7 +189,7 @@ class RuleCalls(Client):
             return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
 
     async def _set_rule(self, pattern: str, reason: str, **changes: Any) -> list[Rule]:
-        with needs_new_node():
+        with needs_new_node("0.6.0", "feature level 6") if changes.get("per_job") else needs_new_node():
             answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

@@ -330,7 +330,8 @@ class BaseWorker(ABC, Generic[C]):
         for hold in holds:
             hold.workspace.worker = self._files
             hold.board_retries = bool(self.retry_for)
-            hold.worker_limit = bool(claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts)
+            at_limit = claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts
+            hold.worker_limit = bool(at_limit or self.retry_for)
         try:
             yield
         finally:
