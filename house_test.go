@@ -101,7 +101,7 @@ func mayImport() map[string][]string {
 		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/retryfor", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/fsm/stall", "internal/format/marktext", "internal/fsm/triggercause", "internal/format/budgettext"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm/steer":                {"fsm/pb", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts", "internal/fsm/lineage", "internal/format/budgettext"},
+		"fsm/steer":                {"fsm/pb", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "fsm/internal/budget", "internal/fsm/attempts", "internal/fsm/lineage", "internal/format/budgettext"},
 		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
@@ -159,7 +159,7 @@ func mayImport() map[string][]string {
 		"internal/format/marktext":     {"fsm/pb"},
 		"internal/fsm/leaseinfo":       {"fsm/pb"},
 		"internal/fsm/dayhistory":      {"fsm/pb"},
-		"fsm/internal/trigger":         {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
+		"fsm/internal/trigger":         {"fsm/pb", "internal/fsm/leaseinfo", "fsm/state", "fsm/board", "internal/fsm/triggerinput", "internal/fsm/lineage", "internal/fsm/attempts", "internal/fsm/stall", "internal/format/budgettext"},
 		"internal/gateway/gatewaytest": {"client", "fsm/pb", "transport"},
 
 		"deploy/internal/replace": {"client", "fsm/pb", "transport/pb", "transport/certs", "deploy/localcluster"},

@@ -17,8 +17,10 @@ const addStallTrigger = `op trigger_add {name: "night" on: "claims/job-*" post: 
 // stallRig is a queue with a trigger on stalls. Its loop is an agent's until hire makes it a worker's.
 type stallRig struct{ *queueRig }
 
-func newStallRig(t testing.TB, items int) stallRig {
-	r := stallRig{newRoomyQueue(t)}
+func newStallRig(t testing.TB, items int) stallRig { return newStallRigAt(t, MaxLevel, items) }
+
+func newStallRigAt(t testing.TB, level uint32, items int) stallRig {
+	r := stallRig{newRoomyQueueAt(t, level)}
 	r.loop = r.must("op loop_open {ttl_ms: 86400000}").Loop
 	r.postMany(items, &boardpb.Item{Key: "claims/job-%d"})
 	r.must(addStallTrigger)
@@ -57,7 +59,8 @@ func (r stallRig) want(notices, now string) {
 	r.board().Keys("claims/notify-", func(key string, k *state.Key) bool {
 		var notice struct{ Cause, Reason string }
 		if strings.HasPrefix(key, "claims/notify-") {
-			if err := json.Unmarshal(k.Newest().Value, &notice); err != nil || !strings.Contains(notice.Reason, ": raftboard ") {
+			err := json.Unmarshal(k.Newest().Value, &notice)
+			if err != nil || notice.Cause != "looping" && !strings.Contains(notice.Reason, ": raftboard ") {
 				r.t.Errorf("%s: %v", k.Newest().Value, err)
 			}
 			causes = append(causes, notice.Cause)
@@ -187,8 +190,9 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 	}
 }
 
+// From feature level 6 on, the hanging job gets a notice too.
 func TestAStallFiresAgainOnlyAfterProgress(t *testing.T) {
-	r := newStallRig(t, 1)
+	r := newStallRigAt(t, state.Level5, 1)
 	r.must(`op trigger_add {name: "other" on: "claims/notify-*" post: "claims/echo-"}`)
 	r.attempt("complete", "")
 	r.pass(1200)

@@ -155,10 +155,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	}
 	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
 	next.FreeTMs, next.LetGo, next.MaxAttempts, next.TimeLimitMs = 0, false, 0, 0
-	*x.AddPrevious(next) = boardpb.Previous{
-		Owner: l.Owner, Loop: l.Loop, Generation: l.Generation, EndedBy: cause, Reason: reason,
-		PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted, EndedTMs: x.T(), EndedWallMs: x.Wall(),
-	}
+	addAttempt(x, l, next, cause, reason)
 	next.PartialRefs, next.PartialOmitted = nil, 0
 	if planted.Bug("M31") && x.Key(l.Key).Deleted() { // the bug: with the item goes its number
 		next.Generation = 0

@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // startAttempt notes in a new grant what the claim's limits need. l has counted the grant,
@@ -84,16 +85,18 @@ func checkPause(ms int64) *boardpb.Result {
 // postpone gives an item back for later or for another worker, without using an attempt.
 func postpone(x *state.Txn, l *boardpb.Lease, o *boardpb.Release) *boardpb.Result {
 	ms := max(o.RetryAfterMs, o.PauseWorkerMs)
-	reason := "retry after " + span(ms)
+	reason := leaseinfo.RetryAfter + span(ms)
 	if o.PauseWorkerMs > 0 && attempts.Rest(x, x.Loop(l.Loop), o.PauseWorkerMs) {
-		ms, reason = o.RetryAfterMs, "the worker rests for "+span(o.PauseWorkerMs)
+		ms, reason = o.RetryAfterMs, leaseinfo.WorkerRests+span(o.PauseWorkerMs)
 	}
 	if l.Attempts > 0 {
 		l = refunded(x, l)
 	}
 	// A run of these must not push the failures and the partial work of real attempts out of the list. One with the same
 	// reason goes first, because an earlier postponement for another reason may have the log of the job.
-	l = withoutPostponement(x, withoutPostponement(x, l, o.Reason), "")
+	if !choosesAttempts(x, l) {
+		l = withoutPostponement(x, withoutPostponement(x, l, o.Reason), "")
+	}
 	next := x.CloneLease(endLease(x, l, free, boardpb.EndedBy_ENDED_BY_RELEASED, Because(reason, o.Reason)))
 	if next.State == free {
 		if next.Reason = ""; ms > 0 {

@@ -311,6 +311,9 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 	case r.Field == fieldLostNeed && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot run again, because %s was removed before it was done", r.Key, strings.Join(append([]string{"its prerequisite"}, r.Missing...), " ")),
 			lostNeedHint
+	case r.Field == fieldRounds && r.Code == boardpb.Code_CODE_WRONG_STATE:
+		return r.Key + " is parked because its result was sent back more often than max_rounds allows, so no job may retry it",
+			"a person can let it go on: {retry $key}"
 	case r.Field == fieldNeededResult && r.Code == boardpb.Code_CODE_WRONG_STATE:
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need the result that it holds: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"

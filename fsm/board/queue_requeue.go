@@ -62,6 +62,9 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 	if lost := lostNeed(x, l); lost != "" {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldLostNeed, Missing: []string{lost}}
 	}
+	if r := refuseRound(x, l); r != nil {
+		return r
+	}
 	if l.State == free || len(l.Needs)+len(l.After) == 0 || !x.AtLevel(state.Level3) {
 		return nil
 	}
@@ -71,10 +74,19 @@ func CheckRequeue(x *state.Txn, l *boardpb.Lease, cycles *state.CycleSearch) *bo
 }
 
 // Requeue makes a done, parked or cancelled item claimable again, or ends the delay of a delayed one. Only a
-// delayed item keeps its count of attempts.
+// delayed item keeps its count of attempts. An item that jobs have sent back too often is parked instead.
 func Requeue(x *state.Txn, l *boardpb.Lease, note string) {
+	rounds := nextRounds(x, l)
+	requeue(x, l, note, rounds)
+	if l.State == done && exceedsRounds(x, rounds) {
+		parkForRounds(x, l.Key)
+	}
+}
+
+func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds) {
 	next, ev := x.CloneLease(l), x.NewEvent()
 	ev.Kind, ev.Surface, ev.Key, ev.Generation, ev.Reason = boardpb.Kind_KIND_UNPARK, leaseSurface, l.Key, l.Generation, note
+	next.Rounds = rounds
 	switch l.State {
 	case free:
 		next.FreeTMs, ev.Reason = 0, Because("delay ended early", note)
@@ -112,7 +124,11 @@ func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 // ends as a cancelled one, which is the cause at which every worker stops its job, and it does not count.
 func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	if l.State == done {
-		Requeue(x, l, note)
+		rounds := l.Rounds // nobody has rejected its own result, so this is no further round
+		if rounds != nil && OriginOfWork(x).Item == "" {
+			rounds = nil
+		}
+		requeue(x, l, note, rounds)
 	} else {
 		endLease(x, refunded(x, l), free, boardpb.EndedBy_ENDED_BY_CANCELLED, Because(leaseinfo.StoppedBy+Caller(x), note))
 		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_RELEASE, Surface: leaseSurface, Key: l.Key, Generation: l.Generation,

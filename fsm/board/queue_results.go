@@ -76,7 +76,14 @@ func anyStatus(b *state.Board, l *boardpb.Lease) Finished {
 }
 
 // FailureOf says why the last attempt at an unfinished item did not finish it, or is empty.
-func FailureOf(l *boardpb.Lease) string { return leaseinfo.WithReplacedInput(l, lastReason(l)) }
+// If that attempt only gave the item back, the failure before it counts, unless the input was edited since.
+func FailureOf(l *boardpb.Lease) string {
+	reason := lastReason(l)
+	if p := leaseinfo.FailureBeforeReleases(l); reason == "" && p != nil && p.InputRef == "" {
+		return leaseinfo.ReasonOf(p)
+	}
+	return leaseinfo.WithReplacedInput(l, reason)
+}
 
 func lastReason(l *boardpb.Lease) string {
 	cause, reason := l.EndedBy, l.Reason

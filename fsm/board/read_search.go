@@ -19,7 +19,7 @@ const maxSearchText = 256
 type SearchFilter struct {
 	Pattern     string
 	Text        string // in the key, a kept version or the reason of the last failure, in any letter case
-	Status      string // the word of an ItemStatus, "stalled" or "retrying"
+	Status      string // the word of an ItemStatus, "stalled", "retrying" or "looping"
 	Holder      string
 	Count       bool // count all matches, instead of stopping at the end of the page
 	OldestFirst bool // return the items that were claimed longest ago, in one page
@@ -126,9 +126,10 @@ func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool
 	if f.Status == "stalled" {
 		s.status = boardpb.ItemStatus_ITEM_STATUS_HELD
 	}
+	knownStatus := s.status != 0 || slices.Contains([]string{"", "retrying", "looping"}, f.Status)
 	switch {
-	case s.status == 0 && f.Status != "" && f.Status != "retrying" && review == nil:
-		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, parked, cancelled and done", clip(f.Status))
+	case !knownStatus && review == nil:
+		r = bad("status", "%+q is none of ready, delayed, blocked, held, stalled, retrying, looping, parked, cancelled and done", clip(f.Status))
 	case len(f.Text) > maxSearchText:
 		r = bad("text", "%d bytes; at most %d", len(f.Text), maxSearchText)
 	case f.OldestFirst && (f.Status == "" || f.After != ""):
@@ -149,6 +150,7 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 	item := func(key string, l *boardpb.Lease) bool {
 		matches := s.pattern.Match(key) && (s.Holder == "" || l.Owner == s.Holder) &&
 			(s.Status != "stalled" || s.stalled(l)) && (s.Status != "retrying" || state.Retrying(l)) &&
+			(s.Status != "looping" || isLooping(s.b, l)) &&
 			(s.failure == nil || (s.status == 0 || l.Status() == s.status) && s.failure(l)) &&
 			(s.Text == "" || s.hasText(key, s.b.Key(key)) || s.contains(l.Reason))
 		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
@@ -158,7 +160,7 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 		s.b.ItemReviews(from, func(r *boardpb.ItemReview) bool {
 			return strings.HasPrefix(r.Key, prefix) && (!s.review(r) || item(r.Key, s.b.Lease(r.Key)))
 		})
-	case s.failure != nil, s.Status == "retrying":
+	case s.failure != nil, s.Status == "retrying", s.Status == "looping":
 		s.b.TriedItems(from, item)
 	case s.status != 0:
 		s.b.ItemsWithStatus(s.status, from, item)

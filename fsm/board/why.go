@@ -9,6 +9,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // WhyRow is one thing that explains how a key or a phase stands: who is concerned, since when,
@@ -110,6 +111,8 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_DONE:
 		rows = append(rows, WhyRow{What: "done", Who: l.Owner, Since: l.EndedWallMs, About: fmt.Sprintf("generation %d", l.Generation),
 			Wording: hint.New("{reopen $key}", key)})
+	case leaseinfo.IsParkedForRounds(l):
+		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "its result was sent back too often", Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(l.Previous) == 0 && inputOf(b, l).GetTriggered():
 		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "more triggers in a row led to it than their limit allows", Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
@@ -144,25 +147,14 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		}
 	}
 	rows = append(rows, whyWaitedFor(b, l)...)
+	rows = append(rows, whyRounds(b, l)...)
 	if lost := lostNeed(b, l); lost != "" {
 		rows = append(rows, WhyRow{What: "needs", About: lost + " was removed before it was done, so a retry is refused", Wording: hint.New(lostNeedHint, key)})
 	}
 	if l.ExpectedDependents > 0 {
 		rows = append(rows, WhyRow{What: "needed", About: fmt.Sprintf("rows of a backlog that need it and are not posted yet: %d", l.ExpectedDependents)})
 	}
-	if len(l.Previous) > 0 {
-		p := l.Previous[0]
-		rows = append(rows, WhyRow{What: "before", Who: p.Owner, Since: p.EndedWallMs,
-			About: fmt.Sprintf("generation %d ended: %s%s", p.Generation, endName(p.EndedBy), quoted(p.Reason))})
-	}
-	current := &boardpb.Previous{Owner: l.Owner, PartialRefs: l.PartialRefs, PartialOmitted: l.PartialOmitted}
-	for _, p := range append([]*boardpb.Previous{current}, l.Previous...) {
-		if refs := p.PartialRefs; len(refs) > 0 && l.State != done {
-			rows = append(rows, WhyRow{What: "partial", Who: p.Owner, Wording: hint.New("{get $ref}", refs[0]),
-				About: "work in " + SomeOf(refs, uint64(len(refs))+uint64(p.PartialOmitted))})
-		}
-	}
-	return rows
+	return append(rows, whyAttempts(b, l)...)
 }
 
 func tried(attempts uint32) string {

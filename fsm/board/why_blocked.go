@@ -141,7 +141,10 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if r := l.GetRetried(); r != nil {
 		row := WhyRow{What: "retried", Who: r.By, About: "it was put back" + quoted(r.Note)}
 		if r.ResultRef != "" {
-			row.About, row.Wording = fmt.Sprintf("the result of %s was sent back%s", r.Worker, quoted(r.Note)), hint.New("{get $ref}", r.ResultRef)
+			row.About = fmt.Sprintf("the result of %s was sent back%s", r.Worker, quoted(r.Note))
+			if hasVersion(b, r.ResultRef) {
+				row.Wording = hint.New("{get $ref}", r.ResultRef)
+			}
 		}
 		rows = append(rows, row)
 	}

@@ -41,29 +41,28 @@ type failure struct {
 
 // lastFailure is that of a parked item, or of one that is or will be tried again because an attempt failed.
 func lastFailure(l *boardpb.Lease) (f failure, failed bool) {
+	if p := leaseinfo.FailureBeforeReleases(l); p != nil {
+		return failure{leaseinfo.ReasonOf(p), p.EndedWallMs}, true
+	}
 	var last *boardpb.Previous
 	if len(l.Previous) > 0 {
 		last = l.Previous[0]
 	}
 	switch l.Status() {
 	case parked:
-		if last == nil {
+		if last == nil || leaseinfo.IsParkedForRounds(l) {
 			return failure{l.Reason, l.EndedWallMs}, true
 		}
 		failed = true // the lease's own reason has a lead, and may have lost its end to it
 	case held:
-		failed = l.Posted && l.Attempts > l.EarlierAttempts+1 && isFailure(last.GetEndedBy())
+		failed = l.Posted && l.Attempts > l.EarlierAttempts+1 && leaseinfo.IsFailure(last.GetEndedBy())
 	case ready, delayed, blocked:
-		failed = last != nil && l.Attempts > 0 && isFailure(l.EndedBy)
+		failed = last != nil && l.Attempts > 0 && leaseinfo.IsFailure(l.EndedBy)
 	}
 	if !failed {
 		return failure{}, false
 	}
 	return failure{leaseinfo.ReasonOf(last), last.EndedWallMs}, true
-}
-
-func isFailure(cause boardpb.EndedBy) bool {
-	return cause == boardpb.EndedBy_ENDED_BY_FAILED || cause == boardpb.EndedBy_ENDED_BY_EXPIRED || cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT
 }
 
 // InGroup returns a test for the items of one FailureGroup. One goroutine may use it.

@@ -23,6 +23,9 @@ func (x *Txn) Commit() (rev uint64) {
 	x.trimRuns()
 	dropped := x.droppedVersions()
 	x.head.rev, b.taken = x.PendingRev(), b.taken[:0]
+	for _, w := range b.triggers.stalls {
+		w.dueBefore = w.items.Due()
+	}
 	x.changed.each(func(t anyTable) { t.describe().commit(x, at) })
 	b.unpublished |= x.changed
 	for _, w := range b.triggers.stalls {

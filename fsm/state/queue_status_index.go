@@ -4,10 +4,11 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
-// few among many ready and done ones. The slot triedSlot holds the items that are parked or being retried.
+// few among many ready and done ones. The slot triedSlot holds the items that are parked, being retried or often sent back.
 type statusIndex [4]struct {
 	items     packedMap
 	published *packedMap // the copy that Views hold; nil after a change
@@ -23,7 +24,7 @@ func Retrying(l *boardpb.Lease) bool {
 }
 
 func isTried(l *boardpb.Lease) bool {
-	return Retrying(l) || l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
+	return Retrying(l) || l.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED || leaseinfo.HasManyRounds(l)
 }
 
 func statusSlot(s boardpb.ItemStatus) (slot int, indexed bool) {
@@ -80,7 +81,7 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	}
 }
 
-// TriedItems is PeekLeases for the items that are parked or being retried, and looks at no others. It always shows the present.
+// TriedItems is PeekLeases for the items of triedSlot, and looks at no others. It always shows the present.
 func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		tried.Ascend(from, peeking(each, false))

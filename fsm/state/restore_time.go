@@ -42,6 +42,12 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 	case *boardpb.SnapshotRecord_Trigger: // workers get the whole time to come back
 		if v.Trigger = proto.CloneOf(v.Trigger); v.Trigger.Stall != nil {
 			v.Trigger.Stall.CheckTMs, v.Trigger.Stall.EndedTMs = c.now+v.Trigger.StalledForMs, 0
+			if n := v.Trigger.Stall.Notices; n != nil {
+				n.PostedTMs, n.KnownTMs = c.now, c.now
+				if n.WorkTMs != 0 {
+					n.WorkTMs = c.now
+				}
+			}
 		}
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -13,14 +14,15 @@ const onStalled = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 
 // stallWatch is what a board derives for a trigger on stalls.
 type stallWatch struct {
-	trigger *Record[*boardpb.Trigger]
-	on      Pattern
-	items   stall.Items
+	trigger   *Record[*boardpb.Trigger]
+	on        Pattern
+	items     stall.Items
+	dueBefore int // the due items that the running commit found
 }
 
 // watchStalls counts the items of a pattern, unless an earlier watch has them or a recount is about to.
 func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recounting bool) *stallWatch {
-	w := &stallWatch{trigger: trigger, on: on}
+	w := &stallWatch{trigger: trigger, on: on, dueBefore: math.MaxInt} // counting items anew brings no new work
 	switch i := slices.IndexFunc(b.triggers.stalls, func(old *stallWatch) bool { return old.on.text == on.text }); {
 	case recounting:
 	case i >= 0:
@@ -54,6 +56,9 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 	}
 	t := w.trigger.newest()
 	next := stall.Next(t, &w.items, news, x.T(), x.Wall())
+	if x.AtLevel(Level6) && !news.Completed && w.items.Due() > w.dueBefore {
+		next = stall.WithNewWork(t.Stall, next, x.T())
+	}
 	if x.head.closedRev > 0 {
 		next = nil
 	}
@@ -102,6 +107,9 @@ func (p Pattern) HasItemsOf(prefix string) bool { return postsInto(prefix, p) }
 func hasSoundStall(t *boardpb.Trigger) bool {
 	if t.Event != onStalled {
 		return t.StalledForMs == 0 && t.Stall == nil
+	}
+	if n := t.Stall.GetNotices(); proto.Size(n) > stall.MaxTextBytes || t.RoundsNoticeWallMs < 0 {
+		return false
 	}
 	return t.StalledForMs >= stall.GrainMs && t.StalledForMs <= MaxDelayMs && !t.CatchingUp && len(t.Stall.GetCause())+len(t.Stall.GetReason()) <= stall.MaxTextBytes
 }

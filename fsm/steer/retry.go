@@ -7,6 +7,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // retrier is one step of a retry.
@@ -45,6 +46,12 @@ func (r retrier) onlyForgets(l *boardpb.Lease) bool {
 }
 
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
+	// A reviewer that comes after the item runs although that is parked. It must not keep redoing itself as a dependent.
+	if leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
+		if refused = r.check(l); refused != nil {
+			return r.skip(refused)
+		}
+	}
 	goesBack := r.selects(l)
 	if r.onlyForgets(l) {
 		if r.tally.Changed++; !r.items.DryRun {
@@ -58,11 +65,8 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 		if !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single() && !r.retryPrerequisites(l) {
 			return false, nil
 		}
-		if refused = r.retryOne(r.x.Lease(l.Key)); refused != nil && r.single() {
-			return true, refused
-		} else if refused != nil {
-			r.tally.Skipped++
-			return true, nil
+		if refused = r.retryOne(r.x.Lease(l.Key)); refused != nil {
+			return r.skip(refused)
 		}
 	}
 	if !r.dependents {
@@ -70,6 +74,15 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	}
 	defer r.scanSince(r.descended)
 	return r.redoOutdated(r.sourceOf(r.x.Lease(l.Key), goesBack)), nil
+}
+
+// skip ends the visit of an item that cannot be retried.
+func (r retrier) skip(why *boardpb.Result) (finished bool, refused *boardpb.Result) {
+	if r.single() {
+		return true, why
+	}
+	r.tally.Skipped++
+	return true, nil
 }
 
 // scanSince lets a search for outdated items end the step, even if it has changed nothing.

@@ -46,9 +46,12 @@ func messageOf(x *state.Txn, ev *boardpb.Event) *boardpb.Posted {
 	return x.Message(n)
 }
 
-// newFirings describes the matching events that the Txn has staged since the last call.
+// newFirings describes the matching events that the Txn has staged since the last call. It posts the notices about rounds at once.
 func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 	for _, ev := range x.TakeNewEvents() {
+		if ev.Kind == boardpb.Kind_KIND_REOPEN {
+			noticeRounds(x, x.Lease(ev.Key))
+		}
 		if triggers := matching(x, ev); len(triggers) > 0 {
 			f := describe(x, ev, triggers[0].Event)
 			f.Rev, f.Sub, f.Triggers, f.Lineage = ev.Rev, ev.Sub, triggers, lineageOf(x, f, triggers[0].Event)

@@ -3,6 +3,7 @@ package trigger
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftboard/fsm/board"
@@ -11,6 +12,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/budgettext"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/stall"
 )
 
@@ -34,7 +36,7 @@ var stallAdvice = map[string]string{
 	"blocked":    "other items need some that are parked or cancelled. See which: raftboard claims $on --all",
 }
 
-// NoticeStalls names the cause of each stall, and posts the notices of new ones. Fire must have run before.
+// NoticeStalls names the cause of each stall, and posts the notices that are due. Fire must have run before.
 func NoticeStalls(x *state.Txn) {
 	x.Stalled(func(name string, on state.Pattern, items stall.Items) bool {
 		x.Budget().Spend(4 * budget.Change)
@@ -49,8 +51,16 @@ func NoticeStalls(x *state.Txn) {
 		}
 		words := strings.NewReplacer("$on", "'"+t.On+"'"+onBoard, "$rule", "'"+rule+"'"+onBoard, "$board", onBoard, "$budget", spent)
 		s := t.Stall
+		if x.AtLevel(state.Level6) {
+			s.Notices = stall.NoticesOf(s, x.T())
+		}
 		s.Cause, s.Reason, s.CheckTMs = cause, t.On+" is stalled: "+words.Replace(stallAdvice[cause]), x.T()+min(t.StalledForMs, recheckMs)
-		s.Notified = s.Notified || postNotice(x, t)
+		post := func() bool { return postNotice(x, t, s.Cause, s.Reason) }
+		if x.AtLevel(state.Level6) {
+			stall.Notify(t, x.T(), post)
+		} else {
+			s.Notified = s.Notified || post()
+		}
 		return !x.Budget().Spent()
 	})
 }
@@ -63,6 +73,9 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	// Attempts that ended early in a stall do not explain the rest of it.
 	tried := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2) || items.Delayed > 0 && items.Held+items.Ready == 0
 	othersRun := items.Held > 0 || items.Delayed > 0 && tried // so the rule of one team is not all that is wrong
+	// A pause under retry_for_ms may be longer than the trigger's time.
+	fails := failing > 0 || tried || items.Retrying > 0
+	fails = fails || items.Held == 0 && hasPausingSlot(x, &crew, next)
 	switch {
 	case items.Due() == 0 && t.Stall.Parked:
 		return "parked", state.Hold{}
@@ -74,9 +87,9 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "no_worker", state.Hold{}
 	case resting > failing && items.Held == 0, failing == 0 && tried && items.Postponed > items.Failed:
 		return "postponed", state.Hold{}
-	case (failing > 0 || tried) && !x.HasRoom(0):
+	case fails && !x.HasRoom(0):
 		return "full", state.Hold{}
-	case failing > 0 || tried:
+	case fails:
 		return "outage", state.Hold{}
 	case t.Stall.Parked: // the clock has run since then, so the present jobs may be young
 		return "parked", state.Hold{}
@@ -86,6 +99,21 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "outage", state.Hold{}
 	}
 	return "busy", state.Hold{}
+}
+
+// hasPausingSlot tells whether a worker with retry_for_ms has slowed down for a ready item, whose key may be "".
+func hasPausingSlot(x *state.Txn, crew *attempts.Crew, key string) (found bool) {
+	x.Workers(func(w *boardpb.Loop) {
+		if found || key == "" || w.Process.Policy.GetRetryForMs() == 0 {
+			return
+		}
+		if served, _ := state.ParsePattern(w.Process.Pattern); served.Match(key) {
+			h := crew.HealthOf(w)
+			inGroup := slices.ContainsFunc(h.FailingGroups, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+			found = inGroup || len(h.FailingSlots) > 0 && len(h.FailingGroups) == 0
+		}
+	})
+	return found
 }
 
 // nextItem returns an item that is open to all or assigned to a worker, or else the rule that holds those back.
@@ -103,11 +131,30 @@ func nextItem(x *state.Txn, on state.Pattern) (key string, hold state.Hold) {
 	return "", hold
 }
 
+// noticeRounds reports an item that has just been sent back, if that keeps happening.
+func noticeRounds(x *state.Txn, l *boardpb.Lease) {
+	if !leaseinfo.HasManyRounds(l) {
+		return
+	}
+	for _, committed := range x.TriggersOn(onStalled, l.Key) {
+		if t := x.Trigger(committed.Name); t == nil || !stall.ReportsRounds(t, l.Rounds, x.Wall()) {
+			continue
+		}
+		x.Budget().Spend(4 * budget.Change)
+		t := x.EditTrigger(committed.Name)
+		reason := fmt.Sprintf("%s is stalled: its result was sent back %d times, last by the job of %s", l.Key, l.Rounds.Count, l.Rounds.Reviewer)
+		if postNotice(x, t, "looping", reason, [2]string{"item", l.Key}, [2]string{"reviewer", l.Rounds.Reviewer}) {
+			t.RoundsNoticeWallMs = x.Wall()
+		}
+	}
+}
+
 // postNotice passes the board's cap, because a full board may be the cause. It fails only if the cluster has used up its reserve of memory.
-func postNotice(x *state.Txn, t *boardpb.Trigger) bool {
+func postNotice(x *state.Txn, t *boardpb.Trigger, cause, reason string, more ...[2]string) bool {
 	value := appendFields([]byte{'{'}, [][2]string{{"key", t.On}, {"board", x.BoardName()}, {"trigger", t.Name}, {"event", t.Event.Word()},
-		{"cause", t.Stall.Cause}, {"reason", t.Stall.Reason}})
-	e := &boardpb.Entry{Key: (&poster{x: x}).nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, t.Stall.Cause), Depth: 1, Chain: t.Name,
+		{"cause", cause}, {"reason", reason}})
+	value = appendFields(value, more)
+	e := &boardpb.Entry{Key: (&poster{x: x}).nextKey(t.Post), Author: t.Author, Summary: summaryOf(t, cause), Depth: 1, Chain: t.Name,
 		Value: fmt.Appendf(value, `"stalled_for_ms":%d,"depth":1}`, t.StalledForMs)}
 	if board.SpaceOfItems(x.Schema(), t) == nil || !x.FitsBudgetReserve(state.EntryBytes(e)+state.LeaseBytes) {
 		return false

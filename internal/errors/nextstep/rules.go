@@ -223,6 +223,7 @@ var rules = []rule{
 	{after: "wrong_state", when: both(verb("reopen"), field("parked")), step: "look", shell: "reopen takes finished items; for a parked one: {unpark $key}"},
 	{after: "wrong_state", when: field("lost_need"), step: "look",
 		tool: "Post the prerequisite again or do without it. Then call {bb_steer} with the action edit and the item's needs, and retry it"},
+	{after: "wrong_state", when: field("max_rounds"), step: "leave_it", tool: "Leave it parked, and tell your user what is still wrong with its result"},
 	{after: "wrong_state", when: field("needed_result"), step: "leave_it", tool: "Leave it until those items are done; to see them, call {bb_claims}"},
 	{after: "wrong_state", when: func(r refusal) bool { return ofPlainKey(r) && r.Field != "full" && r.Field != "stored" }, step: "look",
 		shell: "{why $key} shows its state"},

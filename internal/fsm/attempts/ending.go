@@ -57,8 +57,10 @@ func sinceRetry(l *boardpb.Lease) []*boardpb.Previous {
 	if l.State == boardpb.LeaseState_LEASE_STATE_HELD {
 		left -= min(left, 1)
 	}
-	for ; n < len(l.Previous) && left > 0; n++ {
-		if l.Previous[n].EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED {
+	for ; n < len(l.Previous) && left > l.Previous[n].DroppedAfter; n++ {
+		p := l.Previous[n]
+		left -= p.DroppedAfter
+		if p.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED && !p.Refunded {
 			left--
 		}
 	}

@@ -35,11 +35,15 @@ func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog
 // used is how many attempts count against the item's limit.
 func used(l *boardpb.Lease) uint32 { return leaseinfo.UsedAttempts(l) }
 
-// numberOf counts back from the newest attempt. It returns 0 from a release on, which may or may not have counted.
+// numberOf counts back from the newest attempt. It returns 0 for an attempt that was refunded, and from any other release on,
+// because below feature level 6 that may or may not have counted.
 func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	n := used(l)
 	for _, p := range Listed(l) {
+		n -= min(n, p.DroppedAfter)
 		switch {
+		case p.Refunded:
+			continue
 		case n == 0 || p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED:
 			return 0
 		case p.Generation == generation:

@@ -20,6 +20,7 @@ const (
 type Items struct {
 	Ready, Held       int
 	Delayed           int // by a worker; an item that was posted for later is not due
+	Retrying          int // those of the delayed ones that pause under retry_for_ms
 	Failed, Postponed int // those of the above whose last attempt ended in that way
 	Parked            int
 	Blocking          int // parked ones that other items need
@@ -36,6 +37,8 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 		c.Ready += sign
 	case status == boardpb.ItemStatus_ITEM_STATUS_HELD:
 		c.Held += sign
+	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED && l.Retries != nil && l.EndedBy != boardpb.EndedBy_ENDED_BY_RELEASED:
+		c.Delayed, c.Retrying = c.Delayed+sign, c.Retrying+sign
 	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED && (l.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED):
 		c.Delayed += sign
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:

@@ -1,0 +1,109 @@
+package board
+
+import (
+	"fmt"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// A reviewer that sends a result back uses no attempt, and neither does the item that makes the result again.
+// So from feature level 6 on, the board counts these rounds.
+
+const (
+	// settledMs is how long a result must stand to end its rounds. A job that runs an item again each night is no loop.
+	settledMs = 12 * 3_600_000
+
+	fieldRounds = "max_rounds" // wrong_state: a job may not retry an item that this setting has parked
+)
+
+// nextRounds returns the rounds of an item that the command puts back into the queue.
+func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
+	if !x.AtLevel(state.Level6) || !l.Posted || l.State == free {
+		return l.Rounds
+	}
+	reviewer := OriginOfWork(x).Item
+	if reviewer == "" && l.State == done {
+		reviewer = finishedReviewer(x, l)
+	}
+	switch {
+	case reviewer == "": // a person has decided that it goes on
+		return nil
+	case l.State != done:
+		return l.Rounds
+	case l.Rounds == nil || x.Wall()-l.EndedWallMs >= settledMs:
+		return &boardpb.Rounds{Count: 1, SinceWallMs: x.Wall(), Reviewer: strings.Clone(reviewer)}
+	}
+	return &boardpb.Rounds{Count: l.Rounds.Count + 1, SinceWallMs: l.Rounds.SinceWallMs, Reviewer: strings.Clone(reviewer)}
+}
+
+// finishedReviewer is an item that has used the result of l, and that the calling agent completed before it sent that result back.
+func finishedReviewer(x *state.Txn, l *boardpb.Lease) string {
+	left := originSample
+	for _, walk := range x.WaitersOf(l) {
+		for key := walk.Next(); key != "" && left > 0; key = walk.Next() {
+			if left--; wasFinishedByCaller(x, x.Lease(key)) {
+				return key
+			}
+		}
+	}
+	return ""
+}
+
+func exceedsRounds(x *state.Txn, rounds *boardpb.Rounds) bool {
+	limit := x.Settings().GetMaxRounds()
+	return limit > 0 && rounds.GetCount() > limit
+}
+
+// parkForRounds parks an item that has just been sent back. A refusal would let its rejected result pass for a good one.
+func parkForRounds(x *state.Txn, key string) {
+	l := x.CloneLease(x.Lease(key))
+	l.State, l.EndedTMs, l.EndedWallMs = parked, x.T(), x.Wall()
+	l.Reason = fmt.Sprintf("its result was sent back %d times, and max_rounds is %d", l.Rounds.Count, x.Settings().GetMaxRounds())
+	x.PutLease(l)
+	x.Counters().Parks++
+	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: leaseSurface, Key: key, Generation: l.Generation, Reason: l.Reason, To: orchestratorRole})
+}
+
+// refuseRound keeps a job from undoing that, or returns nil.
+func refuseRound(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
+	if leaseinfo.IsParkedForRounds(l) && exceedsRounds(x, nextRounds(x, l)) {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldRounds}
+	}
+	return nil
+}
+
+// isLooping tells whether an item has had many rounds, and its review still goes on.
+func isLooping(b *state.Board, l *boardpb.Lease) bool {
+	if !leaseinfo.HasManyRounds(l) || l.State == parked {
+		return false
+	}
+	reviewer := b.Lease(l.Rounds.Reviewer)
+	return reviewer.Pending() || l.Pending() && !reviewer.GetCancelled()
+}
+
+// whyRounds says how often an item was sent back, and names the prerequisites that its own job keeps sending back.
+func whyRounds(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	add := func(item *boardpb.Lease, about string) {
+		row := WhyRow{What: "rounds", Since: item.Rounds.SinceWallMs, About: about}
+		if limit := b.Settings().GetMaxRounds(); limit > 0 {
+			row.About += fmt.Sprintf("; max_rounds is %d", limit)
+		} else if isLooping(b, item) {
+			row.About, row.Wording = about+"; nothing limits that", hint.New("{max-rounds}")
+		}
+		rows = append(rows, row)
+	}
+	if r := l.Rounds; r.GetCount() > 1 {
+		add(l, fmt.Sprintf("its result was sent back %d times, last by the job of %s", r.Count, r.Reviewer))
+	}
+	for _, key := range l.Needs {
+		need := b.Lease(key)
+		if r := need.GetRounds(); r.GetCount() > 1 && r.Reviewer == l.Key && len(rows) < whyWaiting {
+			add(need, fmt.Sprintf("the result of %s was sent back %d times, last by this item's job", key, r.Count))
+		}
+	}
+	return rows
+}

@@ -1,0 +1,78 @@
+package stall
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// From feature level 6 on, a stall that has had its notice gets another for news that has lasted for the trigger's time.
+// A cause is news only once, so causes may flap. Notices about new work come ever more rarely, so work may trickle in.
+
+// longestGapMs is less than a day, so that each night's work gets its notice.
+const longestGapMs = 12 * 3_600_000
+
+// NoticesOf returns a copy of what a stall, which may be nil, has reported. It is nil before the first notice.
+func NoticesOf(s *boardpb.Stall, nowMs int64) *boardpb.StallNotices {
+	if s.GetNotified() && s.Notices == nil { // the notice was posted at feature level 5
+		return &boardpb.StallNotices{Causes: []string{s.Cause}, KnownTMs: nowMs}
+	}
+	return proto.CloneOf(s.GetNotices())
+}
+
+// Notify calls post if the present cause of a stall deserves a notice, and records the outcome in the trigger.
+func Notify(t *boardpb.Trigger, nowMs int64, post func() bool) {
+	s, n := t.Stall, t.Stall.Notices
+	if slices.Contains(n.GetCauses(), s.Cause) {
+		n.KnownTMs = nowMs
+	}
+	hasLasted := func(sinceMs int64) bool { return nowMs-sinceMs >= t.StalledForMs }
+	next := &boardpb.StallNotices{Causes: []string{s.Cause}, PostedTMs: nowMs, KnownTMs: nowMs}
+	switch {
+	case n == nil:
+	case n.WorkTMs > 0 && hasLasted(n.WorkTMs) && nowMs-n.PostedTMs >= gapMs(t, n.Repeats):
+		next.Repeats = n.Repeats + 1
+	case hasLasted(n.KnownTMs):
+		next.Causes, next.Repeats = append(next.Causes, n.Causes...), n.Repeats
+	default:
+		s.Notified = true
+		return
+	}
+	if s.Notified = post(); s.Notified {
+		s.Notices = next
+	}
+}
+
+// gapMs is the least time before a notice about new work: twice the trigger's time, then 8 times, 32 times and so on.
+func gapMs(t *boardpb.Trigger, repeats uint32) int64 {
+	return min(t.StalledForMs<<(1+2*min(repeats, 8)), longestGapMs)
+}
+
+// WithNewWork returns the clock after a commit in which more work became due and none was completed.
+// before is the clock that the commit found, and s is what Next has made of it.
+func WithNewWork(before, s *boardpb.Stall, nowMs int64) *boardpb.Stall {
+	if s == nil || s.Notices.GetWorkTMs() > 0 {
+		return s
+	}
+	n := NoticesOf(before, nowMs)
+	if n == nil {
+		return s
+	}
+	n.WorkTMs = nowMs
+	s = proto.CloneOf(s)
+	s.Notices = n
+	return s
+}
+
+// ReportsRounds tells whether an item that has just been sent back once more deserves a notice. Its completions keep
+// starting the clock again, so the age of its rounds decides. One notice stands for all loops that had begun by then.
+func ReportsRounds(t *boardpb.Trigger, rounds *boardpb.Rounds, wallMs int64) bool {
+	if wallMs-rounds.SinceWallMs < t.StalledForMs {
+		return false
+	}
+	quietMs := wallMs - t.RoundsNoticeWallMs
+	isNew := rounds.SinceWallMs > t.RoundsNoticeWallMs
+	return quietMs >= longestGapMs || isNew && quietMs >= gapMs(t, 1)
+}
