@@ -61,7 +61,7 @@ func TestRandomWorkUnderRulesGetsWhatANaiveModelGrants(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkRules(t, seed, seen) })
 	}
 	for _, what := range []string{"overtook by claim_next", "overtook by complete", "overtook by work_batch", "overtook by enqueue", "nested turns",
-		"spent budget", "spent window", "count of a removed item"} {
+		"spent budget", "spent window", "count of a removed item", "reserved estimate", "replaced estimate"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}

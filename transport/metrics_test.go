@@ -90,3 +90,22 @@ func TestBoardsBeyondFiftyHaveNoCountersButCanBeTheFullest(t *testing.T) {
 		}
 	})
 }
+
+func TestMetricsShowEstimatesApartFromReports(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		s := openSession(t, as(t, c, "lead", 0))
+		rule := &boardpb.QueueSet{Pattern: "claims/*", Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: new(9.0)}}, PerJob: []*boardpb.Count{{Name: "usd", Value: 2}}}
+		s.apply(1, &boardpb.Command{Board: "default", Op: &boardpb.Command_QueueSet{QueueSet: rule}})
+		loop := s.apply(2, &boardpb.Command{Board: "default", Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{Nonce: "n"}}}).GetLoop()
+		s.apply(3, &boardpb.Command{Board: "default", Loop: loop, Op: &boardpb.Command_Claim{Claim: &boardpb.Claim{Key: "claims/a"}}})
+		s.apply(4, &boardpb.Command{Board: "default", Loop: loop, Op: &boardpb.Command_LoopClose{LoopClose: &boardpb.LoopClose{}}})
+		now := samples(c, 0)
+		for part, want := range map[string]float64{"limit": 9, "reported": 0, "estimated": 2, "reserved": 0, "unreported_jobs": 0} {
+			if got, found := now["budget_"+part+`{board="default",name="usd",pattern="claims/*",per_ms="0"}`]; !found || got != want {
+				t.Errorf("%s is %v (found: %t), want %v", part, got, found, want)
+			}
+		}
+	})
+}

@@ -129,7 +129,7 @@ func attemptSinceReopening(l *boardpb.Lease) uint32 {
 
 // isUnconfirmed tells that a lease was granted to a waiting claim whose caller has not answered since.
 func isUnconfirmed(l *boardpb.Lease) bool {
-	return l.LetGo && l.ExpiresTMs-l.AcquiredTMs < l.DurationMs
+	return leaseinfo.IsUnconfirmed(l)
 }
 
 // refunded returns a copy of a held lease whose grant does not count, and so cannot be the last attempt.

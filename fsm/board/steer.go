@@ -20,7 +20,8 @@ var (
 	}, usesLevel4: func(o *boardpb.EditItems) bool { return o.GetAttachments() != nil },
 		usesLevel5: func(o *boardpb.EditItems) bool { return attachesProgram(o.GetAttachments()) }})
 	queueSetOp = newOp(operation[*boardpb.QueueSet]{level: state.Level3, role: queueAdmins, surface: leaseSurface, flags: says,
-		usesLevel5: setsLevel5Rule, check: checkQueueSet, recall: recallTally, reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
+		usesLevel5: setsLevel5Rule, usesLevel6: setsEstimate, check: checkQueueSet, recall: recallTally,
+		reach: func(o *boardpb.QueueSet) Reach { return reachKeys(o.Pattern) }})
 )
 
 // itemsOp describes an operation on a selection of items.
@@ -112,11 +113,31 @@ func setsLevel5Rule(o *boardpb.QueueSet) bool {
 	return o != nil && (o.Fair != nil || len(o.Budgets) > 0)
 }
 
+func setsEstimate(o *boardpb.QueueSet) bool { return len(o.GetPerJob()) > 0 }
+
+func checkEstimates(estimates []*boardpb.Count) *boardpb.Result {
+	if len(estimates) > 2*boardpb.MaxBudgets { // one command can replace them all
+		return bad(budgettext.FieldPerJob, "%d estimates; a rule has at most %d", len(estimates), boardpb.MaxBudgets)
+	}
+	for _, e := range estimates {
+		why := state.CheckCount(e)
+		if e.GetValue() > 0 && e.Value < 1e-9 {
+			why = "a budget counts only nine decimal places"
+		}
+		if why != "" {
+			return bad(budgettext.FieldPerJob, "%+q: %s; %s", clip(e.GetName()), why, budgettext.PerJobExample)
+		}
+	}
+	return nil
+}
+
 func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
+	setsState := o.Paused != nil || o.Open != nil
+	setsLimit := o.MaxRunning != nil || o.Rate != nil || setsLevel5Rule(o)
 	switch _, r := parsePattern("pattern", o.Pattern); {
 	case r != nil:
 		return r
-	case o.Paused == nil && o.MaxRunning == nil && o.Rate == nil && o.Open == nil && !setsLevel5Rule(o):
+	case !setsState && !setsLimit && !setsEstimate(o):
 		return bad("rule", "name a change: paused, max_running, rate, open, budget or fair")
 	case o.Rate.GetCount() > state.MaxRate:
 		return bad("rate", "%d grants; give at most %d, or 0 for no limit", o.Rate.Count, state.MaxRate)
@@ -134,7 +155,7 @@ func checkQueueSet(o *boardpb.QueueSet) *boardpb.Result {
 			return bad("budget", "%+q: %s; %s", clip(b.GetName()), why, budgettext.Example)
 		}
 	}
-	return checkText("reason", o.Reason, state.MaxText)
+	return firstBad(checkEstimates(o.PerJob), checkText("reason", o.Reason, state.MaxText))
 }
 
 func checkTimeLimit(ms int64) *boardpb.Result {

@@ -47,6 +47,9 @@ func explainSteering(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%s would have %d budgets, and a rule has at most %d", r.Key, r.Got, r.Limit), "remove one; {queue-list} shows them"
 	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == boardpb.FieldBudget:
 		return "an operator set this budget of " + r.Key + ", so only an operator may change or remove it", "ask an operator"
+	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == budgettext.FieldPerJob:
+		return "an estimate per job needs a budget of the same name, which the rule of " + r.Key + " does not have",
+			"set both together, such as the budget usd=50 and the estimate usd=1; {queue-list} shows the budgets"
 	case r.Code == boardpb.Code_CODE_FORBIDDEN && r.Field == fieldPoster:
 		return fmt.Sprintf("%s was posted by %s; only its poster, an orchestrator or an operator may change it", r.Key, r.Holder), "ask one of them"
 	case r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == fieldCycle:
@@ -147,7 +150,7 @@ func holdText(h state.Hold) string {
 	case boardpb.FieldBudget:
 		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget)
 	case boardpb.FieldBudgetReserved:
-		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget) + ", and keeps the rest for the items that run"
+		return h.Rule.Pattern + " has " + budgettext.Spent(h.Budget) + ", and keeps the rest for the items that run" + budgettext.PerJob(h.Budget)
 	}
 	return h.Rule.Pattern + " is paused" + quoted(h.Rule.Reason)
 }

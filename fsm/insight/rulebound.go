@@ -1,6 +1,7 @@
 package insight
 
 import (
+	"cmp"
 	"math"
 
 	boardpb "raftboard/fsm/pb"
@@ -50,8 +51,8 @@ func (s selection) countUnder(rule state.Pattern, all *boardpb.NamespaceCounts) 
 // timeOfStart is how long the windows of a rule keep back the n-th grant from now, if jobs cost as much as recent ones.
 func timeOfStart(r state.RuleState, n uint64, nowT int64) (ms float64) {
 	for _, s := range r.Budgets {
-		if s.Ended > 0 && !s.Stops() {
-			ms = max(ms, math.Floor(float64(n-1)*min(1, s.EndedCost/float64(s.Ended)/s.Budget.GetLimit()))*float64(s.Budget.PerMs))
+		if cost := cmp.Or(s.MeanCost(), s.PerJob); cost > 0 && !s.Stops() {
+			ms = max(ms, math.Floor(float64(n-1)*min(1, cost/s.Budget.GetLimit()))*float64(s.Budget.PerMs))
 		}
 	}
 	if h := r.Hold(1, 0); h.Why == boardpb.FieldBudget {

@@ -12,11 +12,28 @@ const (
 // MaxBudgets is how many budgets a queue rule can have.
 const MaxBudgets = 8
 
-// Sum is what counts against the budget now.
+// Sum is what counts against the budget now: Reported plus Estimated.
 func (s *Spending) Sum() float64 {
+	return s.sumOf(func(p *Spent) (units, nanos int64) { return int64(p.Units), int64(p.Nanos) })
+}
+
+// Reported is the part of Sum that jobs have reported.
+func (s *Spending) Reported() float64 {
+	return s.sumOf(func(p *Spent) (units, nanos int64) {
+		return int64(p.Units) - int64(p.EstimatedUnits), int64(p.Nanos) - int64(p.EstimatedNanos)
+	})
+}
+
+// Estimated is the part of Sum that was charged for attempts that crashed or reached a time limit without a report.
+func (s *Spending) Estimated() float64 {
+	return s.sumOf(func(p *Spent) (units, nanos int64) { return int64(p.EstimatedUnits), int64(p.EstimatedNanos) })
+}
+
+func (s *Spending) sumOf(amount func(*Spent) (units, nanos int64)) float64 {
 	var units, nanos float64
 	for _, part := range s.GetSpent() {
-		units, nanos = units+float64(part.Units), nanos+float64(part.Nanos)
+		u, n := amount(part)
+		units, nanos = units+float64(u), nanos+float64(n)
 	}
 	if all := math.FMA(units, 1e9, nanos); all < 1<<53 {
 		return all / 1e9 // it rounds only once, so it gives the number that the decimals spell
@@ -27,9 +44,26 @@ func (s *Spending) Sum() float64 {
 // IsSpent tells whether the sum has reached the limit.
 func (s *Spending) IsSpent() bool { return s.Sum() >= s.GetBudget().GetLimit() }
 
-// Reserved is what so many running attempts will still spend, if each costs as much as recent ones did on average.
+// MeanCost is what recent attempts have cost on average, or 0 if none has reported.
+func (s *Spending) MeanCost() float64 {
+	switch {
+	case s.GetRecentItems() > 0:
+		return s.RecentCost / s.RecentItems
+	case s.GetEnded() > 0:
+		return s.EndedCost / float64(s.Ended)
+	}
+	return 0
+}
+
+// Reserved is what the budget keeps for so many running attempts: PerJob for each. Without that estimate, it is what
+// they will still spend if each costs as much as recent ones did on average.
 func (s *Spending) Reserved(running int) float64 {
-	if s.GetEnded() == 0 {
+	switch {
+	case s.GetPerJob() > 0:
+		return s.PerJob * float64(running)
+	case s.GetRecentItems() > 0:
+		return max(0, s.RecentCost*float64(running)/s.RecentItems-s.RunningCost)
+	case s.GetEnded() == 0:
 		return 0
 	}
 	return max(0, s.EndedCost*float64(running)/float64(s.Ended)-s.RunningCost)

@@ -98,6 +98,9 @@ func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
+	if r.GetAttemptLog().GetLost() != nil { // its estimate stays in the sum of the budget
+		return nil, nil
+	}
 	if r = without(b.level6, r); b.level >= Level5 {
 		return r, nil
 	}

@@ -11,10 +11,7 @@ import (
 
 // A rule stores the sums of its budgets itself, so they outlive the items. QueueBudget in board.proto says what counts.
 
-const (
-	nanosPerUnit = 1_000_000_000
-	recentEnded  = 1024 // at this many attempts, those so far lose half their weight in the mean cost
-)
+const recentEnded = 1024 // at this many attempts, those so far lose half their weight in Spending.ended_cost
 
 func (x *Txn) hasBudget(r *ruleIndex) bool { return len(x.Rule(r.pattern.text).GetBudgets()) > 0 }
 
@@ -34,16 +31,18 @@ func withBudgets(r *boardpb.QueueRule, change func(*boardpb.Spending)) *boardpb.
 	r.Budgets = slices.Clone(r.Budgets)
 	for i, s := range r.Budgets {
 		r.Budgets[i] = &boardpb.Spending{Budget: s.Budget, ByOperator: s.ByOperator, SinceWallMs: s.SinceWallMs, Spent: s.Spent,
-			Unreported: s.Unreported, RunningCost: s.RunningCost, EndedCost: s.EndedCost, Ended: s.Ended, LastEnding: s.LastEnding}
+			Unreported: s.Unreported, RunningCost: s.RunningCost, EndedCost: s.EndedCost, Ended: s.Ended, LastEnding: s.LastEnding,
+			PerJob: s.PerJob, UnreportedLost: s.UnreportedLost, FirstLostRev: s.FirstLostRev,
+			RecentCost: s.RecentCost, RecentItems: s.RecentItems, UnpricedItems: s.UnpricedItems}
 		change(r.Budgets[i])
 	}
 	return r
 }
 
-func (x *Txn) changeBudgets(key string, change func(*boardpb.Spending)) {
+func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.Spending)) {
 	for _, index := range x.b.rulesOf(key) {
 		if old := x.Rule(index.pattern.text); len(old.GetBudgets()) > 0 {
-			r := withBudgets(old, change)
+			r := withBudgets(old, func(s *boardpb.Spending) { change(old.Pattern, s) })
 			x.touchRule(index)
 			if ruleTable.put(x, r.Pattern, r, false); r.Stops() != old.Stops() {
 				x.RecheckFeeders()
@@ -63,7 +62,7 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 		return before
 	}
 	completed := p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
-	x.changeBudgets(key, func(s *boardpb.Spending) {
+	x.changeBudgets(key, func(_ string, s *boardpb.Spending) {
 		if !counts(s) {
 			return
 		}
@@ -75,9 +74,12 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 			return
 		}
 		s.EndedCost += c.Value - before
+		if x.AtLevel(Level6) {
+			priceLateReport(s, before, c.Value, completed)
+		}
 		switch seen := completed && p.EndedWallMs >= s.SinceWallMs; { // by endSpending, as a job that cost nothing
 		case seen && first:
-			s.Unreported -= min(s.Unreported, 1)
+			s.Unreported -= min(s.Unreported-s.UnreportedLost, 1)
 		case !seen && before == 0 && c.Value > 0:
 			s.Ended++
 		}
@@ -85,33 +87,18 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 	return c.Value
 }
 
-// addRise rounds the totals and not their difference, so the sum does not depend on how often an attempt reports.
-func addRise(s *boardpb.Spending, t int64, from, to float64) {
-	fromUnits, fromNanos := fixedPoint(from)
-	units, nanos := fixedPoint(to)
-	units, nanos = units-fromUnits-1, nanos-fromNanos+nanosPerUnit // it borrows a unit
-	slotMs := (s.Budget.PerMs + rateSlots - 1) / rateSlots
-	if last := len(s.Spent) - 1; last >= 0 && (slotMs == 0 || s.Spent[last].TMs/slotMs == t/slotMs) {
-		units, nanos = units+int64(s.Spent[last].Units), nanos+int64(s.Spent[last].Nanos)
-		s.Spent = s.Spent[:last]
-	}
-	s.Spent = append(slices.Clip(s.Spent), &boardpb.Spent{TMs: t, Units: min(uint64(units+nanos/nanosPerUnit), most), Nanos: uint32(nanos % nanosPerUnit)})
-}
-
-func fixedPoint(n float64) (units, nanos int64) {
-	whole, fraction := math.Modf(n)
-	return int64(whole), int64(math.Round(fraction * nanosPerUnit))
-}
-
 // endSpending moves what an attempt has reported into the mean cost, if this change of a lease ends one.
 func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	if !isHeld(old) || isHeld(l) || !x.underBudget(l.Key) {
 		return
 	}
+	if x.AtLevel(Level6) && x.isLost(old, l.EndedBy) {
+		x.chargeLost(old)
+	}
 	item, ending := x.ItemCounts(l.Key), old.Loop+"@"+strconv.FormatInt(x.T(), 10)
 	totals, completed := totalsOf(item, old.Generation), l.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 	reported := slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation })
-	x.changeBudgets(l.Key, func(s *boardpb.Spending) {
+	x.changeBudgets(l.Key, func(_ string, s *boardpb.Spending) {
 		cost := 0.0
 		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 && reported {
 			cost = totals[i].Value
@@ -122,6 +109,10 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 		}
 		if !completed && cost == 0 { // or an outage would make jobs seem free
 			return
+		}
+		if x.AtLevel(Level6) {
+			inBatch := s.LastEnding == ending || x.AttemptLog(old.Key, old.Generation).GetSharesKey() != ""
+			priceEnding(s, cost, x.hasReported(old.Key, old.Generation, s.Budget.Name), inBatch)
 		}
 		s.RunningCost, s.EndedCost, s.Ended, s.LastEnding = max(0, s.RunningCost-cost), s.EndedCost+cost, s.Ended+1, ending
 		if s.Ended >= recentEnded {
@@ -186,7 +177,17 @@ func withoutBudgets(level5 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.Sna
 
 func isUnsoundBudget(s *boardpb.Spending) bool {
 	b := s.GetBudget()
-	return CheckCount(&boardpb.Count{Name: b.GetName(), Value: b.GetLimit()}) != "" || b.Limit == nil || b.PerMs < 0 || b.PerMs > MaxDelayMs ||
-		!(min(s.RunningCost, s.EndedCost) >= 0) || math.IsInf(s.RunningCost+s.EndedCost, 0) ||
-		slices.ContainsFunc(s.Spent, func(p *boardpb.Spent) bool { return !within(p.TMs) || p.Units > most || p.Nanos >= nanosPerUnit })
+	isAmount := func(n float64) bool { return CheckCount(&boardpb.Count{Name: b.GetName(), Value: n}) == "" }
+	if !isAmount(b.GetLimit()) || b.Limit == nil || !isAmount(s.PerJob) {
+		return true
+	}
+	if b.PerMs < 0 || b.PerMs > MaxDelayMs || s.UnreportedLost > s.Unreported {
+		return true
+	}
+	for _, n := range []float64{s.RunningCost, s.EndedCost, s.RunningCost + s.EndedCost, s.RecentCost, s.RecentItems, s.MeanCost()} {
+		if n < 0 || math.IsNaN(n) || math.IsInf(n, 0) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.Spent, isUnsoundPart)
 }

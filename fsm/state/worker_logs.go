@@ -28,6 +28,9 @@ func idOfLog(v *boardpb.AttemptLog) string {
 	if v.Unlisted != nil {
 		return logID(v.Key, v.Generation) + unlistedSuffix
 	}
+	if v.Lost != nil {
+		return logID(v.Key, v.Generation) + lostSuffix
+	}
 	return logID(v.Key, v.Generation)
 }
 
@@ -36,6 +39,7 @@ type logIndex struct {
 	memory   int
 	byAge    stringMap // to their ids
 	unlisted unlistedIndex
+	lost     lostIndex
 }
 
 // follow adds a log, or with sign -1 takes it out. Those of running attempts go last, because the oldest of them hangs.
@@ -45,6 +49,10 @@ func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 	}
 	if v.Unlisted != nil {
 		in.unlisted.follow(v, sign)
+		return
+	}
+	if v.Lost != nil {
+		in.lost.follow(v, sign)
 		return
 	}
 	bytes := 4*len(v.Key) + len(v.SharesKey) + len(v.Progress) + len(v.Process.GetPattern())
@@ -79,6 +87,7 @@ func (x *Txn) commitLogs(at uint64) {
 	}
 	x.trimUnlisted(&x.b.logs.unlisted.completed)
 	x.trimUnlisted(&x.b.logs.unlisted.others)
+	x.trimUnlisted(&x.b.logs.lost.byAge)
 	commitPlain(x, at, logTable, (*encoder).attemptLog)
 }
 
@@ -179,6 +188,7 @@ func (s *soundness) logs() {
 	logTable.on(s.b).scan(func(_ string, r *Record[*boardpb.AttemptLog]) bool {
 		v := r.newest()
 		s.must(!slices.ContainsFunc(v.Unlisted.GetCounts(), func(c *boardpb.Count) bool { return CheckCount(c) != "" }), "the counts of %q are not valid", v.Key)
+		s.must(!slices.ContainsFunc(v.Lost.GetCharges(), isUnsoundCharge), "the estimates for %q are not valid", v.Key)
 		ends := map[bool]uint64{}
 		for _, piece := range v.Output {
 			s.must(piece.Offset >= ends[piece.Stdout] && piece.Offset < most, "the log of %q is not in order", v.Key)

@@ -18,14 +18,15 @@ func compareBudgets(a, b *boardpb.QueueBudget) int {
 // setBudgets changes the budgets in the copy of a rule, and words each change.
 func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
 	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
-	rule.Budgets = slices.Clone(rule.Budgets)
+	before := rule.Budgets
+	rule.Budgets = slices.Clone(before)
 	for i, b := range budgets {
 		at, found := slices.BinarySearchFunc(rule.Budgets, b, func(s *boardpb.Spending, b *boardpb.QueueBudget) int { return compareBudgets(s.Budget, b) })
 		if !found && b.Limit == nil || slices.ContainsFunc(budgets[i+1:], func(later *boardpb.QueueBudget) bool { return compareBudgets(b, later) == 0 }) {
 			continue
 		}
 		if !found {
-			rule.Budgets = slices.Insert(rule.Budgets, at, &boardpb.Spending{SinceWallMs: x.Wall()})
+			rule.Budgets = slices.Insert(rule.Budgets, at, &boardpb.Spending{SinceWallMs: x.Wall(), PerJob: estimateOf(before, b.Name)})
 		}
 		switch s := proto.CloneOf(rule.Budgets[at]); {
 		case proto.Equal(s.Budget, b) && (s.ByOperator || !operator):
@@ -41,6 +42,44 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 	}
 	if n := len(rule.Budgets); n > boardpb.MaxBudgets {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: rule.Pattern, Field: boardpb.FieldBudget, Got: uint64(n), Limit: boardpb.MaxBudgets}
+	}
+	return changes, nil
+}
+
+// estimateOf is the estimate that the budgets of one name share, or 0.
+func estimateOf(budgets []*boardpb.Spending, name string) float64 {
+	for _, s := range budgets {
+		if s.Budget.Name == name {
+			return s.PerJob
+		}
+	}
+	return 0
+}
+
+// setEstimates changes the estimates in the list that setBudgets has copied, and words each change.
+func setEstimates(x *state.Txn, rule *boardpb.QueueRule, estimates []*boardpb.Count) (changes []string, refusal *boardpb.Result) {
+	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
+	for i, e := range estimates {
+		overridden := slices.ContainsFunc(estimates[i+1:], func(later *boardpb.Count) bool { return later.Name == e.Name })
+		if overridden || estimateOf(rule.Budgets, e.Name) == e.Value {
+			continue
+		}
+		found := false
+		for at, s := range rule.Budgets {
+			if s.Budget.Name != e.Name {
+				continue
+			}
+			if s.ByOperator && !operator {
+				return nil, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: rule.Pattern, Field: boardpb.FieldBudget}
+			}
+			found = true
+			rule.Budgets[at] = proto.CloneOf(s)
+			rule.Budgets[at].PerJob = e.Value
+		}
+		if !found {
+			return nil, &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Key: rule.Pattern, Field: budgettext.FieldPerJob}
+		}
+		changes = append(changes, "per job "+budgettext.FormatPerJob(e))
 	}
 	return changes, nil
 }

@@ -2,6 +2,7 @@ package steer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftboard/fsm/board"
@@ -24,7 +25,11 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	if refusal != nil {
 		return refusal
 	}
-	changes := append(applyChanges(rule, op), budgets...)
+	estimates, refusal := setEstimates(x, rule, op.PerJob)
+	if refusal != nil {
+		return refusal
+	}
+	changes := slices.Concat(applyChanges(rule, op), budgets, estimates)
 	if len(changes) > 0 {
 		if x.Rule(op.Pattern) == nil && x.RuleCount() >= state.MaxRules {
 			return &boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Key: op.Pattern, Field: board.FieldRules, Got: uint64(x.RuleCount()), Limit: state.MaxRules}

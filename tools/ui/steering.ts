@@ -151,6 +151,23 @@ export function steeringTests() {
     assert.deepEqual([fair, budgets.length, budgets[0].limit, budgets[0].spent], [true, 1, 9, 2.5]);
   });
 
+  test("an estimate is set, shown apart from reports, and removed", async (t) => {
+    const board = await newBoard("estimates");
+    await board.post(["a", "b"]);
+    await board.call("queues", { pattern: "claims/*", budget: "usd=2", per_job: "usd=2" });
+    await board.finish("a", "scout", "fail", { reason: "killed", kind: "crash" });
+    const page = await open(t, "estimates/now");
+    await see(page, "0 reported, 2 estimated");
+    await fill(page, "Limit claims/*", { per_job: "usd=-1" });
+    await refused(page, "like usd=1");
+    await audit(page, "estimate");
+    await page.fill("[name=per_job]", "usd=0.5");
+    await confirm(page, "0.5 usd per job");
+    await fill(page, "Limit claims/*", { per_job: "" });
+    await confirm(page, "0 reported, 2 estimated");
+    await page.getByText("0.5 usd per job").first().waitFor({ state: "detached" });
+  });
+
   test("failures are grouped and retried by reason, and lists show inputs, results and errors", async (t) => {
     const board = await newBoard("reasons");
     await board.post(numbered("job", 6));

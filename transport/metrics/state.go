@@ -128,6 +128,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.gauge("raftboard_rev", "Commits of a board.", float64(view.Board(name).Rev()), "board", name)
 		o.board(name, t)
 		o.boardCounters(name, t)
+		o.budgets(name, view.Board(name))
 		for _, sum := range attemptreads.SumsOf(view.Board(name), "**") {
 			o.gauge("raftboard_job_counts", "What jobs have counted for the items on the board; at most 64 names.", sum.Value, "board", name, "name", sum.Name)
 		}

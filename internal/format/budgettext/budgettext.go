@@ -56,20 +56,35 @@ func withAmount(b *boardpb.QueueBudget, amount string) string {
 
 func decimal(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
-// Spent is "spent 12.5 of its budget usd=50".
+// Spent is "spent 12.5 of its budget usd=50". It says how much of that is only estimated.
 func Spent(s *boardpb.Spending) string {
-	return "spent " + decimal(s.Sum()) + " of its budget " + Format(s.Budget)
+	text := "spent " + decimal(s.Sum()) + " of its budget " + Format(s.Budget)
+	if s.Estimated() > 0 {
+		text += " (" + decimal(s.Reported()) + " reported, " + decimal(s.Estimated()) + " estimated)"
+	}
+	return text
 }
 
 // Unreported warns of the jobs that a budget could not count, or is "".
 func Unreported(s *boardpb.Spending) string {
-	switch s.Unreported {
-	case 0:
-		return ""
-	case 1:
-		return "1 job completed without reporting " + s.Budget.Name
+	var parts []string
+	if n := s.Unreported - s.UnreportedLost; n > 0 {
+		parts = append(parts, countOf(n, "job")+" completed")
 	}
-	return fmt.Sprintf("%d jobs completed without reporting %s", s.Unreported, s.Budget.Name)
+	if n := s.UnreportedLost; n > 0 {
+		parts = append(parts, countOf(n, "attempt")+" crashed or timed out")
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return strings.Join(parts, " and ") + " without reporting " + s.Budget.Name
+}
+
+func countOf(n uint64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // HeldBack words the reason for which a rule allows no grant. It follows the name of the queue.

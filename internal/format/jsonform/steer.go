@@ -47,6 +47,14 @@ func Rule(row *wirepb.RuleRow) Object {
 	o.AddSet("budgets", Each(r.GetBudgets(), func(s *boardpb.Spending) Object {
 		b := Obj("text", budgettext.Format(s.Budget), "name", s.Budget.Name, "limit", s.Budget.GetLimit())
 		b.AddSet("per_ms", s.Budget.PerMs)
+		if s.PerJob > 0 {
+			b.Add("per_job", s.PerJob)
+		}
+		if s.Estimated() > 0 {
+			b.Add("reported", s.Reported())
+			b.Add("estimated", s.Estimated())
+		}
+		b.AddSet("unreported_lost", s.UnreportedLost)
 		return append(b, Obj("spent", s.Sum(), "reserved", s.Reserved(int(row.Running)), "stops", s.Stops(), "unreported", s.Unreported,
 			"by_operator", s.ByOperator, "since", Time(s.SinceWallMs))...)
 	}))

@@ -15,6 +15,14 @@ import (
 
 // Store takes a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
 func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
+	refusal := store(x, o)
+	if refusal == nil {
+		x.ReplaceEstimates(o)
+	}
+	return refusal
+}
+
+func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	l := x.Lease(o.Key)
 	p, unlisted := Find(l, o.Generation), x.UnlistedAttempt(o.Key, o.Generation)
 	if unlisted != nil && len(o.Counts) > 0 && unlisted.Unlisted.Owner == state.Principal(x.Command().Actor) {
@@ -113,8 +121,27 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 		i := slices.Index(item.Names, c.Name)
 		values[i] = x.Spend(o.Key, p, c, values[i], (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0)
 	}
+	if x.AtLevel(state.Level6) {
+		noteZeros(item, old, o)
+	}
 	x.PutItemCounts(item)
 	return nil
+}
+
+// noteZeros lets a budget tell a job that cost nothing from one that has not said what it cost.
+func noteZeros(item, old *boardpb.ItemCounts, o *boardpb.AttemptReport) {
+	for _, a := range item.Attempts {
+		for _, before := range old.GetAttempts() {
+			if before.Generation == a.Generation {
+				a.ReportedZeros = before.ReportedZeros
+			}
+		}
+		for _, c := range o.Counts {
+			if a.Generation == o.Generation && c.Value == 0 {
+				a.ReportedZeros |= 1 << slices.Index(item.Names, c.Name)
+			}
+		}
+	}
 }
 
 // storeUnlisted takes the counts of an attempt that only the budgets still care about.

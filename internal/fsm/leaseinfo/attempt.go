@@ -76,3 +76,8 @@ const StoppedBy = "stopped by "
 func WasStopped(attempt *boardpb.Previous) bool {
 	return attempt.Stopped || attempt.EndedBy == boardpb.EndedBy_ENDED_BY_CANCELLED && strings.HasPrefix(attempt.Reason, StoppedBy)
 }
+
+// IsUnconfirmed tells that a lease was granted to a waiting claim whose caller has not answered since.
+func IsUnconfirmed(l *boardpb.Lease) bool {
+	return l.LetGo && l.ExpiresTMs-l.AcquiredTMs < l.DurationMs
+}

@@ -25,6 +25,7 @@ func setRule(q *request, in *struct {
 		Per   int64  `json:"per_ms"`
 	} `json:"rate" doc:"At most count grants within any per_ms."`
 	Budget *string `json:"budget" doc:"Grant nothing once jobs have reported so much of a count, as in usd=50,tokens=90000/m. Other budgets stay, and usd=none removes one."`
+	PerJob *string `json:"per_job" doc:"What one item is expected to cost, as in usd=1. The budgets of that name reserve it for each running item, and charge it for a crash or a time limit without a report. usd=none removes it."`
 	Fair   *bool   `json:"fair" doc:"Groups take turns. A group is the first key segment after the pattern's fixed prefix."`
 	Open   *bool   `json:"open" doc:"More items are coming, so workers keep waiting. false finishes the queue."`
 	Reason string  `json:"reason" doc:"Why the rule is changed."`
@@ -34,6 +35,12 @@ func setRule(q *request, in *struct {
 		var err error
 		if op.Budgets, err = budgettext.Parse(*in.Budget); err != nil {
 			return nil, badRequest("budget", "put commas between several budgets", "%v", err)
+		}
+	}
+	if in.PerJob != nil {
+		var err error
+		if op.PerJob, err = budgettext.ParsePerJob(*in.PerJob); err != nil {
+			return nil, badRequest(budgettext.FieldPerJob, "put commas between several estimates", "%v", err)
 		}
 	}
 	if in.Rate != nil {

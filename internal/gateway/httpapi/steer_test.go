@@ -323,3 +323,18 @@ func TestALongReasonIsCutAndEndsTheAttempt(t *testing.T) {
 		wantCut()
 	})
 }
+
+func TestARuleShowsEstimatesApartFromReports(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.post("a")
+		for _, text := range []string{"", "usd", "usd=-1", "usd=NaN", "$=1"} {
+			c.call(400, "POST /queues", `{"pattern":"claims/*","budget":"usd=2","per_job":"`+text+`"}`).want(`{"field":"per_job","message":"~like usd=1"}`)
+		}
+		c.call(200, "POST /queues", `{"pattern":"claims/*","budget":"usd=2","per_job":"usd=1"}`)
+		c.call(200, "POST /claims", `{"key":"claims/a","time_limit_ms":1000}`)
+		c.call(200, "GET /queues", "").want(`{"rules":[{"budgets":[{"per_job":1,"reserved":1,"spent":0}]}]}`)
+		time.Sleep(30 * time.Second)
+		c.call(200, "GET /queues", "").want(`{"rules":[{"budgets":[{"reserved":0,"spent":1,"reported":0,"estimated":1,"unreported":0}]}]}`)
+	})
+}

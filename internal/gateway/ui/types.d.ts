@@ -17,7 +17,17 @@ type Invitation = { id: string; string: string; endpoints: string[] };
 type Status = "ready" | "held" | "delayed" | "blocked" | "parked" | "cancelled" | "done";
 type Queue = Partial<Record<Status, number>> & { pattern: string };
 type Rate = { count: number; per_ms: number };
-type QueueBudget = { text: string; name: string; limit: number; spent: number; stops: boolean; unreported: number };
+type QueueBudget = {
+  text: string;
+  name: string;
+  limit: number;
+  spent: number;
+  stops: boolean;
+  unreported: number;
+  per_job?: number;
+  reported?: number;
+  estimated?: number;
+};
 type Rule = {
   warning?: string;
   pattern: string;

@@ -1,6 +1,7 @@
 package steer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,6 +105,9 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 	if warning := change.after.GetWarning(); warning != "" {
 		a.console.Warn("warning: %s", warning)
 	}
+	if len(op.Budgets)+len(op.PerJob) > 0 {
+		a.noteFirstWave(change.after.GetRule(), after)
+	}
 	// A rule may come before its items, but a typing error looks the same.
 	if own := change.after; own != nil && !own.GetRule().GetOpen() && change.before == nil && describeCounts(own.GetCounts()) == "" {
 		a.console.Suggest("note: no item matches {word $pattern} yet; the rule also applies to items that are posted later", op.Pattern)
@@ -111,11 +115,35 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 	return nil
 }
 
-// share says how much of a pattern the rule of an overlapping one governs.
-func share(rule, pattern string) string {
+// noteFirstWave tells of the budgets that cannot hold back the jobs that start first.
+func (a *app) noteFirstWave(rule *boardpb.QueueRule, overlapping []*wirepb.RuleRow) {
+	if rule == nil {
+		return
+	}
+	var running uint32
+	for _, row := range overlapping {
+		if n := row.GetRule().GetMaxRunning(); n > 0 && covers(row.Rule.Pattern, rule.Pattern) {
+			running = min(n, cmp.Or(running, n))
+		}
+	}
+	told := map[string]bool{}
+	for _, s := range rule.Budgets {
+		if wave := budgettext.FirstWave(s, running); wave != "" && !told[s.Budget.Name] {
+			told[s.Budget.Name] = true
+			a.console.Suggest("note: $wave; to give an estimate: {queue-per-job $pattern $estimate}", wave, rule.Pattern, s.Budget.Name+"=AMOUNT")
+		}
+	}
+}
+
+func covers(rule, pattern string) bool {
 	outer, _ := state.ParsePattern(rule) // the board has accepted both
 	inner, _ := state.ParsePattern(pattern)
-	if outer.Covers(inner) {
+	return outer.Covers(inner)
+}
+
+// share says how much of a pattern the rule of an overlapping one governs.
+func share(rule, pattern string) string {
+	if covers(rule, pattern) {
 		return "these items"
 	}
 	return "some of these items"
@@ -167,6 +195,7 @@ func (a *app) limitCommand() *cobra.Command {
 	var running *uint32
 	var rate *boardpb.Rate
 	var budgets []*boardpb.QueueBudget
+	var perJob []*boardpb.Count
 	var fair *bool
 	c := a.ruleCommand(ruleVerb{Verb: cli.Verb{Use: "limit PATTERN", Short: "Limit how many items run at once, how fast they start, or what they spend",
 		Long: `The limits hold across all workers. A rate of 100/m lets at most 100 items start within any minute,
@@ -174,16 +203,23 @@ and they may all start at once; write 5/3s to spread them out. Every attempt cou
 leave out stays as it is, and 0 or none removes a running limit or a rate.
 
 With --budget usd=50, no more items start once jobs have reported that much with "raftboard progress
---count". Running jobs finish, and a job that reports nothing is not limited. A new amount keeps the
+--add". Running jobs finish, and a job that reports nothing is not limited. A new amount keeps the
 sum so far. usd=none removes the budget with its sum, and usd=none/d removes the one per day.
+
+With --per-job usd=1, the budget reserves that much for each running item, though one may always
+start while any of it is left. It also charges that much for a job that crashes or reaches its time
+limit without a report. Without it, every free slot starts a job until the first one has ended.
 
 With --fair, the next item comes from the group with the fewest running items. A group is the first
 segment of the key after the pattern's fixed prefix.`,
 		Example: `raftboard queue limit 'claims/*' --running 4 --rate 100/m
 raftboard queue limit 'claims/*' --rate none
-raftboard queue limit 'claims/*' --budget usd=50 --budget tokens=90000/m`},
+raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens=90000/m`},
 		set: func(op *boardpb.QueueSet) error {
-			if op.MaxRunning, op.Rate, op.Budgets, op.Fair = running, rate, budgets, fair; running == nil && rate == nil && budgets == nil && fair == nil {
+			op.MaxRunning, op.Rate, op.Fair = running, rate, fair
+			op.Budgets, op.PerJob = budgets, perJob
+			setsPace := running != nil || rate != nil || fair != nil
+			if !setsPace && budgets == nil && perJob == nil {
 				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget or --fair")
 			}
 			return nil
@@ -219,6 +255,11 @@ raftboard queue limit 'claims/*' --budget usd=50 --budget tokens=90000/m`},
 	c.Flags().Func("budget", "stop at this `amount` of a count, such as usd=50, tokens=90000/m or usd=200/d; repeat it for several", func(text string) error {
 		more, err := budgettext.Parse(text)
 		budgets = append(budgets, more...)
+		return err
+	})
+	c.Flags().Func("per-job", "expect each item to spend this `amount` of a budget, such as usd=1; usd=none removes the estimate", func(text string) error {
+		more, err := budgettext.ParsePerJob(text)
+		perJob = append(perJob, more...)
 		return err
 	})
 	c.Flags().BoolFunc("fair", "let groups of items take turns; --fair=false ends that", func(text string) error {

@@ -111,7 +111,7 @@ func queueRow(pattern string, row *wirepb.RuleRow, sums string) []render.Cell {
 	note := map[string]string{"running_limit": "at its running limit", "rate_limit": "at its rate limit",
 		boardpb.FieldBudget: "stopped by its budget", boardpb.FieldBudgetReserved: "running items need the rest of its budget"}[row.GetHoldsBack()]
 	for _, s := range rule.GetBudgets() {
-		note = joinSet("; ", note, budgettext.Spent(s), budgettext.Unreported(s))
+		note = joinSet("; ", note, budgettext.Spent(s), budgettext.Unreported(s), budgettext.LowEstimate(s))
 	}
 	return append(cells, render.Cell{Text: rule.GetAuthor()}, render.Cell{Text: render.Time(rule.GetWallMs())},
 		render.Cell{Text: joinSet("; ", note, rule.GetReason(), sums)})
@@ -142,7 +142,7 @@ func describeLimits(rule *boardpb.QueueRule) string {
 		limits = append(limits, units.FormatRate(rate.Count, time.Duration(rate.PerMs)*time.Millisecond))
 	}
 	for _, s := range rule.GetBudgets() {
-		limits = append(limits, budgettext.Format(s.Budget))
+		limits = append(limits, budgettext.Format(s.Budget)+budgettext.PerJob(s))
 	}
 	if rule.GetFair() {
 		limits = append(limits, "fair turns")

@@ -4,9 +4,11 @@ import { plural } from "./format.js";
 import { ruleBadges } from "./queues.js";
 import { html, itemsLink, table } from "./widgets.js";
 
+/** @param {QueueBudget} budget */
+const needsPerson = ({ stops, unreported, spent, reported = spent }) => stops || (unreported > 0 && !reported);
+
 /** The rules with ready items whose budget is spent, or has counted none of their jobs. @param {QueueRow[]} rows */
-export const budgetsInNeed = (rows) =>
-  rows.flatMap(({ rule }) => (rule?.counts?.ready && rule.budgets?.some((b) => b.stops || (b.unreported && !b.spent)) ? [rule] : []));
+export const budgetsInNeed = (rows) => rows.flatMap(({ rule }) => (rule?.counts?.ready && rule.budgets?.some(needsPerson) ? [rule] : []));
 
 /** @param {Rule[]} rules */
 export const budgetTable = (rules) =>

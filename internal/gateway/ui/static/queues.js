@@ -78,6 +78,17 @@ export function timeLeft(forecast) {
 /** @param {string} text @param {boolean} reached */
 const limitBadge = (text, reached) => html`<span class="badge ${reached ? "warn" : "plain"}">${text}${reached && " · at the limit"}</span>`;
 
+/** @param {QueueBudget} budget */
+function budgetBadges({ text, name, limit, spent, per_job, reported = 0, estimated, unreported }) {
+  const isSpent = Number(JSON.stringify(spent)) >= Number(JSON.stringify(limit));
+  return [
+    limitBadge(`spent ${amount(spent)} of ${text}`, isSpent),
+    estimated && limitBadge(`${amount(reported)} reported, ${amount(estimated)} estimated`, false),
+    per_job && limitBadge(`${amount(per_job)} ${name} per job`, false),
+    unreported > 0 && html`<span class="badge warn">${plural(unreported, "job")} reported no ${name}</span>`,
+  ];
+}
+
 /** @param {Rule} rule */
 export const ruleBadges = ({
   paused,
@@ -92,7 +103,7 @@ export const ruleBadges = ({
   ${paused && badge("paused")}${open && badge("open")}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
-  ${budgets.map((b) => [limitBadge(`spent ${amount(b.spent)} of ${b.text}`, Number(JSON.stringify(b.spent)) >= Number(JSON.stringify(b.limit))), b.unreported > 0 && html`<span class="badge warn">${plural(b.unreported, "job")} reported no ${b.name}</span>`])}
+  ${budgets.map(budgetBadges)}
 </span>`;
 
 /** @param {Rule} rule */

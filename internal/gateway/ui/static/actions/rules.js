@@ -71,16 +71,30 @@ const limitFields = (rule) => html`<div class="fields">
   <label>Most items at a time<input name="running" type="number" min="0" placeholder="no limit" defaultValue=${rule?.max_running} /></label>
   ${textField("Rate (100/m, or 5/10s)", "rate", "no limit", rule?.rate && rateText(rule.rate))}
 </div>
-${textField("Budgets (usd=50, tokens=90000/m)", "budget", "no budget", budgetsText(rule))}${checkbox("Fair: groups of items take turns", "fair", rule?.fair)}`;
+${textField("Budgets (usd=50, tokens=90000/m)", "budget", "no budget", budgetsText(rule))}
+${textField("Estimated cost of one job (usd=1)", "per_job", "no estimate", estimatesText(rule))}
+<p><small>Without an estimate, every free slot starts a job before a new budget knows what one costs.</small></p>
+${checkbox("Fair: groups of items take turns", "fair", rule?.fair)}`;
 
 /** @param {Rule} [rule] */
 const budgetsText = (rule) => rule?.budgets?.map((budget) => budget.text).join(", ") ?? "";
 
-/** Of two budgets alike the later counts, so this removes only those that the field no longer has. @param {FormData} form @param {Rule} [rule] */
+/** The budgets of one name share their estimate. @param {Rule} [rule] */
+function estimatesText(rule) {
+  const texts = rule?.budgets?.flatMap(({ name, per_job }) => (per_job ? [`${name}=${JSON.stringify(per_job)}`] : []));
+  return [...new Set(texts)].join(", ");
+}
+
+/** Of two amounts alike the later counts, so this removes only those that a field no longer has. @param {string} before @param {string} now */
+function changedAmounts(before, now) {
+  return now === before ? undefined : [before.replaceAll(/=[^/,]+/g, "=none"), now].filter(Boolean).join();
+}
+
+/** @param {FormData} form @param {Rule} [rule] */
 function budgetAndFair(form, rule) {
-  const [before, now] = [budgetsText(rule), typed(form, "budget")];
   return {
-    budget: now === before ? undefined : [before.replaceAll(/=[^/,]+/g, "=none"), now].filter(Boolean).join(),
+    budget: changedAmounts(budgetsText(rule), typed(form, "budget")),
+    per_job: changedAmounts(estimatesText(rule), typed(form, "per_job")),
     fair: form.has("fair") === Boolean(rule?.fair) ? undefined : form.has("fair"),
   };
 }

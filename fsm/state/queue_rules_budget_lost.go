@@ -1,0 +1,180 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// A job that crashes or reaches its time limit has probably spent something, and had no chance to say so. Each budget
+// charges its estimate for such a lost attempt, or else counts it as unreported. A record in the table of logs lets a
+// late report undo that, whatever has become of the item.
+
+const lostSuffix = "l"
+
+// isLost tells whether a held lease ends by a crash or a time limit while its job runs.
+func (x *Txn) isLost(held *boardpb.Lease, cause boardpb.EndedBy) bool {
+	switch cause {
+	case boardpb.EndedBy_ENDED_BY_FAILED:
+		kind := failOf(x.cmd, held.Key).GetKind()
+		cutShort := kind == boardpb.FailureKind_FAILURE_KIND_CRASH || kind == boardpb.FailureKind_FAILURE_KIND_TIME_LIMIT
+		return cutShort && !x.onlyLands(held)
+	case boardpb.EndedBy_ENDED_BY_EXPIRED, boardpb.EndedBy_ENDED_BY_LOOP_CLOSED, boardpb.EndedBy_ENDED_BY_TAKEOVER, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
+		return !leaseinfo.IsUnconfirmed(held) && !x.onlyLands(held)
+	}
+	return false
+}
+
+func failOf(c *boardpb.Command, key string) *boardpb.Fail {
+	for _, op := range c.GetTxn().GetOps() {
+		if op.GetFail().GetKey() == key {
+			return op.GetFail()
+		}
+	}
+	return c.GetFail()
+}
+
+// onlyLands tells that the work of a held item is finished. A worker drops the offer before it starts another job.
+func (x *Txn) onlyLands(held *boardpb.Lease) bool {
+	v := x.ItemReview(held.Key)
+	return v.GetOffer() != nil || v.GetRefundIfLost() && v.Generation == held.Generation
+}
+
+// hasReported tells whether an attempt has reported a count, even as 0.
+func (x *Txn) hasReported(key string, generation uint64, name string) bool {
+	item := x.ItemCounts(key)
+	if i := slices.Index(item.GetNames(), name); i >= 0 {
+		for _, a := range item.Attempts {
+			if a.Generation == generation && i < len(a.Values) {
+				return a.Values[i] > 0 || a.ReportedZeros&(1<<i) != 0
+			}
+		}
+	}
+	counts := x.UnlistedAttempt(key, generation).GetUnlisted().GetCounts()
+	return slices.ContainsFunc(counts, func(c *boardpb.Count) bool { return c.Name == name && c.Value > 0 })
+}
+
+// batchHasReported asks the first item of an attempt's batch, which may report for all.
+func (x *Txn) batchHasReported(v *boardpb.AttemptLog, name string) bool {
+	return v.SharesKey != "" && x.hasReported(v.SharesKey, v.SharesGeneration, name)
+}
+
+// chargeLost charges each budget whose count a lost attempt has not reported.
+func (x *Txn) chargeLost(held *boardpb.Lease) {
+	log, lost := x.AttemptLog(held.Key, held.Generation), &boardpb.LostAttempt{Rev: x.Rev()}
+	v := &boardpb.AttemptLog{Key: held.Key, Generation: held.Generation, WallMs: x.Wall(),
+		SharesKey: log.GetSharesKey(), SharesGeneration: log.GetSharesGeneration(), Lost: lost}
+	x.changeBudgets(held.Key, func(pattern string, s *boardpb.Spending) {
+		switch name := s.Budget.Name; {
+		case x.hasReported(v.Key, v.Generation, name), x.batchHasReported(v, name):
+			return
+		case s.Budget.PerMs > 0 && x.ClosedRev() > 0: // the windows of a closed board stay empty
+			return
+		case s.PerJob > 0:
+			addEstimate(s, x.T(), lost.Rev)
+		default:
+			s.Unreported++
+			s.UnreportedLost++
+			if s.FirstLostRev == 0 {
+				s.FirstLostRev = lost.Rev
+			}
+		}
+		lost.Charges = append(lost.Charges, &boardpb.BudgetCharge{Pattern: pattern, Name: s.Budget.Name, PerMs: s.Budget.PerMs, Amount: s.PerJob})
+	})
+	if len(lost.Charges) > 0 {
+		x.PutAttemptLog(v)
+	}
+}
+
+// ReplaceEstimates takes back what the budgets have charged for the lack of a report that has now been stored, from
+// its own attempt and from the others of its batch.
+func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
+	index := &x.b.logs.lost
+	if index.byAge.Len() == 0 {
+		return
+	}
+	reports := func(name string) bool {
+		return slices.ContainsFunc(o.Counts, func(c *boardpb.Count) bool { return c.Name == name })
+	}
+	id := logID(o.Key, o.Generation)
+	if v, _ := lookup(x, logTable, id+lostSuffix); v != nil {
+		if v.SharesKey == "" && o.SharesKey != "" {
+			v = proto.CloneOf(v)
+			v.SharesKey, v.SharesGeneration = o.SharesKey, o.SharesGeneration
+			x.PutAttemptLog(v)
+		}
+		x.undoCharges(v, func(name string) bool { return reports(name) || x.batchHasReported(v, name) })
+	}
+	index.byBatch.Ascend(id, func(at, member string) bool {
+		if !strings.HasPrefix(at, id) {
+			return false
+		}
+		if v, _ := lookup(x, logTable, member); v != nil {
+			x.undoCharges(v, reports)
+		}
+		return true
+	})
+}
+
+func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bool) {
+	replaced := func(c *boardpb.BudgetCharge) bool { return isReported(c.Name) }
+	if !slices.ContainsFunc(v.Lost.Charges, replaced) {
+		return
+	}
+	x.changeBudgets(v.Key, func(pattern string, s *boardpb.Spending) {
+		for _, c := range v.Lost.Charges {
+			isOfBudget := c.Pattern == pattern && c.Name == s.Budget.Name && c.PerMs == s.Budget.PerMs
+			if isOfBudget && replaced(c) {
+				undoCharge(s, c, v.Lost.Rev)
+			}
+		}
+	})
+	rest := proto.CloneOf(v)
+	if rest.Lost.Charges = slices.DeleteFunc(rest.Lost.Charges, replaced); len(rest.Lost.Charges) > 0 {
+		x.PutAttemptLog(rest)
+	} else {
+		logTable.put(x, idOfLog(v), nil, true)
+	}
+}
+
+func undoCharge(s *boardpb.Spending, c *boardpb.BudgetCharge, rev uint64) {
+	if c.Amount > 0 {
+		removeEstimate(s, c.Amount, rev)
+	} else if s.UnreportedLost > 0 && s.FirstLostRev <= rev {
+		s.Unreported--
+		s.UnreportedLost--
+	}
+}
+
+// lostIndex leads to the ids of the records of lost attempts.
+type lostIndex struct {
+	memory  int
+	byAge   stringMap
+	byBatch stringMap // its keys begin with the id of the log of the batch's first item
+}
+
+func (in *lostIndex) follow(v *boardpb.AttemptLog, sign int) {
+	in.memory += sign * (logMemory + 4*(len(v.Key)+len(v.SharesKey)))
+	for _, c := range v.Lost.Charges {
+		in.memory += sign * (logPieceMemory + len(c.Pattern) + len(c.Name))
+	}
+	id := idOfLog(v)
+	age, batch := revKey(v.Lost.Rev, id), logID(v.SharesKey, v.SharesGeneration)+id
+	if sign < 0 {
+		in.byAge.Delete(age)
+		in.byBatch.Delete(batch)
+		return
+	}
+	in.byAge.Set(age, id)
+	if v.SharesKey != "" {
+		in.byBatch.Set(batch, id)
+	}
+}
+
+func isUnsoundCharge(c *boardpb.BudgetCharge) bool {
+	return CheckCount(&boardpb.Count{Name: c.Name, Value: c.Amount}) != ""
+}

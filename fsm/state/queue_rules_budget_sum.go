@@ -1,0 +1,90 @@
+package state
+
+import (
+	"math"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// The sum of a budget is a list of parts, one for each slot of its window. Copies of a rule share both the list and its parts.
+
+const nanosPerUnit = 1_000_000_000
+
+// exactAmount has nine decimals. Either part may be negative.
+type exactAmount struct{ units, nanos int64 }
+
+// amountBetween rounds the totals and not their difference, so a sum does not depend on how often an attempt reports.
+func amountBetween(from, to float64) exactAmount {
+	fromUnits, fromNanos := fixedPoint(from)
+	units, nanos := fixedPoint(to)
+	return exactAmount{units - fromUnits, nanos - fromNanos}
+}
+
+func fixedPoint(n float64) (units, nanos int64) {
+	whole, fraction := math.Modf(n)
+	return int64(whole), int64(math.Round(fraction * nanosPerUnit))
+}
+
+func (a exactAmount) addedTo(units uint64, nanos uint32) (uint64, uint32) {
+	n := a.nanos + int64(nanos) + nanosPerUnit // it borrows a unit
+	u := a.units + int64(units) - 1 + n/nanosPerUnit
+	if u < 0 {
+		return 0, 0
+	}
+	return min(uint64(u), most), uint32(n % nanosPerUnit)
+}
+
+func cloneSpent(p *boardpb.Spent) *boardpb.Spent {
+	return &boardpb.Spent{TMs: p.TMs, Units: p.Units, Nanos: p.Nanos,
+		EstimatedUnits: p.EstimatedUnits, EstimatedNanos: p.EstimatedNanos, FirstEstimateRev: p.FirstEstimateRev}
+}
+
+// currentPart returns the part for the board time t, which the caller may change.
+func currentPart(s *boardpb.Spending, t int64) (part *boardpb.Spent) {
+	slotMs := (s.Budget.PerMs + rateSlots - 1) / rateSlots
+	if last := len(s.Spent) - 1; last >= 0 && (slotMs == 0 || s.Spent[last].TMs/slotMs == t/slotMs) {
+		part, s.Spent = cloneSpent(s.Spent[last]), s.Spent[:last]
+	} else {
+		part = new(boardpb.Spent)
+	}
+	part.TMs = t
+	s.Spent = append(slices.Clip(s.Spent), part)
+	return part
+}
+
+func addRise(s *boardpb.Spending, t int64, from, to float64) {
+	part := currentPart(s, t)
+	part.Units, part.Nanos = amountBetween(from, to).addedTo(part.Units, part.Nanos)
+}
+
+func addEstimate(s *boardpb.Spending, t int64, rev uint64) {
+	part := currentPart(s, t)
+	if part.FirstEstimateRev == 0 {
+		part.FirstEstimateRev = rev
+	}
+	changeEstimate(part, amountBetween(0, s.PerJob))
+}
+
+// removeEstimate takes back what was added at a rev. It finds no part if that has left the window, or if the budget
+// was removed and set again.
+func removeEstimate(s *boardpb.Spending, amount float64, rev uint64) {
+	for i, part := range slices.Backward(s.Spent) {
+		if part.FirstEstimateRev > 0 && part.FirstEstimateRev <= rev {
+			s.Spent = slices.Clone(s.Spent)
+			s.Spent[i] = cloneSpent(part)
+			changeEstimate(s.Spent[i], amountBetween(amount, 0))
+			return
+		}
+	}
+}
+
+func changeEstimate(part *boardpb.Spent, by exactAmount) {
+	part.Units, part.Nanos = by.addedTo(part.Units, part.Nanos)
+	part.EstimatedUnits, part.EstimatedNanos = by.addedTo(part.EstimatedUnits, part.EstimatedNanos)
+}
+
+func isUnsoundPart(p *boardpb.Spent) bool {
+	inRange := p.Units <= most && p.EstimatedUnits <= p.Units && max(p.Nanos, p.EstimatedNanos) < nanosPerUnit
+	return !within(p.TMs) || !inRange
+}

@@ -1,0 +1,68 @@
+package budgettext
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// FieldPerJob is the field of a refused estimate.
+const FieldPerJob = "per_job"
+
+// PerJobExample ends the refusal of a malformed estimate.
+const PerJobExample = "write it like usd=1 or tokens=20000, or usd=none to remove one"
+
+// ParsePerJob reads estimates with commas between them. The board checks their names.
+func ParsePerJob(text string) (estimates []*boardpb.Count, err error) {
+	for one := range strings.SplitSeq(text, ",") {
+		name, amount, _ := strings.Cut(one, "=")
+		e := &boardpb.Count{Name: strings.TrimSpace(name)}
+		if amount = strings.TrimSpace(amount); !strings.EqualFold(amount, "none") {
+			e.Value, err = strconv.ParseFloat(amount, 64)
+		}
+		if inRange := e.Value >= 0 && e.Value <= 1e15; err != nil || !inRange {
+			return nil, fmt.Errorf("%.80q is not a name with an amount from 0 to 1e15; %s", one, PerJobExample)
+		}
+		estimates = append(estimates, e)
+	}
+	return estimates, nil
+}
+
+// FormatPerJob writes an estimate as ParsePerJob reads it. Events store this text, so another form needs a feature level.
+func FormatPerJob(e *boardpb.Count) string {
+	if e.Value == 0 {
+		return e.Name + "=none"
+	}
+	return e.Name + "=" + decimal(e.Value)
+}
+
+// PerJob is " (1 per job)", or "" for a budget without an estimate.
+func PerJob(s *boardpb.Spending) string {
+	if s.PerJob == 0 {
+		return ""
+	}
+	return " (" + decimal(s.PerJob) + " per job)"
+}
+
+// LowEstimate warns of an estimate that is less than half of what jobs cost, or is "".
+func LowEstimate(s *boardpb.Spending) string {
+	if s.PerJob == 0 || s.MeanCost() <= 2*s.PerJob {
+		return ""
+	}
+	return fmt.Sprintf("recent jobs cost %.0f times the estimate %s=%s", s.MeanCost()/s.PerJob, s.Budget.Name, decimal(s.PerJob))
+}
+
+// FirstWave says what jobs can spend before a budget knows their price, or is "" if it knows one.
+// running is the most items that can run at once, or 0 for no limit.
+func FirstWave(s *boardpb.Spending, running uint32) string {
+	if s.PerJob > 0 || s.MeanCost() > 0 || s.Stops() {
+		return ""
+	}
+	wave := "one job for every slot of every worker"
+	if running > 0 {
+		wave = countOf(uint64(running), "job")
+	}
+	return "the budget " + Format(s.Budget) + " knows no price yet, so the first wave can spend the full cost of " + wave + ", even if that is more"
+}
