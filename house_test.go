@@ -115,6 +115,7 @@ func mayImport() map[string][]string {
 		"cmd":                      {"fsm", "node", "transport", "client", "cmd", "deploy/localcluster"},
 		"jepsen":                   {"fsm", "node", "transport", "client", "jepsen"},
 		"internal/testing/planted": {}, // it knows no room of the product
+		"internal/fsm/counts":      {"fsm/pb"},
 		"internal/fsm/logtail":     {"fsm/pb"},
 		"internal/errors/hint":     {"fsm/pb"},
 		"deploy":                   {},
@@ -193,7 +194,7 @@ func ofStateMachine(dir string) bool {
 
 // sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
 func sharedWithClients(dir string) bool {
-	return within(dir, "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo")
+	return within(dir, "internal/fsm/counts", "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo")
 }
 
 func TestImportsGoOneWay(t *testing.T) {

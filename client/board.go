@@ -208,7 +208,7 @@ func (b *Board) resubmit(ctx context.Context, cmd *boardpb.Command) (answer, err
 	if err != nil {
 		return answer{}, err
 	}
-	ans, err := b.c.do(ctx, cmd)
+	ans, err := b.c.doWithCounts(ctx, cmd)
 	if err != nil {
 		return ans, err
 	}

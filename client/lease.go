@@ -45,7 +45,9 @@ type Lease struct {
 
 	steps      atomic.Pointer[steps.Memory] // nil until it is needed
 	repeatTold atomic.Bool                  // the board has heard of a step's name that was used again
-	inLock     atomic.Bool                  // it has been a part of a Lock
+
+	stepsInPlay atomic.Int64 // the steps that run now, and those that were skipped
+	inLock      atomic.Bool  // it has been a part of a Lock
 
 	mu       sync.Mutex
 	stage    leaseStage

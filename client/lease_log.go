@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/joblog"
@@ -37,35 +36,33 @@ func (w logWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Log implements joblog.Writer.
+func (w logWriter) Log() *joblog.Log { return w.lease.batchLog() }
+
 func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.worker.opts.NoLogs }
 
 // Progress says how far the attempt is, without waiting for the board. The text is masked and cut to 512 bytes, and an
-// empty one leaves the last in place. Counts, such as tokens, are totals of this attempt, so a repeat adds nothing.
+// empty one leaves the last in place. Counts are totals of this attempt, so a repeat adds nothing; for costs, use [Lease.Add].
 // They are sent until the board has them, however the attempt ends. In a batch, each lease has its own.
 //
 // It returns ErrBadRequest for counts that no board takes, and otherwise the board's refusal of the previous
 // report, if any. Below feature level 4 the board keeps no progress, which is no error.
 func (l *Lease) Progress(text string, counts map[string]float64) error {
 	for name, n := range counts {
-		if name == "" || len(name) > 32 || plainWord(name) != name {
-			return badCounts("use 1 to 32 letters, digits, dots, dashes and underscores", "%.40q is not a name", name)
-		}
-		if math.IsNaN(n) || n < 0 || n > 1e15 {
-			return badCounts("use a number from 0 to 1e15", "%s is %v", name, n)
+		if err := checkCount(name, n); err != nil {
+			return err
 		}
 	}
 	log := l.batchLog()
+	for name, n := range counts {
+		if doubt := log.Doubt(name, n, l.stepsInPlay.Load() > 0); doubt != "" {
+			l.warn(fmt.Sprintf("%s; to add the cost of one call, use Lease.Add(%q, amount)", doubt, name))
+		}
+	}
 	if !log.Progress(cutText(l.loop.c.safeText(text), boardpb.MaxProgressBytes), counts) {
 		return badCounts("use fewer names", "an item has at most %d names", boardpb.MaxCountNames)
 	}
-	if refused := log.Refusal(); refused != nil && refused.Code != boardpb.Code_CODE_NOT_ACTIVE {
-		return &Error{Result: refused}
-	}
-	return nil
-}
-
-func badCounts(hint, format string, args ...any) error {
-	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Message: "counts: " + fmt.Sprintf(format, args...), Hint: hint}}
+	return refusalOfReport(log)
 }
 
 // openLog makes the log at its first use, so that a silent job pays nothing for it.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/counts"
 	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
@@ -20,6 +21,7 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 
 // Step returns the result that any attempt at this item has stored under a name. If there is none, it runs fn, and stores what
 // that returns in one commit. The result is JSON, and an empty one stands for null. An error of fn stores nothing.
+// That commit also carries what fn has given to [Lease.Add], so a stored step never lacks its cost.
 //
 // Give each step its own name. Calls of one name that overlap all run their own fn, and none is stored. A call after one that has
 // returned gets that result and a warning, or parks the item under WorkOptions.Strict. If the function of Work fails, its running
@@ -131,6 +133,9 @@ func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.U
 	}
 	if use == steps.First || use == steps.Retry {
 		s.Note(steps.Skipped(s.name))
+		if s.lease != nil {
+			s.lease.stepsInPlay.Add(1)
+		}
 	} else if err := s.repeat(ctx, use); err != nil {
 		return nil, err
 	}
@@ -139,6 +144,10 @@ func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.U
 
 // compute runs the step's function.
 func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
+	if s.lease != nil {
+		s.lease.stepsInPlay.Add(1)
+		defer s.lease.stepsInPlay.Add(-1)
+	}
 	result, err := fn(ctx)
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
 	switch {
@@ -185,7 +194,10 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 	defer release()
 	op.Key, op.Generation = s.ref.GetKey(), s.ref.GetGeneration()
 	return s.insist(ctx, func() error {
-		_, err := requireOK(s.loop.Do(parting, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}}))
+		totals, answered := s.unsentCounts()
+		defer answered()
+		cmd := &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: counts.Report(s.ref, totals)}
+		_, err := requireOK(s.loop.Do(parting, cmd))
 		return err
 	})
 }

@@ -107,6 +107,7 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 	}
 	for len(steps) > 0 {
 		part := firstPart(steps)
+		part = part[:fitWithCounts(waiting[:len(part)])]
 		ans, err := send(part, reportOf(waiting[:len(part)]))
 		for i, s := range waiting[:len(part)] {
 			if s.err = err; err == nil {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/counts"
 	"raftboard/internal/worker/joblog"
 	"raftboard/internal/worker/secrets"
 )
@@ -58,28 +59,68 @@ func (b *Board) learnOfReports(res *boardpb.Result) {
 }
 
 // submitLast sends a command that ends the lease, with the rest of the log. That rides only if the cluster
-// is known to take it, so that no result is ever refused for its log.
+// is known to take it, so that no result is ever refused for its log. The counts never arrive later than the result.
 func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	log := l.log.Load()
 	if log == nil {
 		return l.submit(ctx, work, cmd)
 	}
 	report, answered := log.Ride(cmd.GetComplete() != nil)
-	if report != nil && l.loop.b.takesReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
-		cmd.WithReport = &boardpb.Report{Attempts: []*boardpb.AttemptReport{report}}
+	var whole *boardpb.Report
+	if report != nil {
+		whole = &boardpb.Report{Attempts: []*boardpb.AttemptReport{report}}
+	}
+	if err := l.loop.b.loadReport(ctx, cmd, whole); err != nil {
+		answered(false, false)
+		return answer{}, err
 	}
 	ans, err := l.submit(ctx, work, cmd)
-	answered(ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK, cmd.WithReport != nil)
+	answered(ans.result.GetOutcome() == boardpb.Outcome_OUTCOME_OK, cmd.WithReport == whole)
 	return ans, err
 }
 
-// reportOf joins the reports of a batch's steps. It takes those that do not fit out of their tickets.
+// loadReport puts as much of a report on a command as can ride. It sends counts ahead that cannot.
+func (b *Board) loadReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
+	if report == nil {
+		return nil
+	}
+	if b.takesReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
+		cmd.WithReport = report
+		return nil
+	}
+	spent := counts.Only(report)
+	if spent == nil {
+		return nil
+	}
+	_, err := b.sendReport(ctx, spent)
+	return err
+}
+
+// fitWithCounts is how many of a batch's steps fit into one command together with their counts, and at least one.
+func fitWithCounts(tickets []*ticket) int {
+	if !slices.ContainsFunc(tickets, func(t *ticket) bool { return t.report != nil }) {
+		return len(tickets)
+	}
+	used := 0
+	for i, t := range tickets {
+		if used += t.leastBytes(); used > maxStepsBytes {
+			return max(i, 1)
+		}
+	}
+	return len(tickets)
+}
+
+func (t *ticket) leastBytes() int {
+	return proto.Size(t.step) + packedExtra + proto.Size(counts.Only(t.report))
+}
+
+// reportOf joins the reports of a batch's steps. It takes those that do not fit out of their tickets, and keeps only their counts.
 func reportOf(tickets []*ticket) *boardpb.Report {
 	var attempts []*boardpb.AttemptReport
 	room := sync.OnceValue(func() int {
 		left := maxStepsBytes
 		for _, t := range tickets {
-			left -= proto.Size(t.step) + packedExtra
+			left -= t.leastBytes()
 		}
 		return min(left, boardpb.MaxReportBytes)
 	})
@@ -91,7 +132,7 @@ func reportOf(tickets []*ticket) *boardpb.Report {
 		if size := proto.Size(t.report); used+size <= room() {
 			attempts, used = append(attempts, t.report.Attempts...), used+size
 		} else {
-			t.report = nil
+			attempts, t.report = append(attempts, counts.Only(t.report).GetAttempts()...), nil
 		}
 	}
 	if attempts == nil {

@@ -15,6 +15,7 @@ import (
 	"raftboard/fsm/steer"
 	"raftboard/fsm/transcript"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/counts"
 	"raftboard/internal/testing/planted"
 )
 
@@ -83,8 +84,8 @@ func (m *machine) run(stamp *boardpb.Stamp, c *boardpb.Command) *boardpb.Result 
 		return m.onCluster(c)
 	}
 	if c.WithReport != nil && m.state.HasBudgets(c.Board) { // the grants that the command causes must see what was spent
-		if counts := attempts.CountsOf(c.WithReport); len(counts.Attempts) > 0 {
-			m.report(c, counts)
+		if spent := counts.Only(c.WithReport); spent != nil {
+			m.report(c, spent)
 		}
 	}
 	r := m.onBoard(c)

@@ -11,7 +11,7 @@ import (
 
 // Step runs fn and stores its result under a name. If an attempt at this item has done that before, on any machine, Step
 // returns that result and does not run fn. Give each step its own name, and return the error of Step from your job,
-// so that the worker can act on it; see [client.Lease.Step].
+// so that the worker can act on it; see [client.Lease.Step]. Inside fn, report the cost with job.Lease.Add.
 //
 // The result always passes through JSON, so every attempt sees the same. If that drops or changes a part of it, such as an
 // unexported field or an int in an any, a worker with WorkOptions.Strict parks the item, and another one warns.

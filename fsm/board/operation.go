@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/counts"
 )
 
 // operation says all that the state machine asks about one kind of command. O is its message, whose arm of
@@ -184,6 +185,9 @@ func RequiredLevel(c *boardpb.Command) uint32 {
 	}
 	if isLongAppend(c.GetTxn()) {
 		level = state.Level5
+	}
+	if counts.AnyRising(c.GetWithReport()) {
+		level = state.Level6
 	}
 	eachOperation(c, func(op *descriptor, o any) {
 		if level = max(level, op.level); op.usesLevel2(o) {

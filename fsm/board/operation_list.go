@@ -16,7 +16,7 @@ var operations = byMessage(
 	claimOp, claimNextOp, heartbeatOp, releaseOp, completeOp, failOp,
 	reopenOp, forceReleaseOp, unparkOp, waitCancelOp, enqueueOp, purgeOp, workBatchOp,
 	cancelItemsOp, retryItemsOp, editItemsOp, queueSetOp,
-	triggerAddOp, triggerRemoveOp, reportOp, reviewOp, movePointerOp, storeStepsOp,
+	triggerAddOp, triggerRemoveOp, reportOp, reviewOp, movePointerOp, storeStepsOp, addCountsOp,
 	uploadBeginOp, uploadEndOp, attachmentSweepOp,
 	lockPathsOp, unlockPathsOp, markReadOp,
 	phaseDefineOp, phaseLockOp, phaseRenewOp, phaseUnlockOp, phaseWriteOp, phaseCompleteOp,

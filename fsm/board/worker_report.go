@@ -6,11 +6,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/counts"
 )
 
 // constant: the operation report. It does not say that hooks see it, because a node shows them each attempt by itself.
 var reportOp = newOp(operation[*boardpb.Report]{level: state.Level4, role: writers, surface: leaseSurface, reach: noKeys[*boardpb.Report],
-	check: checkReport, apply: report})
+	usesLevel6: counts.AnyRising, check: checkReport, apply: report})
 
 func checkReport(o *boardpb.Report) *boardpb.Result {
 	bytes := 0

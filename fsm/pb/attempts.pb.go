@@ -420,9 +420,12 @@ func (x *Output) GetData() []byte {
 
 // Count is a number that a job reports, such as the tokens that it has used.
 type Count struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`     // 1 to 32 of A-Z a-z 0-9 . _ -
-	Value         float64                `protobuf:"fixed64,2,opt,name=value,proto3" json:"value,omitempty"` // from 0 to 1e15
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`     // 1 to 32 of A-Z a-z 0-9 . _ -
+	Value float64                `protobuf:"fixed64,2,opt,name=value,proto3" json:"value,omitempty"` // from 0 to 1e15
+	// In a report: the value is the sum of its sender's additions. It never lowers the attempt's total, so reports may
+	// overtake each other, and what AddCounts has added comes on top (feature level 6).
+	Rising        bool `protobuf:"varint,3,opt,name=rising,proto3" json:"rising,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -471,6 +474,75 @@ func (x *Count) GetValue() float64 {
 	return 0
 }
 
+func (x *Count) GetRising() bool {
+	if x != nil {
+		return x.Rising
+	}
+	return false
+}
+
+// AddCounts raises the totals of an attempt of the caller, which may have ended. It is for a process that cannot know
+// those totals. Unlike a Report, it needs an identity in order to count once (feature level 6).
+type AddCounts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Counts        []*Count               `protobuf:"bytes,3,rep,name=counts,proto3" json:"counts,omitempty"` // the amounts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddCounts) Reset() {
+	*x = AddCounts{}
+	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddCounts) ProtoMessage() {}
+
+func (x *AddCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddCounts.ProtoReflect.Descriptor instead.
+func (*AddCounts) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *AddCounts) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *AddCounts) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *AddCounts) GetCounts() []*Count {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
 // AttemptReport is news of an attempt of the caller, which may have ended. Sending it twice changes nothing.
 type AttemptReport struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -491,7 +563,7 @@ type AttemptReport struct {
 
 func (x *AttemptReport) Reset() {
 	*x = AttemptReport{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -503,7 +575,7 @@ func (x *AttemptReport) String() string {
 func (*AttemptReport) ProtoMessage() {}
 
 func (x *AttemptReport) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[5]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -516,7 +588,7 @@ func (x *AttemptReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptReport.ProtoReflect.Descriptor instead.
 func (*AttemptReport) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AttemptReport) GetKey() string {
@@ -607,7 +679,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -619,7 +691,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[6]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -632,7 +704,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Report) GetAttempts() []*AttemptReport {
@@ -676,7 +748,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -688,7 +760,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[7]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -701,7 +773,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AttemptLog) GetKey() string {
@@ -875,17 +947,20 @@ func (x *AttemptLog) GetLost() *LostAttempt {
 // UnlistedAttempt lets an attempt under a budget report counts after its item has gone or has stopped listing it.
 // It has a record beside the log. A board keeps the newest 10,000 that completed, and as many others.
 type UnlistedAttempt struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
-	Counts        []*Count               `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"` // its totals so far
-	Completed     bool                   `protobuf:"varint,3,opt,name=completed,proto3" json:"completed,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Owner     string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	Counts    []*Count               `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"` // its totals so far
+	Completed bool                   `protobuf:"varint,3,opt,name=completed,proto3" json:"completed,omitempty"`
+	// Feature level 6.
+	Added         []*Count `protobuf:"bytes,4,rep,name=added,proto3" json:"added,omitempty"`                           // as in AttemptCounts
+	PostedPos     uint64   `protobuf:"varint,5,opt,name=posted_pos,json=postedPos,proto3" json:"posted_pos,omitempty"` // of the item whose sums include it, or 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UnlistedAttempt) Reset() {
 	*x = UnlistedAttempt{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -897,7 +972,7 @@ func (x *UnlistedAttempt) String() string {
 func (*UnlistedAttempt) ProtoMessage() {}
 
 func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[8]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -910,7 +985,7 @@ func (x *UnlistedAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlistedAttempt.ProtoReflect.Descriptor instead.
 func (*UnlistedAttempt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UnlistedAttempt) GetOwner() string {
@@ -934,6 +1009,20 @@ func (x *UnlistedAttempt) GetCompleted() bool {
 	return false
 }
 
+func (x *UnlistedAttempt) GetAdded() []*Count {
+	if x != nil {
+		return x.Added
+	}
+	return nil
+}
+
+func (x *UnlistedAttempt) GetPostedPos() uint64 {
+	if x != nil {
+		return x.PostedPos
+	}
+	return 0
+}
+
 // LostAttempt is what the budgets made of an attempt that ended by a crash or at its time limit without a report, so
 // that a late report can undo it. It has a record beside the log. A board keeps the newest 10,000.
 type LostAttempt struct {
@@ -946,7 +1035,7 @@ type LostAttempt struct {
 
 func (x *LostAttempt) Reset() {
 	*x = LostAttempt{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1047,7 @@ func (x *LostAttempt) String() string {
 func (*LostAttempt) ProtoMessage() {}
 
 func (x *LostAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[9]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1060,7 @@ func (x *LostAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostAttempt.ProtoReflect.Descriptor instead.
 func (*LostAttempt) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LostAttempt) GetRev() uint64 {
@@ -1001,7 +1090,7 @@ type BudgetCharge struct {
 
 func (x *BudgetCharge) Reset() {
 	*x = BudgetCharge{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1013,7 +1102,7 @@ func (x *BudgetCharge) String() string {
 func (*BudgetCharge) ProtoMessage() {}
 
 func (x *BudgetCharge) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[10]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1026,7 +1115,7 @@ func (x *BudgetCharge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BudgetCharge.ProtoReflect.Descriptor instead.
 func (*BudgetCharge) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BudgetCharge) GetPattern() string {
@@ -1069,7 +1158,7 @@ type ItemCounts struct {
 
 func (x *ItemCounts) Reset() {
 	*x = ItemCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1170,7 @@ func (x *ItemCounts) String() string {
 func (*ItemCounts) ProtoMessage() {}
 
 func (x *ItemCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[11]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1183,7 @@ func (x *ItemCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCounts.ProtoReflect.Descriptor instead.
 func (*ItemCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ItemCounts) GetKey() string {
@@ -1123,13 +1212,14 @@ type AttemptCounts struct {
 	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	Values        []float64              `protobuf:"fixed64,2,rep,packed,name=values,proto3" json:"values,omitempty"`                            // in the order of the names; missing ones are 0
 	ReportedZeros uint32                 `protobuf:"varint,3,opt,name=reported_zeros,json=reportedZeros,proto3" json:"reported_zeros,omitempty"` // one bit for each name that it has reported as 0 (feature level 6)
+	Added         []*Count               `protobuf:"bytes,4,rep,name=added,proto3" json:"added,omitempty"`                                       // the part of the values that came from AddCounts (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AttemptCounts) Reset() {
 	*x = AttemptCounts{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1231,7 @@ func (x *AttemptCounts) String() string {
 func (*AttemptCounts) ProtoMessage() {}
 
 func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[12]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1244,7 @@ func (x *AttemptCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptCounts.ProtoReflect.Descriptor instead.
 func (*AttemptCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AttemptCounts) GetGeneration() uint64 {
@@ -1176,6 +1266,13 @@ func (x *AttemptCounts) GetReportedZeros() uint32 {
 		return x.ReportedZeros
 	}
 	return 0
+}
+
+func (x *AttemptCounts) GetAdded() []*Count {
+	if x != nil {
+		return x.Added
+	}
+	return nil
 }
 
 // FailureStreak is the record of a worker that has failed since it last completed an item.
@@ -1211,7 +1308,7 @@ type FailureStreak struct {
 
 func (x *FailureStreak) Reset() {
 	*x = FailureStreak{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1320,7 @@ func (x *FailureStreak) String() string {
 func (*FailureStreak) ProtoMessage() {}
 
 func (x *FailureStreak) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[13]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1333,7 @@ func (x *FailureStreak) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureStreak.ProtoReflect.Descriptor instead.
 func (*FailureStreak) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FailureStreak) GetWorker() string {
@@ -1390,7 +1487,7 @@ type GroupStrikes struct {
 
 func (x *GroupStrikes) Reset() {
 	*x = GroupStrikes{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1499,7 @@ func (x *GroupStrikes) String() string {
 func (*GroupStrikes) ProtoMessage() {}
 
 func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[14]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1512,7 @@ func (x *GroupStrikes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStrikes.ProtoReflect.Descriptor instead.
 func (*GroupStrikes) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GroupStrikes) GetPrefix() string {
@@ -1449,7 +1546,7 @@ type WorkerHistory struct {
 
 func (x *WorkerHistory) Reset() {
 	*x = WorkerHistory{}
-	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1461,7 +1558,7 @@ func (x *WorkerHistory) String() string {
 func (*WorkerHistory) ProtoMessage() {}
 
 func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_attempts_proto_msgTypes[15]
+	mi := &file_fsm_pb_attempts_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1474,7 +1571,7 @@ func (x *WorkerHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHistory.ProtoReflect.Descriptor instead.
 func (*WorkerHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WorkerHistory) GetFirstSuccessTMs() int64 {
@@ -1570,10 +1667,17 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x06Output\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
-	"\x04data\x18\x03 \x01(\fR\x04data\"1\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\"I\n" +
 	"\x05Count\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x01R\x05value\"\x97\x03\n" +
+	"\x05value\x18\x02 \x01(\x01R\x05value\x12\x16\n" +
+	"\x06rising\x18\x03 \x01(\bR\x06rising\"p\n" +
+	"\tAddCounts\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\x121\n" +
+	"\x06counts\x18\x03 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\"\x97\x03\n" +
 	"\rAttemptReport\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -1624,11 +1728,14 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\rpaused_worker\x18\x1a \x01(\bR\fpausedWorker\x12\x1f\n" +
 	"\vkeeps_place\x18\x1b \x01(\bR\n" +
 	"keepsPlace\x123\n" +
-	"\x04lost\x18\x1c \x01(\v2\x1f.raftboard.board.v1.LostAttemptR\x04lost\"x\n" +
+	"\x04lost\x18\x1c \x01(\v2\x1f.raftboard.board.v1.LostAttemptR\x04lost\"\xc8\x01\n" +
 	"\x0fUnlistedAttempt\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x121\n" +
 	"\x06counts\x18\x02 \x03(\v2\x19.raftboard.board.v1.CountR\x06counts\x12\x1c\n" +
-	"\tcompleted\x18\x03 \x01(\bR\tcompleted\"[\n" +
+	"\tcompleted\x18\x03 \x01(\bR\tcompleted\x12/\n" +
+	"\x05added\x18\x04 \x03(\v2\x19.raftboard.board.v1.CountR\x05added\x12\x1d\n" +
+	"\n" +
+	"posted_pos\x18\x05 \x01(\x04R\tpostedPos\"[\n" +
 	"\vLostAttempt\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12:\n" +
 	"\acharges\x18\x02 \x03(\v2 .raftboard.board.v1.BudgetChargeR\acharges\"k\n" +
@@ -1641,13 +1748,14 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"ItemCounts\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05names\x18\x02 \x03(\tR\x05names\x12=\n" +
-	"\battempts\x18\x03 \x03(\v2!.raftboard.board.v1.AttemptCountsR\battempts\"n\n" +
+	"\battempts\x18\x03 \x03(\v2!.raftboard.board.v1.AttemptCountsR\battempts\"\x9f\x01\n" +
 	"\rAttemptCounts\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x12\x16\n" +
 	"\x06values\x18\x02 \x03(\x01R\x06values\x12%\n" +
-	"\x0ereported_zeros\x18\x03 \x01(\rR\rreportedZeros\"\x8b\x05\n" +
+	"\x0ereported_zeros\x18\x03 \x01(\rR\rreportedZeros\x12/\n" +
+	"\x05added\x18\x04 \x03(\v2\x19.raftboard.board.v1.CountR\x05added\"\x8b\x05\n" +
 	"\rFailureStreak\x12\x16\n" +
 	"\x06worker\x18\x01 \x01(\tR\x06worker\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x12\n" +
@@ -1707,7 +1815,7 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_fsm_pb_attempts_proto_goTypes = []any{
 	(FailureKind)(0),        // 0: raftboard.board.v1.FailureKind
 	(*Process)(nil),         // 1: raftboard.board.v1.Process
@@ -1715,37 +1823,41 @@ var file_fsm_pb_attempts_proto_goTypes = []any{
 	(*Retries)(nil),         // 3: raftboard.board.v1.Retries
 	(*Output)(nil),          // 4: raftboard.board.v1.Output
 	(*Count)(nil),           // 5: raftboard.board.v1.Count
-	(*AttemptReport)(nil),   // 6: raftboard.board.v1.AttemptReport
-	(*Report)(nil),          // 7: raftboard.board.v1.Report
-	(*AttemptLog)(nil),      // 8: raftboard.board.v1.AttemptLog
-	(*UnlistedAttempt)(nil), // 9: raftboard.board.v1.UnlistedAttempt
-	(*LostAttempt)(nil),     // 10: raftboard.board.v1.LostAttempt
-	(*BudgetCharge)(nil),    // 11: raftboard.board.v1.BudgetCharge
-	(*ItemCounts)(nil),      // 12: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 13: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 14: raftboard.board.v1.FailureStreak
-	(*GroupStrikes)(nil),    // 15: raftboard.board.v1.GroupStrikes
-	(*WorkerHistory)(nil),   // 16: raftboard.board.v1.WorkerHistory
+	(*AddCounts)(nil),       // 6: raftboard.board.v1.AddCounts
+	(*AttemptReport)(nil),   // 7: raftboard.board.v1.AttemptReport
+	(*Report)(nil),          // 8: raftboard.board.v1.Report
+	(*AttemptLog)(nil),      // 9: raftboard.board.v1.AttemptLog
+	(*UnlistedAttempt)(nil), // 10: raftboard.board.v1.UnlistedAttempt
+	(*LostAttempt)(nil),     // 11: raftboard.board.v1.LostAttempt
+	(*BudgetCharge)(nil),    // 12: raftboard.board.v1.BudgetCharge
+	(*ItemCounts)(nil),      // 13: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 14: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 15: raftboard.board.v1.FailureStreak
+	(*GroupStrikes)(nil),    // 16: raftboard.board.v1.GroupStrikes
+	(*WorkerHistory)(nil),   // 17: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
 	2,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
-	4,  // 1: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
-	5,  // 2: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
-	6,  // 3: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
-	1,  // 4: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
-	4,  // 5: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
-	9,  // 6: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
-	10, // 7: raftboard.board.v1.AttemptLog.lost:type_name -> raftboard.board.v1.LostAttempt
-	5,  // 8: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
-	11, // 9: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
-	13, // 10: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	16, // 11: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
-	15, // 12: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
-	13, // [13:13] is the sub-list for method output_type
-	13, // [13:13] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	5,  // 1: raftboard.board.v1.AddCounts.counts:type_name -> raftboard.board.v1.Count
+	4,  // 2: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
+	5,  // 3: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
+	7,  // 4: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
+	1,  // 5: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
+	4,  // 6: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
+	10, // 7: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
+	11, // 8: raftboard.board.v1.AttemptLog.lost:type_name -> raftboard.board.v1.LostAttempt
+	5,  // 9: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
+	5,  // 10: raftboard.board.v1.UnlistedAttempt.added:type_name -> raftboard.board.v1.Count
+	12, // 11: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
+	14, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	5,  // 13: raftboard.board.v1.AttemptCounts.added:type_name -> raftboard.board.v1.Count
+	17, // 14: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	16, // 15: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_attempts_proto_init() }
@@ -1755,14 +1867,14 @@ func file_fsm_pb_attempts_proto_init() {
 	}
 	file_fsm_pb_attempts_proto_msgTypes[0].OneofWrappers = []any{}
 	file_fsm_pb_attempts_proto_msgTypes[1].OneofWrappers = []any{}
-	file_fsm_pb_attempts_proto_msgTypes[5].OneofWrappers = []any{}
+	file_fsm_pb_attempts_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1762,7 +1762,7 @@ type Command struct {
 	Entropy        uint64                 `protobuf:"varint,9,opt,name=entropy,proto3" json:"entropy,omitempty"`                                    // random bits of the leader, for ids made while applying
 	Hooked         *Hooked                `protobuf:"bytes,10,opt,name=hooked,proto3" json:"hooked,omitempty"`                                      // put in by the server that took the command from its caller
 	UnderItem      string                 `protobuf:"bytes,11,opt,name=under_item,json=underItem,proto3" json:"under_item,omitempty"`               // the item whose work this is, if no lease or loop says so; see Entry.depth (feature level 4)
-	// News that rides on a complete, fail, release or work_batch. It is stored after the operation, whatever that answers,
+	// News that rides on a complete, fail, release, work_batch or store_steps. It is stored after the operation, whatever that answers,
 	// and is no part of the command's identity. What a Report would refuse is left out (feature level 4).
 	WithReport *Report `protobuf:"bytes,12,opt,name=with_report,json=withReport,proto3" json:"with_report,omitempty"`
 	// Its claims may get items that have files; otherwise those count as assigned to others. The node that takes the
@@ -1855,6 +1855,7 @@ type Command struct {
 	//	*Command_UploadEnd
 	//	*Command_AttachmentSweep
 	//	*Command_StoreSteps
+	//	*Command_AddCounts
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2753,6 +2754,15 @@ func (x *Command) GetStoreSteps() *StoreSteps {
 	return nil
 }
 
+func (x *Command) GetAddCounts() *AddCounts {
+	if x != nil {
+		if x, ok := x.Op.(*Command_AddCounts); ok {
+			return x.AddCounts
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3112,6 +3122,11 @@ type Command_StoreSteps struct {
 	StoreSteps *StoreSteps `protobuf:"bytes,200,opt,name=store_steps,json=storeSteps,proto3,oneof"`
 }
 
+type Command_AddCounts struct {
+	// counts of jobs
+	AddCounts *AddCounts `protobuf:"bytes,210,opt,name=add_counts,json=addCounts,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3281,6 +3296,8 @@ func (*Command_UploadEnd) isCommand_Op() {}
 func (*Command_AttachmentSweep) isCommand_Op() {}
 
 func (*Command_StoreSteps) isCommand_Op() {}
+
+func (*Command_AddCounts) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -17779,7 +17796,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xb9/\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xfa/\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -17907,7 +17924,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"upload_end\x18\xc4\x01 \x01(\v2\x1d.raftboard.board.v1.UploadEndH\x00R\tuploadEnd\x12Q\n" +
 	"\x10attachment_sweep\x18\xc5\x01 \x01(\v2#.raftboard.board.v1.AttachmentSweepH\x00R\x0fattachmentSweep\x12B\n" +
 	"\vstore_steps\x18\xc8\x01 \x01(\v2\x1e.raftboard.board.v1.StoreStepsH\x00R\n" +
-	"storeStepsB\x04\n" +
+	"storeSteps\x12?\n" +
+	"\n" +
+	"add_counts\x18\xd2\x01 \x01(\v2\x1d.raftboard.board.v1.AddCountsH\x00R\taddCountsB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -19852,29 +19871,30 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*UploadEnd)(nil),        // 186: raftboard.board.v1.UploadEnd
 	(*AttachmentSweep)(nil),  // 187: raftboard.board.v1.AttachmentSweep
 	(*StoreSteps)(nil),       // 188: raftboard.board.v1.StoreSteps
-	(*Process)(nil),          // 189: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 190: raftboard.board.v1.Attachment
-	(FailureKind)(0),         // 191: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 192: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 193: raftboard.board.v1.Count
-	(*FileSettings)(nil),     // 194: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 195: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 196: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 197: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 198: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 199: raftboard.board.v1.Watermark
-	(*File)(nil),             // 200: raftboard.board.v1.File
-	(*FileChange)(nil),       // 201: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 202: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 203: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 204: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 205: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 206: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 207: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 208: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 209: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 210: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 211: raftboard.board.v1.JobStep
+	(*AddCounts)(nil),        // 189: raftboard.board.v1.AddCounts
+	(*Process)(nil),          // 190: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 191: raftboard.board.v1.Attachment
+	(FailureKind)(0),         // 192: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 193: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 194: raftboard.board.v1.Count
+	(*FileSettings)(nil),     // 195: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 196: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 197: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 198: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 199: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 200: raftboard.board.v1.Watermark
+	(*File)(nil),             // 201: raftboard.board.v1.File
+	(*FileChange)(nil),       // 202: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 203: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 204: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 205: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 206: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 207: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 208: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 209: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 210: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 211: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 212: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -19969,217 +19989,218 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	186, // 89: raftboard.board.v1.Command.upload_end:type_name -> raftboard.board.v1.UploadEnd
 	187, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
 	188, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
-	133, // 92: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 93: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	112, // 94: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 95: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	189, // 96: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 97: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 98: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 99: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 100: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	190, // 101: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 102: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 103: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	190, // 104: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 105: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 106: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 107: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 108: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 109: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 110: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 111: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 112: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 113: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	103, // 114: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	163, // 115: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	171, // 116: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 117: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 118: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 119: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 120: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 121: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 122: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	184, // 123: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 124: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 125: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 126: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	58,  // 127: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	190, // 128: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	191, // 129: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 130: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 131: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 132: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 133: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 134: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 135: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 136: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 137: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	190, // 138: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 139: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 140: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 141: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 142: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 143: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 144: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 145: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	192, // 146: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 147: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 148: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	193, // 149: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 150: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 151: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 152: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 153: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 154: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 155: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 156: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 157: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	91,  // 158: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 159: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	190, // 160: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 161: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 162: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 163: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 164: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 165: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 166: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 167: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 168: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 169: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 170: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 171: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 172: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 173: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	194, // 174: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 175: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 176: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	190, // 177: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 178: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 179: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 180: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 181: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 182: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 183: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 184: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 185: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 186: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 187: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	195, // 188: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 189: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 190: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 191: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 192: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 193: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 194: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 195: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	189, // 196: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 197: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 198: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 199: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 200: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 201: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 202: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 203: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 204: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 205: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 206: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 207: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 208: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 209: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 210: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 211: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 212: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 213: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 214: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 215: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 216: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 217: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 218: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 219: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 220: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 221: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 222: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 223: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 224: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 225: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 226: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 227: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 228: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 229: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 230: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 231: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 232: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	190, // 233: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 234: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 235: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	196, // 236: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 237: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 238: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 239: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 240: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 241: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	197, // 242: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 243: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 244: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 245: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 246: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 247: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 248: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 249: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 250: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 251: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 252: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 253: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 254: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 255: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 256: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 257: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 258: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 259: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 260: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 261: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 262: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 263: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 264: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 265: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 266: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 267: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 268: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 269: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 270: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	198, // 271: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	199, // 272: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	200, // 273: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	201, // 274: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	202, // 275: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	203, // 276: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 277: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 278: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 279: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 280: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 281: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 282: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 283: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 284: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	204, // 285: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	205, // 286: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	206, // 287: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	207, // 288: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	208, // 289: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	209, // 290: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	210, // 291: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 292: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 293: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 294: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	211, // 295: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 296: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 297: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	298, // [298:298] is the sub-list for method output_type
-	298, // [298:298] is the sub-list for method input_type
-	298, // [298:298] is the sub-list for extension type_name
-	298, // [298:298] is the sub-list for extension extendee
-	0,   // [0:298] is the sub-list for field type_name
+	189, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
+	133, // 93: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 94: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	112, // 95: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 96: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	190, // 97: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 98: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 99: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 100: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 101: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	191, // 102: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 103: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 104: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	191, // 105: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 106: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 107: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 108: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 109: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 110: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 111: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 112: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 113: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 114: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	103, // 115: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	163, // 116: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	171, // 117: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 118: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 119: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 120: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 121: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 122: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 123: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	184, // 124: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 125: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 126: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 127: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	58,  // 128: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	191, // 129: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	192, // 130: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 131: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 132: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 133: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 134: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 135: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 136: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 137: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 138: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	191, // 139: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 140: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 141: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 142: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 143: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 144: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 145: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 146: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	193, // 147: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 148: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 149: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	194, // 150: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 151: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 152: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 153: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 154: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 155: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 156: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 157: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 158: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	91,  // 159: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 160: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	191, // 161: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 162: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 163: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 164: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 165: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 166: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 167: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 168: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 169: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 170: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 171: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 172: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 173: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 174: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	195, // 175: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 176: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 177: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	191, // 178: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 179: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 180: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 181: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 182: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 183: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 184: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 185: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 186: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 187: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 188: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	196, // 189: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 190: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 191: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 192: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 193: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 194: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 195: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 196: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	190, // 197: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 198: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 199: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 200: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 201: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 202: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 203: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 204: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 205: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 206: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 207: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 208: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 209: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 210: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 211: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 212: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 213: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 214: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 215: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 216: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 217: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 218: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 219: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 220: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 221: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 222: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 223: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 224: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 225: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 226: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 227: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 228: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 229: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 230: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 231: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 232: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 233: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	191, // 234: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 235: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 236: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	197, // 237: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 238: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 239: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 240: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 241: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 242: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	198, // 243: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 244: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 245: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 246: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 247: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 248: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 249: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 250: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 251: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 252: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 253: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 254: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 255: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 256: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 257: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 258: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 259: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 260: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 261: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 262: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 263: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 264: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 265: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 266: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 267: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 268: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 269: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 270: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 271: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	199, // 272: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	200, // 273: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	201, // 274: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	202, // 275: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	203, // 276: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	204, // 277: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 278: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 279: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 280: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 281: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 282: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 283: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 284: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 285: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	205, // 286: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	206, // 287: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	207, // 288: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	208, // 289: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	209, // 290: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	210, // 291: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	211, // 292: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 293: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 294: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 295: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	212, // 296: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 297: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 298: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	299, // [299:299] is the sub-list for method output_type
+	299, // [299:299] is the sub-list for method input_type
+	299, // [299:299] is the sub-list for extension type_name
+	299, // [299:299] is the sub-list for extension extendee
+	0,   // [0:299] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20279,6 +20300,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_UploadEnd)(nil),
 		(*Command_AttachmentSweep)(nil),
 		(*Command_StoreSteps)(nil),
+		(*Command_AddCounts)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{

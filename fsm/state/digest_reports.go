@@ -62,6 +62,10 @@ func (e *encoder) itemCounts(board string, v *boardpb.ItemCounts) Sum {
 			e.u64(math.Float64bits(n))
 		}
 		e.numberField(3, uint64(a.ReportedZeros))
+		e.numberField(4, uint64(len(a.Added)))
+		for _, c := range a.Added {
+			e.message(c, nil)
+		}
 		e.u64(0)
 	}
 	e.u64(0)

@@ -197,6 +197,11 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Spent":         4,
 	"StoreSteps":    4,
 	"WorkerPolicy":  5,
+
+	"AddCounts":       1,
+	"Command":         210,
+	"Count":           3,
+	"UnlistedAttempt": 4,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

@@ -17,7 +17,11 @@ func countsMemory(v *boardpb.ItemCounts) int {
 	if v == nil {
 		return 0
 	}
-	return keyMemory + int(allocated(uint64(len(v.Key)))) + nameMemory*len(v.Names) + len(v.Attempts)*(attemptMemory+valueMemory*len(v.Names))
+	names := len(v.Names)
+	for _, a := range v.Attempts {
+		names += 2 * len(a.Added) // each is a message with a name
+	}
+	return keyMemory + int(allocated(uint64(len(v.Key)))) + nameMemory*names + len(v.Attempts)*(attemptMemory+valueMemory*len(v.Names))
 }
 
 func (x *Txn) commitCounts(at uint64) {
@@ -66,6 +70,7 @@ func (s *soundness) counts() {
 		for _, a := range v.Attempts {
 			sound = sound && len(a.Values) <= len(v.Names) &&
 				!slices.ContainsFunc(a.Values, func(n float64) bool { return math.IsNaN(n) || n < 0 || n > math.MaxFloat32 })
+			sound = sound && !slices.ContainsFunc(a.Added, func(c *boardpb.Count) bool { return CheckCount(c) != "" })
 		}
 		return s.must(sound, "the counts of %q are not valid", key)
 	})

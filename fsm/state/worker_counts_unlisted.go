@@ -7,7 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A late report must reach its budget even if the item has forgotten the attempt. So the owner and the totals of such
+// A late report must reach its budget and its sums even if the item has forgotten the attempt. So the owner and the totals of such
 // an attempt stay in the table of logs, under an id of their own.
 
 // maxUnlisted is how many a board keeps of the completed attempts, and again of the others. They are apart because a
@@ -24,15 +24,38 @@ func (x *Txn) UnlistedAttempt(key string, generation uint64) *boardpb.AttemptLog
 
 // keepUnlisted records the attempts that a lease stops listing, or all of them if the item's counts go.
 func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
-	if !x.underBudget(old.Key) {
+	budgeted := x.underBudget(old.Key)
+	summed := !all && l.GetPosted() && x.AtLevel(Level6)
+	if !budgeted && !summed {
 		return
 	}
+	item := x.ItemCounts(old.Key)
 	for _, p := range slices.Concat(old.Previous, l.GetPrevious()) {
-		if (all || !listsAttempt(l, p.Generation)) && x.UnlistedAttempt(old.Key, p.Generation) == nil {
-			x.PutAttemptLog(&boardpb.AttemptLog{Key: old.Key, Generation: p.Generation, WallMs: p.EndedWallMs, Unlisted: &boardpb.UnlistedAttempt{
-				Owner: strings.Clone(p.Owner), Counts: totalsOf(x.ItemCounts(old.Key), p.Generation), Completed: p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED}})
+		leaves := all || !listsAttempt(l, p.Generation)
+		mayReport := budgeted || item != nil || !endedByHolder(p) // a queue that counts nothing pays nothing for its retries
+		if !leaves || !mayReport || x.UnlistedAttempt(old.Key, p.Generation) != nil {
+			continue
+		}
+		a := &boardpb.UnlistedAttempt{Owner: strings.Clone(p.Owner), Counts: totalsOf(item, p.Generation), Added: addedOf(item, p.Generation),
+			Completed: p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED}
+		if summed {
+			a.PostedPos = l.PostedPos
+		}
+		x.PutAttemptLog(&boardpb.AttemptLog{Key: old.Key, Generation: p.Generation, WallMs: p.EndedWallMs, Unlisted: a})
+	}
+}
+
+func endedByHolder(p *boardpb.Previous) bool {
+	return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED || p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED
+}
+
+func addedOf(item *boardpb.ItemCounts, generation uint64) []*boardpb.Count {
+	for _, a := range item.GetAttempts() {
+		if a.Generation == generation {
+			return a.Added
 		}
 	}
+	return nil
 }
 
 // totalsOf has an attempt's total for each name of its item.
@@ -52,7 +75,7 @@ type unlistedIndex struct {
 }
 
 func (in *unlistedIndex) follow(v *boardpb.AttemptLog, sign int) {
-	in.memory += sign * (logMemory + 4*len(v.Key) + logPieceMemory*len(v.Unlisted.Counts))
+	in.memory += sign * (logMemory + 4*len(v.Key) + logPieceMemory*(len(v.Unlisted.Counts)+len(v.Unlisted.Added)))
 	byAge := &in.others
 	if v.Unlisted.Completed {
 		byAge = &in.completed

@@ -24,9 +24,9 @@ func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 
 func store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	l := x.Lease(o.Key)
-	p, unlisted := Find(l, o.Generation), x.UnlistedAttempt(o.Key, o.Generation)
-	if unlisted != nil && len(o.Counts) > 0 && unlisted.Unlisted.Owner == state.Principal(x.Command().Actor) {
-		return storeUnlisted(x, proto.CloneOf(unlisted), o.Counts)
+	p, unlisted := Find(l, o.Generation), ownUnlisted(x, o.Key, o.Generation)
+	if unlisted != nil && len(o.Counts) > 0 {
+		return storeUnlisted(x, proto.CloneOf(unlisted), plainTotals(x, o))
 	}
 	switch {
 	case p == nil:
@@ -100,51 +100,57 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 		return nil
 	}
 	old := x.ItemCounts(o.Key)
-	item := &boardpb.ItemCounts{Key: o.Key, Names: slices.Clone(old.GetNames())}
-	for _, c := range o.Counts {
-		if !slices.Contains(item.Names, c.Name) {
-			item.Names = append(item.Names, c.Name)
-		}
-	}
-	if len(item.Names) > boardpb.MaxCountNames {
-		return tooManyNames(o.Key, len(item.Names), "use the names that it has: "+strings.Join(old.GetNames(), ", "))
-	}
-	for _, a := range old.GetAttempts() {
-		values := valuesOf(item, Find(l, a.Generation).GetGeneration())
-		for i, n := range a.Values {
-			values[i] += n
-		}
+	item, refusal := changedCounts(old, l, o.Counts)
+	if refusal != nil {
+		return refusal
 	}
 	others := len(item.Attempts)
 	values := valuesOf(item, o.Generation)
-	for _, c := range o.Counts {
+	for _, c := range plainTotals(x, o) {
 		i := slices.Index(item.Names, c.Name)
 		values[i] = x.Spend(o.Key, p, c, values[i], (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0)
 	}
 	if x.AtLevel(state.Level6) {
-		noteZeros(item, old, o)
+		noteZeros(item, o)
 	}
 	x.PutItemCounts(item)
 	return nil
 }
 
 // noteZeros lets a budget tell a job that cost nothing from one that has not said what it cost.
-func noteZeros(item, old *boardpb.ItemCounts, o *boardpb.AttemptReport) {
-	for _, a := range item.Attempts {
-		for _, before := range old.GetAttempts() {
-			if before.Generation == a.Generation {
-				a.ReportedZeros = before.ReportedZeros
-			}
-		}
-		for _, c := range o.Counts {
-			if a.Generation == o.Generation && c.Value == 0 {
-				a.ReportedZeros |= 1 << slices.Index(item.Names, c.Name)
-			}
+func noteZeros(item *boardpb.ItemCounts, o *boardpb.AttemptReport) {
+	for _, c := range o.Counts {
+		if c.Value == 0 {
+			countsOfAttempt(item, o.Generation).ReportedZeros |= 1 << slices.Index(item.Names, c.Name)
 		}
 	}
 }
 
-// storeUnlisted takes the counts of an attempt that only the budgets still care about.
+// changedCounts copies the counts of an item for this commit to change, with room for the names of fresh ones.
+// It moves the attempts that the lease no longer lists into generation 0.
+func changedCounts(old *boardpb.ItemCounts, l *boardpb.Lease, fresh []*boardpb.Count) (*boardpb.ItemCounts, *boardpb.Result) {
+	item := &boardpb.ItemCounts{Key: strings.Clone(l.Key), Names: slices.Clone(old.GetNames())}
+	for _, c := range fresh {
+		if !slices.Contains(item.Names, c.Name) {
+			item.Names = append(item.Names, c.Name)
+		}
+	}
+	if len(item.Names) > boardpb.MaxCountNames {
+		return nil, tooManyNames(item.Key, len(item.Names), "use the names that it has: "+strings.Join(old.GetNames(), ", "))
+	}
+	for _, a := range old.GetAttempts() {
+		values := valuesOf(item, Find(l, a.Generation).GetGeneration())
+		for i, n := range a.Values {
+			values[i] += n
+		}
+		if listed := countsOfAttempt(item, a.Generation); listed != nil {
+			listed.Added, listed.ReportedZeros = a.Added, a.ReportedZeros
+		}
+	}
+	return item, nil
+}
+
+// storeUnlisted takes the counts of an attempt that only the budgets and the sums still care about.
 func storeUnlisted(x *state.Txn, log *boardpb.AttemptLog, counts []*boardpb.Count) *boardpb.Result {
 	a, p := log.Unlisted, &boardpb.Previous{EndedBy: boardpb.EndedBy_ENDED_BY_FAILED, EndedWallMs: log.WallMs}
 	if a.Completed {
@@ -162,9 +168,24 @@ func storeUnlisted(x *state.Txn, log *boardpb.AttemptLog, counts []*boardpb.Coun
 	if len(a.Counts) > boardpb.MaxCountNames {
 		return tooManyNames(log.Key, len(a.Counts), "use the names that it had")
 	}
+	var item *boardpb.ItemCounts // nil if the attempt's item is gone
+	if l := x.Lease(log.Key); l.GetPosted() && a.PostedPos != 0 && a.PostedPos == l.PostedPos {
+		var refusal *boardpb.Result
+		if item, refusal = changedCounts(x.ItemCounts(log.Key), l, counts); refusal != nil {
+			return refusal
+		}
+	}
 	for _, c := range counts {
 		i := index(c.Name)
-		a.Counts[i].Value = x.Spend(log.Key, p, c, a.Counts[i].Value, i >= known && a.Counts[i].Value == 0)
+		before := a.Counts[i].Value
+		a.Counts[i].Value = x.Spend(log.Key, p, c, before, i >= known && before == 0)
+		if item != nil {
+			sum := &valuesOf(item, 0)[slices.Index(item.Names, c.Name)]
+			*sum = max(0, *sum+(a.Counts[i].Value-before))
+		}
+	}
+	if item != nil {
+		x.PutItemCounts(item)
 	}
 	x.PutAttemptLog(log)
 	return nil
@@ -197,15 +218,4 @@ func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
 		}
 	}
 	return rider
-}
-
-// CountsOf is a report without all but its counts.
-func CountsOf(report *boardpb.Report) *boardpb.Report {
-	counts := new(boardpb.Report)
-	for _, a := range report.Attempts {
-		if len(a.GetCounts()) > 0 {
-			counts.Attempts = append(counts.Attempts, &boardpb.AttemptReport{Key: a.Key, Generation: a.Generation, Counts: a.Counts})
-		}
-	}
-	return counts
 }

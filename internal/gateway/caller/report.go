@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/counts"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -26,12 +27,24 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 			riders = append(riders, a)
 		}
 	}
-	if len(riders) > 0 {
+	if len(riders) == 0 {
+		return c.Conn.Apply(ctx, request)
+	}
+	loaded := func() *wirepb.ApplyRequest { // each try needs a copy, because the server writes into a command
 		loaded := proto.CloneOf(request)
 		loaded.Command.WithReport = &boardpb.Report{Attempts: riders}
-		if response := c.Conn.Apply(ctx, loaded); response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-			return response
-		}
+		return loaded
+	}
+	response := c.Conn.Apply(ctx, loaded())
+	if response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+		return response
+	}
+	plain := loaded()
+	if plain.Command = counts.BelowLevel6(plain.Command); plain.Command != nil {
+		response = c.Conn.Apply(ctx, plain)
+	}
+	if response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+		return response
 	}
 	return c.Conn.Apply(ctx, request)
 }

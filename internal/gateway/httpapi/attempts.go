@@ -12,6 +12,8 @@ func attemptRoutes() group {
 				next_stdout:int next_stderr:int more:bool logs_off:bool`},
 		{method: "POST", path: onBoard + "/claims/{lease}/report", id: "reportClaim", summary: "Store the output, progress and counts of an attempt; this renews nothing",
 			handler: handle(reportClaim), answer: "outcome key generation:int logs_off:bool"},
+		{method: "POST", path: onBoard + "/claims/{lease}/add", id: "addCounts", summary: "Add what one call has used to the counts of an attempt",
+			handler: handle(addCounts), answer: "Result"},
 		{method: "POST", path: onBoard + "/claims/report", id: "reportBatch", summary: "Report on several attempts in one commit",
 			handler: handle(reportBatch), answer: "...BatchOutcomes logs_off:bool"},
 		{method: "GET", path: onBoard + "/runs", id: "listRuns", summary: "Count the items of each run of nested keys, such as claims/monday/**",

@@ -16,8 +16,9 @@ import (
 type report struct {
 	Progress *string            `json:"progress" doc:"How far the job is, in at most 512 bytes."`
 	Counts   map[string]float64 `json:"counts" doc:"Totals of this attempt, such as its tokens. An item has at most 16 names."`
-	Log      string             `json:"log" doc:"Text to add to the end of standard error. Unlike output, it is added again if you repeat the report."`
-	Output   []struct {
+	risingNames
+	Log    string `json:"log" doc:"Text to add to the end of standard error. Unlike output, it is added again if you repeat the report."`
+	Output []struct {
 		Offset uint64 `json:"offset" required:"true" doc:"The bytes of this stream before the piece. The board skips what it has had."`
 		Text   string `json:"text" doc:"What the job printed."`
 		Data   string `json:"data" doc:"Or its bytes, in base64."`
@@ -34,7 +35,7 @@ func (q *request) parseReport(at string, h lease.Handle, in *report) (lease.Repo
 	news := &boardpb.AttemptReport{Key: h.Key, Generation: h.Generation, Progress: in.Progress, QuietMs: in.Quiet,
 		Last: in.Last != nil && *in.Last, StdoutIsResult: in.StdoutIsResult}
 	for _, name := range slices.Sorted(maps.Keys(in.Counts)) {
-		news.Counts = append(news.Counts, &boardpb.Count{Name: name, Value: in.Counts[name]})
+		news.Counts = append(news.Counts, &boardpb.Count{Name: name, Value: in.Counts[name], Rising: slices.Contains(in.Rising, name)})
 	}
 	if in.Log != "" && len(in.Output) > 0 {
 		return lease.Report{}, badRequest(at+"log", "send one of them", "%slog and output exclude each other", at)

@@ -4,6 +4,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/fsm/counts"
 	"raftboard/internal/gateway/lease"
 	wirepb "raftboard/transport/pb"
 )
@@ -60,7 +61,14 @@ func storeSteps(q *request, in *struct {
 	} `json:"steps" doc:"Their values may have 1 MiB together."`
 	Forget   []string `json:"forget" doc:"The names of steps to drop. A request has at most 256 names in all."`
 	Repeated string   `json:"repeated" doc:"The name of a step that the job has used again after it had returned. The item's result then carries a warning. It needs no steps."`
+
+	Counts map[string]float64 `json:"counts" doc:"Totals of this attempt, as in a report. They are stored with the steps, so that no crash keeps a step without its cost."`
+	risingNames
 }) (jsonform.Object, error) {
+	totals, err := parseCounts(in.Counts, in.Rising)
+	if err != nil {
+		return nil, err
+	}
 	return in.write(q, nil, func(who lease.Caller, h lease.Handle) (*boardpb.Result, error) {
 		op := &boardpb.StoreSteps{Key: h.Key, Generation: h.Generation, Repeated: in.Repeated}
 		for _, step := range in.Steps {
@@ -69,6 +77,6 @@ func storeSteps(q *request, in *struct {
 		for _, name := range in.Forget {
 			op.Steps = append(op.Steps, &boardpb.StepValue{Name: name})
 		}
-		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
+		return q.loops.Do(q.ctx, who, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: counts.Report(h.Ref(), totals)})
 	})
 }

@@ -1,8 +1,6 @@
 package joblog
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -36,7 +34,7 @@ type Log struct {
 
 	// The details are sent whole, and the board keeps those that arrive last.
 	progress   *string
-	counts     map[string]float64
+	counts     Tally
 	shares     *Log
 	details    uint64 // counts their changes
 	newDetails bool
@@ -44,6 +42,7 @@ type Log struct {
 	changes, delivered uint64
 	waitsSince         time.Time // zero unless the reporter lists it
 	riding             int       // commands in flight that end the attempt
+	doubted            []string  // the names of the counts that the job was warned of
 	refusal            *boardpb.Result
 }
 
@@ -145,16 +144,15 @@ func (l *Log) settleCause(logsOff bool) bool {
 func (l *Log) Progress(text string, counts map[string]float64) (fits bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := map[string]float64{}
-	maps.Copy(all, l.counts)
-	if maps.Copy(all, counts); len(all) > boardpb.MaxCountNames {
-		return false
-	}
-	if l.counts = all; text != "" {
+	err := l.changeCounts(func(t Tally) {
+		for name, total := range counts {
+			t.Set(name, total)
+		}
+	})
+	if err == nil && text != "" {
 		l.progress = &text
 	}
-	l.detailsChanged()
-	return true
+	return err == nil
 }
 
 // HasUnsentCounts tells whether the board has yet to acknowledge counts.
@@ -265,9 +263,7 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	l.redrawn = false
 	if withDetails {
 		p.details, p.report.Progress, l.newDetails = l.details, l.progress, false
-		for _, name := range slices.Sorted(maps.Keys(l.counts)) {
-			p.report.Counts = append(p.report.Counts, &boardpb.Count{Name: name, Value: l.counts[name]})
-		}
+		p.report.Counts = l.counts.Counts()
 		if l.shares != nil {
 			p.report.SharesKey, p.report.SharesGeneration = l.shares.key, l.shares.generation
 		}

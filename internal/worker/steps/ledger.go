@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	boardpb "raftboard/fsm/pb"
 )
 
 // Grace is how long running steps may go on after their job has failed.
@@ -37,6 +39,9 @@ type Attempt struct {
 	Strict bool
 	Note   func(text string) // for the attempt's log
 	Warn   func(text string) // for that log and for the worker's user
+
+	// Unsent, if set, returns the totals that other processes of the job may not have delivered.
+	Unsent func() []*boardpb.Count
 }
 
 type attemptKey struct{}

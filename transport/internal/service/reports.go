@@ -11,6 +11,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/counts"
 	"raftboard/internal/fsm/logtail"
 	wirepb "raftboard/transport/pb"
 )
@@ -22,9 +23,16 @@ const hookOverlap = 1024
 func HasReport(c *boardpb.Command) bool { return c.GetWithReport() != nil || c.GetReport() != nil }
 
 // applyApart sends a report behind its command, because a result must not be refused for the size of its log.
+// The counts go ahead, so that no crash keeps the result without its cost.
 func (s *Service) applyApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
 	report := c.WithReport
 	c.WithReport = nil
+	if spent := counts.Only(report); spent != nil {
+		ahead := &boardpb.Command{Board: c.Board, Incarnation: c.Incarnation, Op: &boardpb.Command_Report{Report: spent}}
+		if r, leader := s.applyNow(ctx, actor, ahead); r.Outcome != boardpb.Outcome_OUTCOME_OK { // the command would be refused alike
+			return s.Applied(r, leader)
+		}
+	}
 	r, leader := s.applyNow(ctx, actor, c)
 	if r.Code != boardpb.Code_CODE_UNAVAILABLE { // otherwise the caller sends both again
 		s.applyNow(ctx, actor, &boardpb.Command{Board: c.Board, Incarnation: c.Incarnation, Op: &boardpb.Command_Report{Report: report}})

@@ -4,29 +4,149 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
-	"time"
 
-	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/joblog"
 )
 
-// A command may end before the board has its counts, so it notes them for its worker in a file beside its directories.
-// A line has the key, the name, the total, and whether the board has stored that. The Python client writes such lines too.
-const countsFile, readCountsEvery = "counts", 5 * time.Second
+// The processes of a command keep their counts in a file beside its directories, where they add up, and where the worker finds
+// what the board may lack. Appending puts all lines into one order without a lock. The Python client shares the file.
+//
+//	KEY - attempt GENERATION   the worker follows this attempt
+//	KEY - ended -              it no longer does
+//	KEY NAME add AMOUNT        an addition
+//	KEY NAME TOTAL false       a total
+//	KEY NAME TOTAL true        the board has stored that total
+//	KEY NAME warned -          the job was told that it should add instead
+//	KEY - skipped -            a step was skipped
+const countsFile = "counts"
 
-// NoteCounts adds a report's counts to the file of the command whose $RAFTBOARD_IN is in.
-func NoteCounts(in string, report *boardpb.AttemptReport, stored bool) error {
-	if !madeByWorker(in) {
-		return ErrNoDirs
-	}
-	var lines []byte
-	for _, count := range report.Counts {
-		lines = fmt.Appendln(lines, report.Key, count.Name, count.Value, stored)
-	}
-	return appendToFile(filepath.Join(in, "..", countsFile), lines)
+// CountFile is the part of that file that concerns one attempt.
+type CountFile struct {
+	dir   StepDir
+	lease *boardpb.LeaseRef
 }
+
+// CountFileOf is for the command whose $RAFTBOARD_IN is in.
+func CountFileOf(in string, lease *boardpb.LeaseRef) CountFile {
+	return CountFile{StepDirOf(in), lease}
+}
+
+// Counts is what the file says.
+type Counts struct {
+	Totals joblog.Tally
+	// Followed says that the worker reads this very file. A container may have a directory that only looks like the worker's.
+	Followed bool
+
+	stored  map[string]bool
+	warned  map[string]bool
+	skipped bool
+}
+
+// Read returns empty counts that are not followed if it cannot read the file.
+func (f CountFile) Read() *Counts {
+	return replayCounts(f.dir.countLines()[f.lease.Key], f.lease.Generation)
+}
+
+// countLines returns the last three words of each line, by key.
+func (d StepDir) countLines() map[string][][]string {
+	text, _ := os.ReadFile(d.path(countsFile))
+	lines := map[string][][]string{}
+	for line := range strings.Lines(string(text)) {
+		if words := strings.Fields(line); len(words) == 4 && strings.HasSuffix(line, "\n") { // the last one may be half written
+			lines[words[0]] = append(lines[words[0]], words[1:])
+		}
+	}
+	return lines
+}
+
+func replayCounts(lines [][]string, generation uint64) *Counts {
+	c := &Counts{Totals: joblog.Tally{}, stored: map[string]bool{}, warned: map[string]bool{}}
+	for _, words := range lines {
+		switch name, event, detail := words[0], words[1], words[2]; event {
+		case "attempt":
+			if detail != strconv.FormatUint(generation, 10) { // the job has claimed its key anew
+				return replayCounts(nil, generation)
+			}
+			c.Followed = true
+		case "ended":
+			c.Followed = false
+		case "skipped":
+			c.skipped = true
+		case "warned":
+			c.warned[name] = true
+		case "add":
+			if amount, err := strconv.ParseFloat(detail, 64); err == nil {
+				c.Totals.Add(name, amount)
+			}
+		default:
+			if total, err := strconv.ParseFloat(event, 64); err == nil {
+				c.noteTotal(name, total, strings.EqualFold(detail, "true"))
+			}
+		}
+	}
+	return c
+}
+
+func (c *Counts) noteTotal(name string, total float64, stored bool) {
+	if !stored {
+		c.Totals.Set(name, total)
+	}
+	if !stored || total == c.Totals[name].GetValue() {
+		c.stored[name] = stored
+	}
+}
+
+// Unsent lists the totals that the board may lack. That includes all sums of additions, which do no harm if they are repeated.
+func (c *Counts) Unsent() []*boardpb.Count {
+	return slices.DeleteFunc(c.Totals.Counts(), func(total *boardpb.Count) bool { return !c.isUnsent(total) })
+}
+
+// Added lists the sums of additions.
+func (c *Counts) Added() []*boardpb.Count {
+	return slices.DeleteFunc(c.Totals.Counts(), func(total *boardpb.Count) bool { return !total.Rising })
+}
+
+func (c *Counts) isUnsent(total *boardpb.Count) bool { return total.Rising || !c.stored[total.Name] }
+
+// NoteTotals records totals, or that the board has stored them.
+func (f CountFile) NoteTotals(totals []*boardpb.Count, stored bool) error {
+	var lines []byte
+	for _, c := range totals {
+		lines = fmt.Appendln(lines, f.lease.Key, c.Name, c.Value, stored)
+	}
+	return f.dir.appendCounts(lines)
+}
+
+// NoteAmounts records additions.
+func (f CountFile) NoteAmounts(amounts []*boardpb.Count) error {
+	var lines []byte
+	for _, c := range amounts {
+		lines = fmt.Appendln(lines, f.lease.Key, c.Name, "add", c.Value)
+	}
+	return f.dir.appendCounts(lines)
+}
+
+// NoteSkippedStep makes later totals doubtful, because a running total would count that step again.
+func (f CountFile) NoteSkippedStep() {
+	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- skipped -")) // only a warning depends on it
+}
+
+// Doubt says once for each name why a total was probably meant as an addition, and otherwise returns "".
+func (f CountFile) Doubt(total *boardpb.Count) string {
+	c := f.Read()
+	doubt := c.Totals.Doubt(total.Name, total.Value, c.skipped || f.dir.busy())
+	if doubt == "" || c.warned[total.Name] {
+		return ""
+	}
+	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, total.Name, "warned -")) // otherwise the warning comes again
+	return doubt
+}
+
+func (d StepDir) appendCounts(lines []byte) error { return appendToFile(d.path(countsFile), lines) }
 
 // appendToFile writes once, so that the lines of several processes do not mix.
 func appendToFile(path string, lines []byte) error {
@@ -36,39 +156,4 @@ func appendToFile(path string, lines []byte) error {
 	}
 	_, err = file.Write(lines)
 	return errors.Join(err, file.Close())
-}
-
-// ForwardCounts hands the counts that the board may lack to a lease, which sends them until they are acknowledged.
-// It reads the file for the last time in stop, which returns those counts.
-func ForwardCounts(in string, lease *client.Lease) (stop func() map[string]float64) {
-	stopping, stopped, taken := make(chan struct{}), make(chan struct{}), map[string]float64{}
-	go func() {
-		defer close(stopped)
-		for last := false; !last; forwardCounts(in, lease, taken) {
-			select {
-			case <-stopping:
-				last = true
-			case <-time.After(readCountsEvery):
-			}
-		}
-	}()
-	return func() map[string]float64 { close(stopping); <-stopped; return taken }
-}
-
-// forwardCounts keeps following a name that it has taken once, or the lease would put an old total back.
-func forwardCounts(in string, lease *client.Lease, taken map[string]float64) {
-	text, _ := os.ReadFile(filepath.Join(in, "..", countsFile)) // most commands leave none
-	totals, lacking := map[string]float64{}, map[string]bool{}
-	for line := range strings.Lines(string(text)) {
-		key, name, total, stored := "", "", 0.0, false
-		if _, err := fmt.Sscan(line, &key, &name, &total, &stored); err == nil && key == lease.Key() && (!stored || total == totals[name]) {
-			totals[name], lacking[name] = total, !stored
-		}
-	}
-	for name, total := range totals {
-		if old, follows := taken[name]; follows && old != total || !follows && lacking[name] {
-			taken[name] = total
-			_ = lease.Progress("", map[string]float64{name: total}) // the command has checked the count
-		}
-	}
 }

@@ -60,13 +60,17 @@ func (d StepDir) Finish(ctx context.Context, ending error, warn func(string)) {
 func (d StepDir) stop(ctx context.Context) bool {
 	_ = os.WriteFile(d.path(stepsStopped), nil, 0o644) // without it, the wait is still bounded
 	for deadline := time.Now().Add(steps.Grace); time.Now().Before(deadline); {
-		calls, _ := os.ReadDir(d.path(runningSteps)) // only a step makes it
-		busy := slices.ContainsFunc(calls, func(call fs.DirEntry) bool { return d.runs(call.Name()) })
-		if !busy || concurrent.Sleep(ctx, 20*time.Millisecond) != nil {
+		if !d.busy() || concurrent.Sleep(ctx, 20*time.Millisecond) != nil {
 			return true
 		}
 	}
 	return false
+}
+
+// busy tells whether any step is under way.
+func (d StepDir) busy() bool {
+	calls, _ := os.ReadDir(d.path(runningSteps)) // only a step makes it
+	return slices.ContainsFunc(calls, func(call fs.DirEntry) bool { return d.runs(call.Name()) })
 }
 
 // runs tells whether a call is under way. On a system without locks, one that was killed seems to run on.

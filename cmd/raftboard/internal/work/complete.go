@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/errcode"
+	"raftboard/internal/fsm/counts"
 )
 
 // complete attaches the files of the paths to the result. A job that completes its own item also attaches its
@@ -24,6 +25,8 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	cmd, write := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}, transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 	if inJob {
+		own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
+		cmd.WithReport = counts.Report(own, countFileOf(own).Read().Added())
 		if err := job.WithdrawCompletion(cli.Getenv("RAFTBOARD_OUT")); err != nil {
 			return err
 		}

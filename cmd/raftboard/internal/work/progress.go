@@ -3,59 +3,121 @@ package work
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 )
 
 func (a *app) progressCommand() *cobra.Command {
-	var counts []string
+	var count, add []string
+	var claim string
 	c := cli.Leaf(cli.Verb{Use: "progress [TEXT]", Short: "Say how far a job is, from inside a command of work or run",
-		Long: `claims, why and the dashboard show the newest TEXT. A count, such as of tokens, is the total of this
-attempt so far, so a repeat adds nothing. In a batch, the counts go to its first item; to count
-for each item, put "counts" into its answer.
+		Long: `claims, why and the dashboard show the newest TEXT. --add adds what one call has used, such as its
+tokens or dollars, from any process or step of the job. --count sets the total of this attempt
+instead, but never lowers one that was added to. In a batch, both go to its first item; to count
+for each item, give --claim KEY, or put "counts" into its answer.
 
 It prints nothing on stdout, which is the job's result. If the board does not store the progress, as
-during an outage, it warns and still exits with 0. The worker then delivers the counts.`,
-		Example: `raftboard run --claim claims/train -- raftboard progress 'epoch 3 of 10' --count tokens=5200`,
+during an outage, it warns and still exits with 0. The worker then delivers the counts. Where no
+worker can, as in a container, --add waits for the board, and fails if the amount is not stored.`,
+		Example: `raftboard run --claim claims/train -- raftboard progress 'epoch 3 of 10' --add usd=0.02`,
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
-			reports := ownAttempts()
-			switch {
-			case len(args)+len(counts) == 0:
-				return exitcode.Usagef("give a text such as 'step 2 of 5'", "progress needs a TEXT or --count NAME=N")
-			case len(reports) == 0:
-				return exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}"), "progress works only inside a command of work or run")
+			if len(args)+len(count)+len(add) == 0 {
+				return exitcode.Usagef("give a text such as 'step 2 of 5'", "progress needs a TEXT, --add NAME=N or --count NAME=N")
 			}
-			if reports[0].Counts, err = parseCounts(counts); err != nil {
+			news := progressNews{text: args}
+			if news.reports, err = a.attemptsToReport(ctx, claim); err != nil {
 				return err
 			}
-			// The note comes first, because the job may be stopped while this waits.
-			in := cli.Getenv("RAFTBOARD_IN")
-			noted := len(counts) > 0 && job.NoteCounts(in, reports[0], false) == nil
-			switch err := a.report(ctx, args, reports); {
-			case noted && exitcode.From(err) == exitcode.Unavailable:
-				a.console.Warn("warning: the progress was not stored, so the worker will deliver its counts: %s", cli.Plain(a.console.ErrorText(err)))
-			case err != nil && ctx.Err() == nil:
-				a.console.WarnOfLoss("warning: the progress was not stored: %s", cli.Plain(a.console.ErrorText(err)))
-			case noted && err == nil:
-				_ = job.NoteCounts(in, reports[0], true) // otherwise the worker repeats them, which adds nothing
+			if news.totals, news.amounts, err = parseCountFlags(count, add); err != nil {
+				return err
 			}
-			return ctx.Err()
+			return a.progress(ctx, news)
 		}})
-	c.Flags().StringArrayVar(&counts, "count", nil, "report a total of this attempt as `NAME=N`; repeat it for several names")
+	c.Flags().StringArrayVar(&add, "add", nil, "add what one call has used as `NAME=N`; repeat it for several names")
+	c.Flags().StringArrayVar(&count, "count", nil, "report a total of this attempt as `NAME=N`; repeat it for several names")
+	c.Flags().StringVar(&claim, "claim", "", "report on this `KEY`, which --loop or the job's batch holds (default: the job's item)")
 	return c
+}
+
+// progressNews is what one call of progress has to tell.
+type progressNews struct {
+	text            []string // one, or none
+	totals, amounts []*boardpb.Count
+	reports         []*boardpb.AttemptReport // the first gets the counts
+}
+
+func (a *app) progress(ctx context.Context, news progressNews) error {
+	first := news.reports[0]
+	held := &boardpb.LeaseRef{Key: first.Key, Generation: first.Generation}
+	file := countFileOf(held)
+	a.warnOfTotals(held, news.totals)
+	// The notes come first, because the job may be stopped while this waits.
+	noted := len(news.totals) > 0 && file.NoteTotals(news.totals, false) == nil
+	if err := a.add(ctx, held, news.amounts); err != nil {
+		return err
+	}
+	sums := file.Read().Added()
+	first.Counts = slices.Clone(sums)
+	for _, total := range news.totals {
+		if !hasCount(sums, total.Name) {
+			first.Counts = append(first.Counts, total)
+		}
+	}
+	if len(news.text)+len(first.Counts) == 0 {
+		return nil
+	}
+	workerHasCounts := noted || len(sums) > 0
+	switch err := a.report(ctx, news.text, news.reports); {
+	case workerHasCounts && exitcode.From(err) == exitcode.Unavailable:
+		a.console.Warn("warning: the progress was not stored, so the worker will deliver its counts: %s", cli.Plain(a.console.ErrorText(err)))
+	case err != nil && ctx.Err() == nil:
+		a.console.WarnOfLoss("warning: the progress was not stored: %s", cli.Plain(a.console.ErrorText(err)))
+	case noted && err == nil:
+		_ = file.NoteTotals(news.totals, true) // otherwise the worker repeats them, which adds nothing
+	}
+	return ctx.Err()
+}
+
+// attemptsToReport returns the job's own attempts, or the one at the key of --claim.
+func (a *app) attemptsToReport(ctx context.Context, key string) ([]*boardpb.AttemptReport, error) {
+	own := ownAttempts()
+	if key == "" && len(own) == 0 {
+		return nil, exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}; after a claim, give --claim KEY --loop LOOP"),
+			"progress works only inside a command of work or run")
+	}
+	if key == "" {
+		return own, nil
+	}
+	for i, attempt := range own {
+		if attempt.Key == key && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") {
+			return own[i : i+1], nil
+		}
+	}
+	if a.g.Loop == "" {
+		return nil, exitcode.Usagef("give --loop with the id that claim has printed", "--claim needs the loop that holds %s", key)
+	}
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	generation, _, err := b.AttachLoop(a.g.Loop).Generation(ctx, key)
+	if err != nil {
+		return nil, cli.Refused(err)
+	}
+	if generation == 0 {
+		return nil, exitcode.Usagef(a.console.Hint("{claims} shows who holds what"), "the loop %s has no attempt at %s", a.g.Loop, key)
+	}
+	return []*boardpb.AttemptReport{{Key: key, Generation: generation}}, nil
 }
 
 // report sends the reports, and the text with the first if there is one.
@@ -78,43 +140,6 @@ func (a *app) report(ctx context.Context, text []string, reports []*boardpb.Atte
 		}
 	}
 	return err
-}
-
-// confirmCounts gives the counts that run has taken over as much time as a worker that stops does.
-func (a *app) confirmCounts(ctx context.Context, held *client.Lease, counts map[string]float64) {
-	if len(counts) == 0 {
-		return
-	}
-	report := &boardpb.AttemptReport{Key: held.Key(), Generation: held.Generation()}
-	for name, total := range counts {
-		report.Counts = append(report.Counts, &boardpb.Count{Name: name, Value: total})
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	if _, err := held.Loop().Board().Report(ctx, report); err != nil {
-		a.console.WarnOfLoss("warning: sums and budgets may lack the counts of %s: %v", held.Key(), err)
-	}
-}
-
-func parseCounts(flags []string) (counts []*boardpb.Count, err error) {
-	const example = "--count tokens=5200"
-	if len(flags) > boardpb.MaxCountNames {
-		return nil, exitcode.Usagef("leave some out", "an item has at most %d counts", boardpb.MaxCountNames)
-	}
-	for _, flag := range flags {
-		name, number, _ := strings.Cut(flag, "=")
-		value, err := strconv.ParseFloat(strings.TrimSpace(number), 64) // wc pads its numbers on macOS
-		switch inRange := value >= 0 && value <= 1e15; {
-		case !regexp.MustCompile(`^[\w.-]{1,32}$`).MatchString(name):
-			return nil, exitcode.Usagef(example, "--count %q needs a name of 1 to 32 of A-Z a-z 0-9 . _ -", flag)
-		case err != nil || !inRange:
-			return nil, exitcode.Usagef(example, "--count %q needs a number from 0 to 1e15", flag)
-		case slices.ContainsFunc(counts, func(c *boardpb.Count) bool { return c.Name == name }):
-			return nil, exitcode.Usagef("give its total once", "--count names %s twice", name)
-		}
-		counts = append(counts, &boardpb.Count{Name: name, Value: value})
-	}
-	return counts, nil
 }
 
 // batchVariable lists the attempts of a batch as KEY:GENERATION, with spaces between them.

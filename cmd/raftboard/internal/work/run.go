@@ -156,6 +156,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if err := files.fetch(moving); err != nil {
 		return a.finishUnmoved(ctx, f, lease, err)
 	}
+	stopCounts := job.ForwardCounts(files.in, lease)
 	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
 	if err == nil {
 		defer cleanUp()
@@ -169,14 +170,15 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		process, err = relay.Start(guard, cmd)
 	}
 	if err != nil {
+		stopCounts()
 		return errors.Join(fmt.Errorf("starting %s: %w", argv[0], err), a.finish(f, lease, client.ErrStopWork))
 	}
 	var exit *job.ExitError
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
-	stopCounts := job.ForwardCounts(files.in, lease)
 	err = cli.AwaitChild(ctx, running, process)
 	job.StepDirOf(files.in).Finish(moving, err, files.show)
-	defer a.confirmCounts(ctx, lease, stopCounts())
+	stopCounts()
+	defer a.confirmCounts(ctx, lease, job.CountFileOf(files.in, lease.For()).Read().Unsent())
 	stop()
 	if err := relay.Finish(process, err); err != nil {
 		a.console.WarnOfLoss("warning: the command's background processes lose their output; redirect it, or give --no-logs: %v", err)

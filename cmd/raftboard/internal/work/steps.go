@@ -35,6 +35,7 @@ func (a *app) stepCommand() *cobra.Command {
 		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed.
 A later attempt at the item prints that again, on any machine, and does not run CMD. A step holds
 no files, so one that changes $RAFTBOARD_OUT or the tree of work --git runs in every attempt.
+Report its cost from inside CMD with progress --add, so that the two are stored together.
 
 If CMD fails, step stores nothing and exits with its status. Output that is too large, or is not text,
 parks the item, because every attempt would pay for it in vain.
@@ -54,11 +55,7 @@ If the job fails, its steps in the background have a minute to finish.`,
 				return exitcode.Usagef(a.console.Hint("{run --claim KEY -- CMD}; in a batch, set RAFTBOARD_LEASE to the lease of one item"),
 					"step works only inside a command of work or run")
 			}
-			cfg, err := a.remote.ClientConfig()
-			if err == nil {
-				a.remote.Conn, err = client.Dial(cfg) // Connect would fail the job during an outage
-			}
-			if err != nil {
+			if err := a.dialForJob(); err != nil {
 				return err
 			}
 			ctx = client.WithOnWait(ctx, func(refusal *boardpb.Result) {
@@ -67,6 +64,18 @@ If the job fails, its steps in the background have a minute to finish.`,
 			return a.step(ctx, held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
 		}})
 	return c
+}
+
+// dialForJob stands in for Connect, which would fail the job during an outage.
+func (a *app) dialForJob() error {
+	if a.remote.Conn != nil {
+		return nil
+	}
+	cfg, err := a.remote.ClientConfig()
+	if err == nil {
+		a.remote.Conn, err = client.Dial(cfg)
+	}
+	return err
 }
 
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
@@ -103,6 +112,9 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: err.Error()}
 	} else if err != nil {
 		return cli.Refused(err)
+	}
+	if !ran {
+		countFileOf(held.Ref()).NoteSkippedStep()
 	}
 	if !ran && bytes.HasSuffix(value, []byte(usedInputMark)) {
 		if err := a.discardInput(ctx, name); err != nil {

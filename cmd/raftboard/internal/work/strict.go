@@ -3,6 +3,7 @@ package work
 import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/worker/steps"
 )
@@ -27,6 +28,7 @@ func (a *app) attemptOfStep(held lease.Handle) steps.Attempt {
 	}
 	return steps.Attempt{
 		Ledger: ledger,
+		Unsent: func() []*boardpb.Count { return countFileOf(held.Ref()).Read().Unsent() },
 		Strict: cli.Getenv(steps.StrictVariable) == "1",
 		Note:   func(text string) { a.console.Warn("%s", text) },
 		Warn: func(text string) {

@@ -115,7 +115,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	}
 	env := append(w.batchEnv(running, leases), dirs.Env()...)
 	env = append(env, strictEnv(w.strict))
-	stopCounts := job.ForwardCounts(dirs.In(), leases[0])
+	stopCounts := job.ForwardCounts(dirs.In(), leases...)
 	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))
 	stopCounts()
 	for _, answer := range answers {

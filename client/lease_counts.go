@@ -1,0 +1,85 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/counts"
+	"raftboard/internal/worker/joblog"
+)
+
+// Add adds what one call has used, such as 0.02 to "usd", to a count of this attempt. It does not wait for the board, and any
+// goroutine may call it. The amount counts once, however the attempt ends. Inside a step, call it as soon as the cost is known:
+// the commit that stores the step, or that ends the attempt, carries what the board still lacks.
+//
+// A total that was added to never falls, even if [Lease.Progress] sets a lower one. The errors are those of Progress.
+func (l *Lease) Add(name string, amount float64) error {
+	if err := checkCount(name, amount); err != nil {
+		return err
+	}
+	log := l.batchLog()
+	if err := log.Add(name, amount); err != nil {
+		return badCounts("use fewer names, or a larger unit", "%v", err)
+	}
+	return refusalOfReport(log)
+}
+
+// Add is [Lease.Add] for an attached loop, whose lease another process renews. There it takes a commit of its own,
+// which it waits for, and needs feature level 6.
+func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, amount float64) error {
+	if held := l.Held(lease.GetKey(), lease.GetGeneration()); held != nil {
+		return held.Add(name, amount)
+	}
+	if err := checkCount(name, amount); err != nil {
+		return err
+	}
+	op := &boardpb.AddCounts{Key: lease.GetKey(), Generation: lease.GetGeneration(), Counts: []*boardpb.Count{{Name: name, Value: amount}}}
+	_, err := requireOK(l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})) // outside the loop, which may have ended
+	return err
+}
+
+func checkCount(name string, n float64) error {
+	if name == "" || len(name) > 32 || plainWord(name) != name {
+		return badCounts("use 1 to 32 letters, digits, dots, dashes and underscores", "%.40q is not a name", name)
+	}
+	if math.IsNaN(n) || n < 0 || n > joblog.MaxTotal {
+		return badCounts("use a number from 0 to 1e15, such as 0.02", "%s is %v", name, n)
+	}
+	return nil
+}
+
+func badCounts(hint, format string, args ...any) error {
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Message: "counts: " + fmt.Sprintf(format, args...), Hint: hint}}
+}
+
+func refusalOfReport(log *joblog.Log) error {
+	if refused := log.Refusal(); refused != nil && refused.Code != boardpb.Code_CODE_NOT_ACTIVE {
+		return &Error{Result: refused}
+	}
+	return nil
+}
+
+// unsentCounts returns the totals that a step's commit must carry. Call answered after that commit.
+func (s jobStep) unsentCounts() (totals []*boardpb.Count, answered func()) {
+	if s.lease != nil && s.lease.log.Load() != nil {
+		return s.lease.log.Load().Carry()
+	}
+	if s.Unsent != nil {
+		totals = s.Unsent()
+	}
+	return totals, func() {}
+}
+
+// doWithCounts is do, but sends sums of additions as plain totals to a cluster below feature level 6.
+// Counts are no part of a command's identity, so the second form is the same command.
+func (c *Client) doWithCounts(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	ans, err := c.do(ctx, cmd)
+	if ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
+		if plain := counts.BelowLevel6(cmd); plain != nil {
+			return c.do(ctx, plain)
+		}
+	}
+	return ans, err
+}

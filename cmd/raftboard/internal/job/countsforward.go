@@ -1,0 +1,68 @@
+package job
+
+import (
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
+	"raftboard/internal/worker/joblog"
+)
+
+const readCountsEvery = 5 * time.Second
+
+// ForwardCounts hands the counts that the board may lack to their leases, which send them until they are acknowledged.
+// Call it before the command starts. It reads the file for the last time in stop.
+func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
+	var opening, closing []byte
+	for _, lease := range leases {
+		opening = fmt.Appendln(opening, lease.Key(), "- attempt", lease.Generation())
+		closing = fmt.Appendln(closing, lease.Key(), "- ended -")
+	}
+	f := forwarder{StepDirOf(in), leases, make([]joblog.Tally, len(leases))}
+	_ = f.dir.appendCounts(opening) // without these lines, the command sends each addition to the board itself
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for {
+			select {
+			case <-stopping:
+				return
+			case <-time.After(readCountsEvery):
+				f.forward()
+			}
+		}
+	}()
+	return func() {
+		close(stopping)
+		<-stopped
+		_ = f.dir.appendCounts(closing) // it comes first, so that whoever adds after the last reading sees it
+		f.forward()
+	}
+}
+
+type forwarder struct {
+	dir    StepDir
+	leases []*client.Lease
+	taken  []joblog.Tally // for each lease
+}
+
+// forward keeps following a name that it has taken once, or the lease would put an old total back.
+func (f forwarder) forward() {
+	lines := f.dir.countLines()
+	for i, lease := range f.leases {
+		counts := replayCounts(lines[lease.Key()], lease.Generation())
+		for name, total := range counts.Totals {
+			old, follows := f.taken[i][name]
+			if wanted := follows || counts.isUnsent(total); !wanted || proto.Equal(old, total) {
+				continue
+			}
+			if f.taken[i] == nil {
+				f.taken[i] = joblog.Tally{}
+			}
+			f.taken[i][name] = total
+			_ = lease.Stderr().(joblog.Writer).Log().Take(total) // the command has checked the count
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package work
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/counts"
+	"raftboard/internal/worker/joblog"
+)
+
+// addPatience is how long a job waits to store an addition itself. It is well within the hour for which the board knows a repeat.
+const addPatience = 30 * time.Minute
+
+func countFileOf(held *boardpb.LeaseRef) job.CountFile {
+	return job.CountFileOf(cli.Getenv("RAFTBOARD_IN"), held)
+}
+
+// add makes amounts safe: in the file that the worker follows, or else on the board.
+func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardpb.Count) error {
+	if len(amounts) == 0 {
+		return nil
+	}
+	file := countFileOf(held)
+	known := file.Read()
+	for _, c := range amounts {
+		known.Totals.Add(c.Name, c.Value)
+	}
+	if err := known.Totals.Check(); err != nil {
+		return exitcode.Usagef("use fewer names, or a larger unit", "nothing was added, because %v", err)
+	}
+	if !known.Followed || file.NoteAmounts(amounts) != nil { // a container may see the file, but only to read it
+		op := &boardpb.AddCounts{Key: held.Key, Generation: held.Generation, Counts: amounts}
+		return a.deliver(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})
+	}
+	now := file.Read()
+	if now.Followed {
+		return nil
+	}
+	// The job has just ended, so the worker may or may not have seen the amounts. Their sums are right either way.
+	if len(now.Added()) == 0 { // its directory is gone too
+		now = known
+	}
+	return a.deliver(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: counts.Report(held, now.Added())}})
+}
+
+// deliver sends additions that no worker knows of. A job waits out an outage, because its next step must not be stored without them.
+func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
+	if inJob := len(ownAttempts()) > 0; inJob {
+		if err := a.dialForJob(); err != nil {
+			return err
+		}
+		patient, cancel := context.WithTimeout(ctx, addPatience)
+		defer cancel()
+		ctx = client.WithOnWait(patient, func(refusal *boardpb.Result) {
+			a.console.Warn("the addition waits for the board: %s", refusal.GetMessage())
+		})
+	}
+	b, err := a.remote.Board(ctx)
+	if err == nil {
+		_, err = cli.Settled(b.Do(ctx, cmd)) // outside the loop, which may have ended
+	}
+	return err
+}
+
+// warnOfTotals speaks up about totals that were probably meant as additions.
+func (a *app) warnOfTotals(held *boardpb.LeaseRef, totals []*boardpb.Count) {
+	for _, total := range totals {
+		if doubt := countFileOf(held).Doubt(total); doubt != "" {
+			text := fmt.Sprintf("%s; to add the cost of one call, use --add %s=N", doubt, total.Name)
+			a.console.WarnOfLoss("warning: %s", text)
+			_ = job.StepDirOf(cli.Getenv("RAFTBOARD_IN")).Warn(held.Key + ": " + text) // the attempt's log has it anyway
+		}
+	}
+}
+
+// confirmCounts gives the counts that run has taken over as much time as a worker that stops does.
+func (a *app) confirmCounts(ctx context.Context, held *client.Lease, totals []*boardpb.Count) {
+	if len(totals) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if _, err := held.Loop().Board().Report(ctx, counts.Report(held.For(), totals).Attempts...); err != nil {
+		a.console.WarnOfLoss("warning: sums and budgets may lack the counts of %s: %v", held.Key(), err)
+	}
+}
+
+func parseCountFlags(count, add []string) (totals, amounts []*boardpb.Count, _ error) {
+	for _, text := range count {
+		c, err := parseCount("--count", "tokens=5200", text)
+		if err != nil {
+			return nil, nil, err
+		}
+		if hasCount(totals, c.Name) {
+			return nil, nil, exitcode.Usagef("give its total once", "--count names %s twice", c.Name)
+		}
+		totals = append(totals, c)
+	}
+	sums := joblog.Tally{}
+	for _, text := range add {
+		c, err := parseCount("--add", "usd=0.02", text)
+		if err != nil {
+			return nil, nil, err
+		}
+		if hasCount(totals, c.Name) {
+			return nil, nil, exitcode.Usagef("leave out its --count", "--add and --count both name %s", c.Name)
+		}
+		sums.Add(c.Name, c.Value)
+	}
+	if len(totals)+len(sums) > boardpb.MaxCountNames {
+		return nil, nil, exitcode.Usagef("leave some out", "an item has at most %d counts", boardpb.MaxCountNames)
+	}
+	return totals, sums.Counts(), nil
+}
+
+func parseCount(flag, example, text string) (*boardpb.Count, error) {
+	name, number, _ := strings.Cut(text, "=")
+	value, err := strconv.ParseFloat(strings.TrimSpace(number), 64) // wc pads its numbers on macOS
+	switch inRange := value >= 0 && value <= joblog.MaxTotal; {
+	case !regexp.MustCompile(`^[\w.-]{1,32}$`).MatchString(name):
+		return nil, exitcode.Usagef(flag+" "+example, "%s %q needs a name of 1 to 32 of A-Z a-z 0-9 . _ -", flag, text)
+	case err != nil || !inRange:
+		return nil, exitcode.Usagef(flag+" "+example, "%s %q needs a number from 0 to 1e15", flag, text)
+	}
+	return &boardpb.Count{Name: name, Value: value}, nil
+}
+
+func hasCount(list []*boardpb.Count, name string) bool {
+	return slices.ContainsFunc(list, func(c *boardpb.Count) bool { return c.Name == name })
+}

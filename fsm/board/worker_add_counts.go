@@ -1,0 +1,34 @@
+package board
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
+)
+
+// constant: the operation add_counts. Like a report, it needs no loop, takes no rev and leaves no event.
+var addCountsOp = keyOp(operation[*boardpb.AddCounts]{level: state.Level6, role: writers, surface: leaseSurface, check: checkAddCounts, apply: addToAttempt})
+
+func checkAddCounts(o *boardpb.AddCounts) *boardpb.Result {
+	if len(o.Counts) == 0 {
+		return bad("counts", "give at least one name with its amount")
+	}
+	if r := checkAttemptReport(&boardpb.AttemptReport{Key: o.Key, Counts: o.Counts}); r != nil {
+		return r
+	}
+	for i, c := range o.Counts {
+		if slices.ContainsFunc(o.Counts[:i], func(earlier *boardpb.Count) bool { return earlier.Name == c.Name }) {
+			return bad("counts", "%q stands twice", c.Name)
+		}
+	}
+	return nil
+}
+
+func addToAttempt(x *state.Txn, o *boardpb.AddCounts) *boardpb.Result {
+	if r := attempts.Add(x, o); r != nil {
+		return r
+	}
+	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}
+}

@@ -1,0 +1,39 @@
+package fsm
+
+import (
+	"testing"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/attemptreads"
+)
+
+func TestLateCountsOfSixteenAttemptsReachTheSumsOnce(t *testing.T) {
+	const (
+		sum    = `op report {attempts {key: %q generation: %d counts {name: "usd" value: %d rising: true}}}`
+		amount = `op add_counts {key: %q generation: %d counts {name: "usd" value: %d}}`
+	)
+	for name, r := range map[string]*queueRig{"without a budget": queueOfItems(t, 1), "with a budget": newBudgetedQueue(t, 1e6, 1)} {
+		var grants []*boardpb.Result
+		for range 16 {
+			grant := r.claimForADay()
+			grants = append(grants, grant)
+			r.must(sum, grant.Key, grant.Generation, 1)
+			r.must(amount, grant.Key, grant.Generation, 10)
+			r.must("fail %s gen=%d", grant.Key, grant.Generation)
+		}
+		r.twin = r.restored()
+		for _, grant := range grants {
+			r.must(amount, grant.Key, grant.Generation, 100)
+			for _, usd := range []int{3, 3, 2} {
+				r.must(sum, grant.Key, grant.Generation, usd)
+			}
+		}
+		const paid = 16 * 113
+		if got := attemptreads.SumsOf(r.board(), "claims/*"); got[0].Value != paid {
+			t.Errorf("%s, the sums are %v, want %d", name, got, paid)
+		}
+		if len(r.board().RuleStates()) > 0 && r.firstBudget().Sum() != paid {
+			t.Errorf("the budget has %v, want %d", r.firstBudget().Sum(), paid)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package httpapi
+
+import (
+	"maps"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/jsonform"
+)
+
+// risingNames is embedded wherever a request has totals.
+type risingNames struct {
+	Rising []string `json:"rising" doc:"The names in counts whose totals are sums of your additions. The board never lowers those, so requests may overtake each other."`
+}
+
+// parseCounts refuses what the board would refuse, because it leaves bad counts out of a step's commit in silence.
+func parseCounts(given map[string]float64, rising []string) (counts []*boardpb.Count, _ error) {
+	const example = `write it as "counts": {"usd": 0.02}`
+	if len(given) > boardpb.MaxCountNames {
+		return nil, badRequest("counts", "use fewer names", "an item has at most %d counts", boardpb.MaxCountNames)
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		count := &boardpb.Count{Name: name, Value: given[name], Rising: slices.Contains(rising, name)}
+		if why := state.CheckCount(count); why != "" {
+			return nil, badRequest("counts", example, "the count %.40q is not valid: %s", name, why)
+		}
+		counts = append(counts, count)
+	}
+	return counts, nil
+}
+
+func addCounts(q *request, in *struct {
+	onClaim
+	Counts map[string]float64 `json:"counts" required:"true" doc:"The amounts to add, by name. Send an Idempotency-Key, so that a repeat adds nothing. The lease may have ended."`
+}) (jsonform.Object, error) {
+	h, err := q.parseLease(&in.Handle)
+	if err != nil {
+		return nil, err
+	}
+	amounts, err := parseCounts(in.Counts, nil)
+	if err != nil {
+		return nil, err
+	}
+	op := &boardpb.AddCounts{Key: h.Key, Generation: h.Generation, Counts: amounts}
+	return written(q.board.Do(q.ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}}))
+}

@@ -1,0 +1,69 @@
+package joblog
+
+import (
+	"maps"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Writer is what the writers of a lease also offer. It lets the command line reach a log, which the client does not export.
+type Writer interface{ Log() *Log }
+
+// changeCounts changes nothing if a board would refuse the outcome. It is called with l.mu held.
+func (l *Log) changeCounts(change func(Tally)) error {
+	next := Tally{}
+	maps.Copy(next, l.counts)
+	change(next)
+	if err := next.Check(); err != nil {
+		return err
+	}
+	l.counts = next
+	l.detailsChanged()
+	return nil
+}
+
+// Add raises a total.
+func (l *Log) Add(name string, amount float64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.changeCounts(func(t Tally) { t.Add(name, amount) })
+}
+
+// Take adopts a total that other processes of the job have worked out.
+func (l *Log) Take(total *boardpb.Count) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.changeCounts(func(t Tally) { t[total.Name] = total })
+}
+
+// Doubt is [Tally.Doubt], but speaks only once for each name.
+func (l *Log) Doubt(name string, total float64, amidSteps bool) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if slices.Contains(l.doubted, name) {
+		return ""
+	}
+	doubt := l.counts.Doubt(name, total, amidSteps)
+	if doubt != "" {
+		l.doubted = append(l.doubted, name)
+	}
+	return doubt
+}
+
+// Carry returns the totals that the board may lack, for a command that does not end the attempt. Call answered after that command.
+func (l *Log) Carry() (totals []*boardpb.Count, answered func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.counts) == 0 || l.delivered == l.changes {
+		return nil, func() {}
+	}
+	details := l.details
+	return l.counts.Counts(), func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.details != details { // the command may have put older totals back
+			l.detailsChanged()
+		}
+	}
+}
