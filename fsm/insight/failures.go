@@ -81,6 +81,17 @@ func InGroup(id string) (func(*boardpb.Lease) bool, *boardpb.Result) {
 	}, nil
 }
 
+// GroupOf returns the id of an item's FailureGroup, or "" if its last attempt has not failed.
+func GroupOf(l *boardpb.Lease) string {
+	f, failed := lastFailure(l)
+	if !failed {
+		return ""
+	}
+	var t template
+	t.fill(f.reason, l.Key)
+	return groupID(t.id())
+}
+
 func groupID(id uint64) string { return fmt.Sprintf("%016x", id) }
 
 // FailuresOf groups the failed items of a pattern. Its time is linear in the unfinished items that have been tried.

@@ -92,11 +92,16 @@ func Latest(a *wirepb.AttemptRow) string {
 // Trouble says why a process does not claim with all its slots, or "".
 func Trouble(p *wirepb.ProcessRow) string {
 	text := fmt.Sprintf("backs off after %d failures in a row, and gets one item at a time until it completes one", p.Failures)
+	if p.Process.GetPolicy().GetRetryForMs() > 0 {
+		text = fmt.Sprintf("backs off after %d failures in a row, and pauses between items%s until it completes one",
+			p.Failures, labelled(" of ", someGroups(p.FailingGroups)))
+	}
 	switch {
 	case p.Draining:
 		return "drains: it finishes its jobs and claims no more"
 	case p.RestsMs > 0:
 		return "rests for another " + span(max(p.RestsMs, 1000)) + ", as one of its jobs has asked"
+	case len(p.FailingGroups) > 0: // its slots are not at fault
 	case len(p.FailingSlots) > 1:
 		text = "has the failing slots " + strings.ReplaceAll(strings.Trim(fmt.Sprint(p.FailingSlots), "[]"), " ", ", ") + "; the first " + text
 	case len(p.FailingSlots) > 0:
@@ -105,12 +110,20 @@ func Trouble(p *wirepb.ProcessRow) string {
 		return ""
 	}
 	if p.ProbeInMs > 0 {
-		text += "; the next in " + span(max(p.ProbeInMs, 1000))
+		text += "; the next in " + span(max(p.ProbeInMs, 1000)) + ", or when you restart it"
 	}
 	if p.RidesOutMs > 0 {
 		text += "; its ride-out ends in " + span(max(p.RidesOutMs, 1000))
 	}
 	return text + labelled("; it last failed ", p.LastErrorKey) + labelled(": ", brief(p.LastError))
+}
+
+func someGroups(prefixes []string) string {
+	const shown = 3
+	if len(prefixes) <= shown {
+		return strings.Join(prefixes, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(prefixes[:shown], ", "), len(prefixes)-shown)
 }
 
 // Shown returns the attempt whose log an answer has, or nil.

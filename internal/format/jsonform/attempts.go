@@ -40,6 +40,8 @@ func processRow(row *wirepb.ProcessRow) Object {
 		slots = append(slots, uint64(slot))
 	}
 	o.AddSet("failing_slots", slots)
+	o.AddSet("failing_groups", row.FailingGroups)
+	o.AddSet("retry_for_ms", row.Process.GetPolicy().GetRetryForMs())
 	o.AddSet("rests_ms", row.RestsMs)
 	o.AddSet("draining", row.Draining)
 	o.AddSet("last_error_key", row.LastErrorKey)

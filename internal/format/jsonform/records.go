@@ -63,6 +63,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("previous", Previous(l.GetPrevious()))
 	o.Add("status", l.Status().Word())
 	o.AddSet("free_in_ms", row.GetFreeInMs())
+	o.AddSet("retries", retries(l.GetRetries()))
 	if l != nil && l.Priority != nil {
 		o.Add("priority", l.GetPriority())
 	}

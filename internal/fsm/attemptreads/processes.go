@@ -3,6 +3,7 @@ package attemptreads
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -39,6 +40,7 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 		seen[id] = true
 		p := Process{Place: proto.CloneOf(l.Process), Health: crew.HealthOf(l)}
 		p.Place.Slot = nil
+		p.FailingGroups = slices.DeleteFunc(p.FailingGroups, func(prefix string) bool { return !reachesGroup(items, prefix) })
 		streak := p.Streak
 		if keys := streak.GetKeys(); len(keys) > 0 && items.Match(keys[len(keys)-1]) {
 			p.LastErrorKey = keys[len(keys)-1]
@@ -57,6 +59,15 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 		byName[name] = list[:min(len(list), processesPerName)]
 	}
 	return byName
+}
+
+// reachesGroup keeps the names of other teams from a reader whose token is limited to a pattern.
+func reachesGroup(items state.Pattern, prefix string) bool {
+	if !strings.HasSuffix(prefix, "/") { // a group of one key
+		return items.Match(prefix)
+	}
+	group, problem := state.ParsePattern(prefix + "**")
+	return problem == "" && items.Overlaps(group)
 }
 
 func (p Process) urgency() uint32 {

@@ -6,6 +6,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/messages/readmarks"
 	"raftboard/internal/messages/recipient"
@@ -26,7 +27,7 @@ func inboxRoutes() group {
 			handler: handle(getNews), answer: `rev:int fresh:bool unread:int senders:[string] lost:[Ended] sent_back:[SentBack] plan:[PlanChange]
 				more_sent_back?:int more_plan?:int invalidated?:[InvalidatedSource] more_invalidated?:int after_rev:int after_message:int`},
 		{method: "GET", path: onBoard + "/who", id: "listAgents", summary: "List who is on the board, and what each one does",
-			handler: handle(listAgents), answer: "rev:int agents:[Agent] total:int"},
+			handler: handle(listAgents), answer: "rev:int agents:[Agent] total:int retry_waits?:[RetryWait] retries_unlisted?:int"},
 	}, shapes: shapes{
 		"Inbox":             "rev:int messages:[Letter] more:int read_through:int",
 		"Letter":            "message:int from from_item? to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
@@ -176,5 +177,5 @@ func listAgents(q *request, in *struct {
 	reading
 }) (jsonform.Object, error) {
 	got, read, err := q.board.Who(q.ctx, in.Limit, q.readOptions(in.reading))
-	return jsonform.Who(read.Rev, got), err
+	return append(jsonform.Who(read.Rev, got), jsonform.RetryWaits(got.GetRetryWaits(), hint.HTTP)...), err
 }

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -12,7 +13,7 @@ func insightRoutes() group {
 		{method: "GET", path: onBoard + "/graph", id: "getGraph", summary: "Show the prerequisites and the unfinished dependents of an item",
 			handler: handle(getGraph), answer: "rev:int nodes:[GraphNode] edges:[GraphEdge]"},
 		{method: "GET", path: onBoard + "/workers", id: "listWorkers", summary: "List the workers with their rates and failures",
-			handler: handle(listWorkers), answer: "rev:int from:time time:time total:int workers:[Worker]"},
+			handler: handle(listWorkers), answer: "rev:int from:time time:time total:int workers:[Worker] retry_waits?:[RetryWait] retries_unlisted?:int"},
 		{method: "GET", path: onBoard + "/activity", id: "getActivity", summary: "Get a time series of what happened to items",
 			handler: handle(getActivity), answer: "rev:int from:time time:time step_ms:int truncated:bool points:[ActivityPoint]"},
 		{method: "GET", path: onBoard + "/forecast", id: "getForecast", summary: "Estimate the time that is left for queues",
@@ -61,7 +62,7 @@ func listWorkers(q *request, in *struct {
 	Limit uint32 `query:"limit" doc:"How many of the workers that were seen last to return. The default is 100, and the most is 1,000."`
 }) (jsonform.Object, error) {
 	found, read, err := q.board.Workers(q.ctx, &wirepb.WorkersQuery{Pattern: in.Pattern, WindowMs: in.WindowMs, Limit: in.Limit}, q.readOptions(in.reading))
-	return jsonform.Workers(read.Rev, found), err
+	return append(jsonform.Workers(read.Rev, found), jsonform.RetryWaits(found.GetRetryWaits(), hint.HTTP)...), err
 }
 
 func getActivity(q *request, in *struct {

@@ -61,10 +61,31 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 	if agents := slices.Concat(failing, here, gone); len(agents) > 0 {
 		out.add("You are %s. Who else is here:\n%s", me, fencedRows(agents, who.Total > uint64(len(who.Rows))))
 	}
+	out = append(out, describeWaits(who.GetRetryWaits())...)
 	if rows := describeLocks(slices.Concat(locks.GetLocks(), locks.GetWaiting())); len(rows) > 0 {
 		out.add("Locked paths:\n%s", fencedRows(rows, locks.Next != ""))
 	}
 	return out, nil
+}
+
+// describeWaits says which failed items wait. The advice stands outside the fence, because the rows have the words of jobs.
+func describeWaits(waits *wirepb.RetryWaits) (out lines) {
+	var rows lines
+	var pauses, ridesOut bool
+	for _, w := range waits.GetGroups() {
+		rows.add("- %s; %s", attempttext.Waiting(w), attempttext.LastFailure(w))
+		pauses, ridesOut = pauses || w.Pausing > 0, ridesOut || w.RidesOut
+	}
+	if len(rows) > 0 {
+		out.add("Failed items that wait:\n%s", fencedRows(rows, waits.Unlisted > 0))
+	}
+	if pauses {
+		out.add("The pauses end by themselves. To end them now, call bb_steer with the action retry, the items' keys and the status delayed.")
+	}
+	if ridesOut {
+		out.add("To end a ride-out now, ask a person to restart the workers with --ride-out 0, or with --retry-for in its place.")
+	}
+	return out
 }
 
 // fencedRows shows as many rows as fit into teamBytes. more says that the rows are not all.

@@ -96,7 +96,7 @@ func oneLine(data []byte, most int) string {
 func processRows(processes []attemptreads.Process) (rows []*wirepb.ProcessRow) {
 	for _, p := range processes {
 		rows = append(rows, &wirepb.ProcessRow{Process: p.Place, Failures: p.Streak.GetFailures(), BackingOff: p.BacksOff, ProbeInMs: p.PauseMs,
-			FailingSlots: p.FailingSlots, RestsMs: p.RestsMs, Draining: p.Draining, RidesOutMs: p.RidesOutMs,
+			FailingSlots: p.FailingSlots, FailingGroups: p.FailingGroups, RestsMs: p.RestsMs, Draining: p.Draining, RidesOutMs: p.RidesOutMs,
 			LastErrorKey: p.LastErrorKey, LastError: p.LastError})
 	}
 	return rows

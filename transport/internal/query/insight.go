@@ -47,7 +47,7 @@ func readWorkers(b *state.Board, q *wirepb.WorkersQuery, answer *wirepb.ReadResp
 	if refused != nil {
 		return refused
 	}
-	out := &wirepb.WorkersAnswer{Total: found.Total, FromWallMs: found.FromMs, NowWallMs: found.NowMs}
+	out := &wirepb.WorkersAnswer{Total: found.Total, FromWallMs: found.FromMs, NowWallMs: found.NowMs, RetryWaits: retryWaits(b, q.Pattern)}
 	processes := attemptreads.ProcessesOf(b, q.Pattern)
 	for _, w := range found.Rows {
 		row := &wirepb.WorkerRow{Name: w.Name, Held: w.Held, Waiting: w.Waiting, Done: w.Done, Failed: w.Failed,

@@ -30,6 +30,9 @@ func (con *Console) Hint(template string, args ...any) string {
 	return hint.ShellWith(hint.New(template, args...), con.globalFlags)
 }
 
+// Worded is Hint for a hint that has its arguments already.
+func (con *Console) Worded(w *boardpb.Wording) string { return hint.ShellWith(w, con.globalFlags) }
+
 // Suggest is Warn for a template of package hint.
 func (con *Console) Suggest(template string, args ...any) {
 	con.Warn("%s", con.Hint(template, args...))

@@ -27,7 +27,10 @@ func (a *app) whoCommand() *cobra.Command {
 waiting (for an item or a lock), idle, or gone (it left or fell silent within the last hour).
 
 A second table has the processes of workers and agents: where each runs, its first few items, and
-whether it backs off after a series of failures. --no-headers leaves that table out.`,
+whether it backs off after a series of failures. --no-headers leaves that table out.
+
+If failed items wait under work --retry-for or --ride-out, a note says which ones, until when, and
+how to end the wait. With -o json, retry_waits has the same.`,
 		Example: `raftboard lock docs --as writer
 raftboard who`,
 		Args: cobra.NoArgs,
@@ -62,7 +65,8 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 		view.Table.Row(row.GetName(), row.GetStatus(), somePaths(row.GetItems(), int(row.GetHeld())), somePaths(row.GetPaths(), int(row.GetLocks())),
 			somePaths(waits, len(waits)), fmt.Sprint(row.GetUnread()), cli.Num(row.GetSessions()), render.Time(row.GetLastSeenWallMs()))
 	}
-	view.SetList(jsonform.Who(rev, answer), "agents")
+	view.SetList(append(jsonform.Who(rev, answer), jsonform.RetryWaits(answer.GetRetryWaits(), a.console.Worded)...), "agents")
+	defer a.noteWaits(answer.GetRetryWaits())
 	if shown := uint64(len(answer.GetRows())); shown < answer.GetTotal() {
 		defer a.console.Warn("these are the %d of %d names that were seen last", shown, answer.GetTotal())
 	}
@@ -71,6 +75,21 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 		return err
 	}
 	return out.Print(render.View{Table: processes})
+}
+
+// noteWaits writes to standard error, because scripts read the tables.
+func (a *app) noteWaits(waits *wirepb.RetryWaits) {
+	if a.console.Out.Machine() {
+		return
+	}
+	for _, w := range waits.GetGroups() {
+		a.console.Warn("waiting: %s", attempttext.Waiting(w))
+		a.console.Warn("  %s", attempttext.LastFailure(w))
+		a.console.Warn("  %s", a.console.Worded(attempttext.HowToEnd(w)))
+	}
+	if n := waits.GetUnlisted(); n > 0 {
+		a.console.Suggest("note: this leaves out $n of the items that will be tried again; to see all: {failures $pattern}", n, "**")
+	}
 }
 
 // processTable has a row for each running attempt, and for each process that is in trouble or has no such row.

@@ -37,6 +37,7 @@ const eraseLine = "\r\x1b[K"
 type workDisplay struct {
 	a          *app
 	untilEmpty bool
+	retriesFor bool          // only then is the pause after a failure all that an item waits for
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
 	postponed  *rate.Limiter // of the lines about postponements, which may go on all night
 
@@ -119,6 +120,9 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
+	if d.retriesFor && at.Outcome == client.AttemptFailed && at.RetryAfter > 0 {
+		text += ", again in " + at.RetryAfter.String()
+	}
 	if at.Err != nil {
 		text += ": " + cli.Plain(at.Err.Error())
 	}
@@ -136,7 +140,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 
 // trouble warns of what the worker survives. In an outage every slot reports the same each second.
 func (d *workDisplay) trouble(err error) {
-	if e, is := errors.AsType[*client.Error](err); is && (e.Result.GetField() == boardpb.FieldBackingOff || e.Result.GetField() == boardpb.FieldRidingOut) { // the summary does not show it
+	if e, is := errors.AsType[*client.Error](err); is && isAboutOutages(e.Result) { // the summary does not show it
 		d.sayLost("warning: " + e.Result.Message)
 	} else if code := client.CodeOf(err); time.Since(d.warnedAt[code]) >= logEvery {
 		if d.warnedAt == nil {
@@ -145,6 +149,15 @@ func (d *workDisplay) trouble(err error) {
 		d.warnedAt[code] = time.Now()
 		d.say("warning: " + cli.Plain(d.a.console.ErrorText(err)))
 	}
+}
+
+// isAboutOutages tells that the board holds items back from this worker because its jobs fail, or that a namespace cuts its retries short.
+func isAboutOutages(r *boardpb.Result) bool {
+	switch r.GetField() {
+	case boardpb.FieldBackingOff, boardpb.FieldRidingOut, boardpb.FieldSlotPaused, "retry_for":
+		return true
+	}
+	return false
 }
 
 func (d *workDisplay) progress(p client.WorkProgress) {

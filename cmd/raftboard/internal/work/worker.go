@@ -230,7 +230,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	}
 	defer stopGuard()
 	runner.Guard = guard
-	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
+	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, retriesFor: opts.RetryFor > 0, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
 	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)
@@ -241,6 +241,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
 		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted}
 	defer sweepDirs()()
+	stopWatching := display.watchWaits(ctx, b, opts.Pattern)
 	switch {
 	case git.Name != "":
 		err = w.workOnBranch(b, opts, git)
@@ -250,6 +251,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 		err = w.workInBatches(b, opts, batch)
 	}
 	stopLimit()
+	stopWatching()
 	stoppedBeforeEmpty := ctx.Err() != nil && opts.UntilEmpty
 	if err == nil && (interrupted.Err() != nil || stoppedBeforeEmpty) {
 		err = context.Canceled

@@ -1,0 +1,50 @@
+package attempttext
+
+import (
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
+	wirepb "raftboard/transport/pb"
+)
+
+// Waiting says which failed items wait, and until when.
+func Waiting(w *wirepb.RetryWait) string {
+	if w.RidesOut {
+		subject := "the last attempt at " + w.Pattern + " waits"
+		if w.Items > 1 {
+			subject = fmt.Sprintf("the last attempts at %d items of %s wait", w.Items, w.Pattern)
+		}
+		return subject + " until a job succeeds or the ride-out ends in " + span(max(w.EndsInMs, 1000))
+	}
+	text := w.Pattern + " has failed and is being retried"
+	if w.Items > 1 {
+		text = fmt.Sprintf("%d items of %s have failed and are being retried", w.Items, w.Pattern)
+	}
+	if w.Pausing > 0 {
+		text += "; the next pause ends in " + span(max(w.NextInMs, 1000))
+	}
+	if w.EndsInMs > 0 {
+		text += "; retries go on for at least " + span(max(w.EndsInMs, 1000))
+	}
+	if w.NeedSecondSlot > 0 {
+		text += "; a last try waits until another slot is free"
+	}
+	return text
+}
+
+// LastFailure names the newest failure among the items that wait. Its reason is a job's own text.
+func LastFailure(w *wirepb.RetryWait) string {
+	return "the last to fail was " + w.LastErrorKey + labelled(": ", brief(w.LastError))
+}
+
+// HowToEnd says how to end a wait. Its command selects by the failure, so that items which were posted with a delay keep it.
+func HowToEnd(w *wirepb.RetryWait) *boardpb.Wording {
+	switch {
+	case w.RidesOut:
+		return hint.New("to end the wait, restart the workers with --ride-out 0, or with --retry-for in its place")
+	case w.Pausing > 0:
+		return hint.New("to try again now: {retry-pausing $pattern $failure}", w.Pattern, w.Failure)
+	}
+	return hint.New("a free worker takes the next try; to see what holds that up: {why $key}", w.LastErrorKey)
+}

@@ -1,0 +1,32 @@
+package jsonform
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
+	wirepb "raftboard/transport/pb"
+)
+
+// RetryWaits has the members that list the failed items which wait, if there are any. word spells a hint for the caller's interface.
+func RetryWaits(waits *wirepb.RetryWaits, word func(*boardpb.Wording) string) (o Object) {
+	o.AddSet("retry_waits", Each(waits.GetGroups(), func(w *wirepb.RetryWait) Object {
+		row := Obj("pattern", w.Pattern, "items", w.Items, "rides_out", w.RidesOut, "ends_in_ms", w.EndsInMs)
+		row.AddSet("pausing", w.Pausing)
+		row.AddSet("next_in_ms", w.NextInMs)
+		row.AddSet("need_second_slot", w.NeedSecondSlot)
+		row.AddSet("failure", w.Failure)
+		return append(row, Obj("last_error_key", w.LastErrorKey, "last_error", w.LastError,
+			"message", attempttext.Waiting(w), "hint", word(attempttext.HowToEnd(w)))...)
+	}))
+	o.AddSet("retries_unlisted", waits.GetUnlisted())
+	return o
+}
+
+// retries says how much of its time for retries an item has used. It is nil unless a worker with such a time has failed the item.
+func retries(r *boardpb.Retries) Object {
+	if r.GetFailures() == 0 {
+		return nil
+	}
+	o := Obj("failures", r.Failures, "paused_ms", r.PausedMs, "retry_for_ms", r.RetryForMs)
+	o.AddSet("needs_second_slot", r.NeedsSecondSlot)
+	return o
+}

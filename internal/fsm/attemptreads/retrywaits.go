@@ -1,0 +1,136 @@
+package attemptreads
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/insight"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+const (
+	// itemsExamined keeps a read cheap, because dashboards and idle workers repeat it.
+	itemsExamined = 2000
+	waitsListed   = 10
+)
+
+// RetryWait is the items of a namespace that have failed for the same reason and wait in the same way.
+// The message of the same name in transport/pb explains its fields.
+type RetryWait struct {
+	RidesOut                       bool
+	Pattern, Failure               string
+	Items, Pausing, NeedSecondSlot uint64
+	NextInMs, EndsInMs             int64
+	LastErrorKey, LastError        string
+
+	prefix       string // of all its keys
+	lastErrorTMs int64
+}
+
+// RetryWaitsOf groups the items of a pattern that are retried for a time or wait out a ride-out, the largest group first.
+// "" is all items. unlisted counts the items of further groups, and the tried items that it did not examine.
+func RetryWaitsOf(b *state.Board, pattern string) (waits []*RetryWait, unlisted uint64) {
+	items, _ := board.ItemPattern(b, cmp.Or(pattern, "**"))
+	found := waitFinder{b: b, rideOuts: newRideOuts(b), groups: map[waitID]*RetryWait{}}
+	prefix, examined := items.Prefix(), 0
+	b.RetryingKeys(prefix, func(key string) bool {
+		switch {
+		case !items.Match(key):
+		case examined == itemsExamined:
+			unlisted++
+		default:
+			examined++
+			found.examine(b.Lease(key))
+		}
+		return strings.HasPrefix(key, prefix)
+	})
+	waits = slices.SortedFunc(maps.Values(found.groups), func(a, b *RetryWait) int {
+		return cmp.Or(cmp.Compare(b.Items, a.Items), cmp.Compare(a.Failure, b.Failure), cmp.Compare(a.LastErrorKey, b.LastErrorKey))
+	})
+	listed := min(len(waits), waitsListed)
+	for _, w := range waits[:listed] {
+		w.Pattern = w.patternWithin(items)
+	}
+	for _, w := range waits[listed:] {
+		unlisted += w.Items
+	}
+	return waits[:listed], unlisted
+}
+
+type waitID struct {
+	space    *state.Space
+	failure  string
+	ridesOut bool
+}
+
+type waitFinder struct {
+	b        *state.Board
+	rideOuts *rideOuts
+	groups   map[waitID]*RetryWait
+}
+
+// examine also counts a retried item while it runs or stands in line, or its group would come and go every few seconds.
+func (f *waitFinder) examine(l *boardpb.Lease) {
+	rideOutMs := f.rideOuts.leftMs(l)
+	if rideOutMs == 0 && l.Retries.GetFailures() == 0 {
+		return
+	}
+	id := waitID{f.b.Schema().Find(l.Key), insight.GroupOf(l), rideOutMs > 0}
+	if id.failure == "" && !id.ridesOut { // its job has postponed it since, so its delay is no pause between retries
+		return
+	}
+	w := f.groups[id]
+	if w == nil {
+		w = &RetryWait{RidesOut: id.ridesOut, Failure: id.failure, prefix: l.Key}
+		f.groups[id] = w
+	}
+	w.add(l)
+	if w.RidesOut {
+		w.EndsInMs = max(w.EndsInMs, rideOutMs)
+	} else {
+		w.addRetries(f.b, l)
+	}
+}
+
+func (w *RetryWait) add(l *boardpb.Lease) {
+	w.Items++
+	for !strings.HasPrefix(l.Key, w.prefix) {
+		w.prefix = w.prefix[:len(w.prefix)-1]
+	}
+	if last := l.Previous[0]; w.Items == 1 || last.EndedTMs > w.lastErrorTMs {
+		w.LastErrorKey, w.LastError, w.lastErrorTMs = l.Key, leaseinfo.ReasonOf(last), last.EndedTMs
+	}
+}
+
+func (w *RetryWait) addRetries(b *state.Board, l *boardpb.Lease) {
+	endsInMs := max(0, l.Retries.RetryForMs-l.Retries.PausedMs)
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED {
+		pauseMs := board.FreeIn(b, l)
+		w.Pausing++
+		w.NextInMs = min(cmp.Or(w.NextInMs, pauseMs), pauseMs)
+		endsInMs += pauseMs
+	}
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY && l.Retries.NeedsSecondSlot {
+		w.NeedSecondSlot++
+	}
+	if w.Items == 1 || endsInMs < w.EndsInMs {
+		w.EndsInMs = endsInMs
+	}
+}
+
+// patternWithin names the folder that the items share. It stays within the pattern of the read, which may be all that the reader's token allows.
+func (w *RetryWait) patternWithin(read state.Pattern) string {
+	if w.Items == 1 {
+		return w.prefix
+	}
+	text := w.prefix[:strings.LastIndexByte(w.prefix, '/')+1] + "**"
+	if folder, problem := state.ParsePattern(text); problem == "" && read.Covers(folder) {
+		return text
+	}
+	return read.String()
+}
