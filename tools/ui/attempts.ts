@@ -1,32 +1,14 @@
 // Logs, runs and broken machines, with the command line's worker.
 import assert from "node:assert/strict";
-import { execSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execSync } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import type { Page } from "playwright-core";
 import { newBoard, numbered } from "./boards.ts";
-import { binary, createToken, nodes, operator } from "./harness.ts";
-import { audit, button, confirm, follow, go, open, PHONE, see } from "./user.ts";
+import { operator } from "./harness.ts";
+import { audit, button, card, confirm, follow, go, open, PHONE, see } from "./user.ts";
+import { GIT_ENV, work } from "./worker.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>";
-const GIT_ENV = { ...process.env, HOME: process.cwd(), GIT_CONFIG_NOSYSTEM: "1", RAFTBOARD_TREES: `${process.cwd()}/trees` };
-
-const card = (page: Page, name: string) => page.locator(".card", { has: page.getByRole("heading", { name, exact: true }) });
-
-/** Runs a script for each item, and returns a function that kills the worker, since SIGTERM would wait for a hung job. */
-async function work(board: string, name: string, script: string, ...flags: string[]) {
-  const line = `work claims/** -b ${board} --endpoints ${nodes.map((node) => node.grpc)} --cacert ${process.cwd()}/ca.crt`;
-  const env = { ...GIT_ENV, RAFTBOARD_TOKEN: await createToken(name, "--role worker") };
-  const worker = spawn(binary, [...line.split(" "), ...flags, "--", "sh", "-c", script], {
-    env,
-    stdio: "ignore",
-    cwd: flags.includes("--git") ? "repo" : ".",
-  });
-  process.on("exit", () => worker.kill("SIGKILL"));
-  worker.unref();
-  return async () => worker.kill("SIGKILL") && (await once(worker, "exit"));
-}
 
 // A job counts as quiet after a minute, which passes beside the other tests.
 const hung = await newBoard("hung");

@@ -12,6 +12,7 @@ import { api, binary, createToken, eventually, kill, nodes, openTab, operator, o
 import { steeringTests } from "./steering.ts";
 import { teamTests } from "./team.ts";
 import { audit, button, confirm, follow, go, open, see, tabTo } from "./user.ts";
+import { waitTests } from "./waits.ts";
 
 // The demo runs beside the first tests, because it waits before its first failover.
 const demo = spawn(binary, ["demo", "--ui", "--workers", "2"], { stdio: ["ignore", "ignore", "pipe"] });
@@ -149,6 +150,7 @@ steeringTests();
 teamTests();
 accessTests();
 attemptTests();
+waitTests();
 attachmentTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {

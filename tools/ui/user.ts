@@ -9,6 +9,7 @@ export const PHONE = { colorScheme: "dark", viewport: { width: 360, height: 860 
 
 export const see = (within: Page | Locator, text: string | RegExp) => within.getByText(text).first().waitFor();
 export const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+export const card = (page: Page, name: string) => page.locator(".card", { has: page.getByRole("heading", { name, exact: true }) });
 export const follow = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first().click();
 
 /** Presses a button with the keyboard alone. */

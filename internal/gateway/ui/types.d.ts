@@ -88,12 +88,27 @@ type ProcessRow = {
   backing_off: boolean;
   probe_in_ms?: number;
   failing_slots?: number[];
+  failing_groups?: string[];
+  retry_for_ms?: number;
   rests_ms?: number;
   rides_out_ms?: number;
   draining?: boolean;
   last_error_key?: string;
   last_error?: string;
 };
+type RetryWait = {
+  pattern: string;
+  items: number;
+  rides_out: boolean;
+  ends_in_ms: number;
+  pausing?: number;
+  next_in_ms?: number;
+  need_second_slot?: number;
+  failure?: string;
+  last_error: string;
+};
+type WorkerTrouble = { backingOff: NamedProcess[][]; waits: RetryWait[]; unlisted: number; hasWorkers: boolean; time: string };
+type Rounds = { count: number; reviewer?: string; since: string };
 type Sums = Record<string, number | { rawJSON: string }>;
 type Run = { counts: Queue; sums: Sums; began_at?: string; ended_at?: string; removed?: number };
 type AttemptRow = {
@@ -161,6 +176,9 @@ type Claim = {
   ended_by?: string;
   reason?: string;
   free_in_ms?: number;
+  retries?: { failures: number; paused_ms: number; retry_for_ms: number; needs_second_slot?: boolean };
+  rounds?: Rounds;
+  last_failure?: { reason?: string; ended_by: string };
   priority?: number;
   needs?: string[];
   unmet_needs?: number;

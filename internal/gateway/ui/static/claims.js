@@ -4,6 +4,7 @@ import { lastWords, silence } from "./attempts.js";
 import { duration, exactDuration, moment, period, plural, visible } from "./format.js";
 import { landingNote, waitsToLand } from "./landing.js";
 import { lastLine, previewOf } from "./previews.js";
+import { retriesText } from "./retries.js";
 import { href } from "./route.js";
 import { age, badge, html, refLink } from "./widgets.js";
 
@@ -90,12 +91,14 @@ function state(match) {
 
 /** @param {Match} match */
 function details(match) {
-  const { status, retried, acquired_at, ended_at, for: assignee } = match.claim ?? {};
+  const { status, retried, acquired_at, ended_at, last_failure: failure, for: assignee } = match.claim ?? {};
   const notes = [
     status === "done" && html`Completed by ${holderLink(match)} · ${period(acquired_at, ended_at, true)}`,
     status === "parked" && acquired_at && `Last ran ${period(acquired_at, ended_at, true)}`,
     status === "cancelled" && moment(ended_at),
     status !== "done" && assignee && html`Assigned to <bdi>${assignee}</bdi>`,
+    status === "delayed" && retriesText(match.claim),
+    failure && html`Failed before: <bdi>${lastLine(failure.reason) || failure.ended_by.replace("_", " ")}</bdi>`,
     retried && html`Retried by ${retried.by}${retried.note && html`: <bdi>${visible(retried.note)}</bdi>`}`,
   ];
   return html`<span class="clamp">${state(match)}</span>${jobNotes(match.claim)}${notes.map((note) => note && html`<small class="clamp line">${note}</small>`)}`;

@@ -1,9 +1,11 @@
 // The processes behind the workers' names.
 import { place } from "./attempts.js";
-import { duration, plural } from "./format.js";
+import { duration, plural, visible } from "./format.js";
 import { gist, lastLine } from "./previews.js";
 import { href } from "./route.js";
 import { badge, html, refLink, table } from "./widgets.js";
+
+const GROUPS_SHOWN = 3;
 
 /** Those that back off come first. @param {WorkerRow[]} workers @returns {NamedProcess[]} */
 export const processesOf = (workers) =>
@@ -12,28 +14,42 @@ export const processesOf = (workers) =>
     .sort((a, b) => Number(b.backing_off) - Number(a.backing_off));
 
 /** @param {ProcessRow} row */
-export function processState({ draining, rests_ms, failing_slots, backing_off }) {
+export function processState({ draining, rests_ms, failing_slots, failing_groups, backing_off }) {
   if (draining || rests_ms) return draining ? "drains" : "rests";
-  return failing_slots ? "slot fails" : backing_off ? "backs off" : "connected";
+  if (backing_off || failing_groups) return "backs off";
+  return failing_slots ? "slot fails" : "connected";
+}
+
+/** How a worker that backs off goes on. @param {NamedProcess[]} group */
+function slowing([{ backing_off, failing_slots, failing_groups, retry_for_ms, probe_in_ms, rides_out_ms }, ...others]) {
+  if (!backing_off && !failing_slots) return undefined;
+  const alone = others.length === 0;
+  const worker = alone ? "It" : "Each";
+  const subject = failing_slots || retry_for_ms ? "Each failing slot" : worker;
+  const groups = alone && failing_groups ? ` of ${visible(failing_groups.slice(0, GROUPS_SHOWN).join(", "))}` : "";
+  const more = alone ? (failing_groups?.length ?? 0) - GROUPS_SHOWN : 0;
+  return [
+    `${subject} pauses between items${groups}${more > 0 ? ` and ${plural(more, "more group")}` : ""} until one succeeds. `,
+    alone && probe_in_ms && `The next try is in ${duration(probe_in_ms)}. `,
+    alone && rides_out_ms && `It leaves last attempts alone for ${duration(rides_out_ms)}. `,
+    "Restarting a worker ends its pauses.",
+  ];
 }
 
 /** @param {NamedProcess[]} group */
-const trouble = ([{ failures, backing_off, probe_in_ms, rides_out_ms, rests_ms, draining, last_error, last_error_key }, ...others]) =>
-  html`<span class="clamp">${
-    failures > 0 &&
-    `${plural(
-      others.reduce((sum, row) => sum + row.failures, failures),
-      "failure",
-    )} in a row${last_error ? ": " : ""}`
-  }<bdi>${lastLine(last_error)}</bdi></span>
-    <small class="clamp tall">${last_error_key && !others.length && html`The last was ${refLink(last_error_key)}. `}
-      ${rests_ms && `A job asked it to rest, and it claims again in ${duration(rests_ms)}. `}${draining && "It finishes its jobs and claims no more. "}
-      ${backing_off && `${others.length ? "Each" : "It"} tries one item ${probe_in_ms && !others.length ? `in ${duration(probe_in_ms)}` : "at a time"}, and resumes when one succeeds. `}
-      ${rides_out_ms && !others.length && `It leaves last attempts alone for ${duration(rides_out_ms)}.`}</small>`;
+function trouble(group) {
+  const [{ rests_ms, draining, last_error, last_error_key }] = group;
+  const failures = group.reduce((sum, row) => sum + row.failures, 0);
+  return html`<span class="clamp">${failures > 0 && `${plural(failures, "failure")} in a row${last_error ? ": " : ""}`}<bdi>${lastLine(last_error)}</bdi></span>
+    ${last_error_key && group.length === 1 && html`<small class="clamp">The last was ${refLink(last_error_key)}.</small>`}
+    <small class="below">${rests_ms && `A job asked it to rest, and it claims again in ${duration(rests_ms)}. `}
+      ${draining && "It finishes its jobs and claims no more. "}${slowing(group)}</small>`;
+}
 
 /** @param {NamedProcess[]} group */
 function who(group) {
-  const [{ name, process, failing_slots: slots }] = group;
+  const [{ name, process, failing_slots, failing_groups }] = group;
+  const slots = !failing_groups && failing_slots;
   return group.length > 1
     ? html`<a href=${href("workers")}>${plural(group.length, "worker")}</a><small class="clamp">on ${[...new Set(group.map((row) => row.process.host))].join(", ")}</small>`
     : html`${place(process)}${slots && html` <b>${slots.length > 1 ? "slots" : "slot"} ${slots.join(", ")}</b>`}<small class="clamp">${name}${process.pattern && ` takes ${process.pattern}`}</small>`;

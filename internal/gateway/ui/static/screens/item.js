@@ -5,11 +5,12 @@ import { place, silence } from "../attempts.js";
 import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claims.js";
 import { Dependencies } from "../dependencies.js";
 import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
-import { duration, exactDuration, moment, number, shortRef, visible } from "../format.js";
+import { duration, exactDuration, moment, number, plural, shortRef, visible } from "../format.js";
 import { changesCard, waitsToLand } from "../landing.js";
 import { useChanges, useLive, useSession } from "../live.js";
 import { useAttempts } from "../log.js";
 import { previewOf } from "../previews.js";
+import { retriesText } from "../retries.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
 import {
@@ -91,6 +92,8 @@ function summary(match) {
         "Time limit": claim?.time_limit_ms && exactDuration(claim.time_limit_ms),
         Generation: claim?.generation,
         Attempts: claim?.attempts,
+        Retries: retriesText(claim),
+        "Sent back": claim?.rounds && plural(claim.rounds.count, "time"),
         Priority: claim?.priority,
         Version: !claim && match.version,
         Result: refLink(claim?.result_ref),

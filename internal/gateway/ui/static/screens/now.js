@@ -7,11 +7,12 @@ import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
 import { waitsToLand } from "../landing.js";
-import { allPages, knowsAttempts, useChanges, useLive, useSession } from "../live.js";
+import { allPages, knowsAttempts, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
 import { Plots } from "../plots.js";
 import { byReason, processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
 import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
+import { retryTable } from "../retries.js";
 import { href } from "../route.js";
 import { countText } from "../team.js";
 import { h } from "../third_party/preact.js";
@@ -59,11 +60,16 @@ const itemTable = ({ matches, groups = [] }, pattern) =>
     ["Action", (g) => groupRequeue({ status: "parked", pattern, failure: g.id }, visible(g.reason), number(g.parked)), "action"],
   ]) ?? table(matches, (m) => m.key, ITEM_COLUMNS);
 
-/** The shortest window spares the node a walk through its events. @param {Get} get @param {string} [pattern] */
-async function loadBackingOff(get, pattern) {
-  /** @type {{workers: WorkerRow[]}} */
-  const { workers } = await get("workers", { pattern, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({ workers: [] }));
-  return byReason(processesOf(workers).filter((row) => row.backing_off || row.failing_slots));
+/** The shortest window spares the node a walk through its events. @param {Get} get @param {Session} session @returns {Promise<WorkerTrouble>} */
+async function loadTrouble(get, { counts, scope }) {
+  /** @type {{workers?: WorkerRow[], time?: string, retry_waits?: RetryWait[], retries_unlisted?: number}} */
+  const answer = counts?.without.includes("lease")
+    ? {}
+    : await get("workers", { pattern: scope, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({}));
+  const { workers = [], time = "", retry_waits: waits = [], retries_unlisted: unlisted = 0 } = answer;
+  const backingOff = byReason(processesOf(workers).filter((row) => row.backing_off || row.failing_slots));
+  const hasWorkers = workers.some((w) => w.waiting > 0 || w.processes?.some((row) => row.process.worker_id));
+  return { backingOff, waits, unlisted, hasWorkers, time };
 }
 
 /** @param {string} status @param {Matches} found */
@@ -72,16 +78,17 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<NamedProcess[][]>} backingOff @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
-function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, listed, budgets, { cluster, counts, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<WorkerTrouble>} trouble @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
+function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, { cluster, counts, scope, questions, asked }) {
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
   const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
-  const others =
-    asked + quiet.length + stalled.total + parked.total + heldUp.total + conflicts.length + notes.length + (backingOff.data?.length ?? 0);
-  const count = stalls.length + budgets.length + others;
+  const { backingOff = [], waits = [], unlisted = 0 } = trouble.data ?? {};
+  const rows = [stalls, budgets, notes, backingOff, waits, quiet, conflicts].flat().length;
+  const count = rows + asked + stalled.total + parked.total + heldUp.total;
+  const isLoaded = questions.data && trouble.data && listed.data;
   const body = html`<div class="needs">
     ${show(listed, () => stallTable(stalls))}
     ${budgetTable(budgets)}
@@ -89,16 +96,17 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, list
       h(QuestionList, { page }),
       page.more > 0 && html`<footer><a href=${href("questions")}>Show all ${countText(asked)} questions</a></footer>`,
     ])}
-    ${count === 0 && questions.data && backingOff.data && listed.data && empty("Nothing is stalled, parked or in conflict.")}
+    ${isLoaded && count + unlisted === 0 && empty("Nothing is stalled, parked or in conflict.")}
     ${table(notes, (note) => note, [
       ["Status", () => badge("warning"), "status"],
       ["Where", () => html`<a class="key" href=${href("cluster")}>cluster</a>`, "name"],
       ["Details", (note) => note, "text"],
     ])}
-    ${show(backingOff, (rows) => [
-      processTable(rows.slice(0, NEEDS_SHOWN)),
-      rows.length > NEEDS_SHOWN &&
-        html`<footer><a href=${href("workers")}>Show all ${number(rows.flat().length)} workers that back off</a></footer>`,
+    ${show(trouble, (found) => [
+      retryTable(found, scope),
+      processTable(backingOff.slice(0, NEEDS_SHOWN)),
+      backingOff.length > NEEDS_SHOWN &&
+        html`<footer><a href=${href("workers")}>Show all ${number(backingOff.flat().length)} workers that back off</a></footer>`,
     ])}
     ${Object.entries({ held_up: heldUp, stalled, parked }).map(([status, found]) => [itemTable(found, scope), linkToAll(status, found)])}
     ${table(quiet.slice(0, NEEDS_SHOWN), (m) => m.key, ITEM_COLUMNS)}
@@ -114,8 +122,14 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, backingOff, list
   );
 }
 
-/** @param {Matches} held */
-const heldItems = (held) =>
+/** @param {WorkerTrouble} [trouble] */
+function whyNothingIsHeld(trouble) {
+  if (trouble && !trouble.hasWorkers) return html`<a href=${href("connect")}>Connect a worker.</a>`;
+  return Boolean(trouble?.waits.length) && "“Needs you” lists the failed items that wait.";
+}
+
+/** @param {Matches} held @param {WorkerTrouble} [trouble] */
+const heldItems = (held, trouble) =>
   card(
     "Held",
     [
@@ -136,7 +150,7 @@ const heldItems = (held) =>
           ["Progress and last line", ({ claim }) => jobNotes(claim), "name reach"],
           ["Action", itemActions, "action"],
         ],
-        html`Nobody holds an item. <a href=${href("connect")}>Connect a worker.</a>`,
+        html`Nobody holds an item. ${whyNothingIsHeld(trouble)}`,
       ),
       linkToAll("held", held),
     ],
@@ -224,16 +238,21 @@ export function Now() {
   /** @type {Loaded<Conflict[]>} */
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
   const hasQueue = !counts?.without.includes("lease");
-  const backingOff = useLive(async (get) => (hasQueue ? loadBackingOff(get, scope) : []), [hasQueue, scope], { everyMs: 3000 });
+  const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope], { everyMs: 3000 });
   const hasStalls = hasQueue && (session.cluster?.level ?? 0) >= 5;
   const triggers = useLive(async (get) => (hasStalls ? get("triggers") : { triggers: [] }), [hasStalls], { everyMs: 3000 });
   const loadedQueues = useQueues();
   const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];
+  const overview = html`${pausedQueues(rows)}
+    <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>`;
+  // The overview would fill a phone's screen. It moves in the document, so that the keyboard and screen readers get the same order.
+  useWindowEvent("resize");
+  const isNarrow = matchMedia("(width < 820px)").matches;
   return html`
-    ${pausedQueues(rows)}
-    <div class="tiles">${hasQueue && h(Plots, {})}${timeLeftTile(rows)}${clusterTile(session.cluster)}</div>
-    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, backingOff, triggers, budgetsInNeed(rows), session)))}
+    ${!isNarrow && overview}
+    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, trouble, triggers, budgetsInNeed(rows), session)))}
+    ${isNarrow && overview}
     ${counts && show(loadedQueues, () => queues(rows, counts))}
     ${hasQueue && h(CurrentRuns, {})}
-    ${items.data && heldItems(items.data.held)}`;
+    ${items.data && heldItems(items.data.held, trouble.data)}`;
 }
