@@ -88,11 +88,12 @@ func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) 
 	}
 }
 
-// RetryingKeys is TriedItems without the parked items. It decodes no record.
+// RetryingKeys is TriedItems without the parked and done items. It decodes no record.
 func (b *Board) RetryingKeys(from string, each func(key string) bool) {
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		tried.Ascend(from, func(key string, l *packed) bool {
-			return l.status() == boardpb.ItemStatus_ITEM_STATUS_PARKED || each(key)
+			hasEnded := l.status() == boardpb.ItemStatus_ITEM_STATUS_PARKED || l.status() == boardpb.ItemStatus_ITEM_STATUS_DONE
+			return hasEnded || each(key)
 		})
 	}
 }
