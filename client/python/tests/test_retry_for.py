@@ -93,7 +93,7 @@ def test_a_ride_out_says_how_long_it_lasts_and_how_to_end_it(board, caplog):
     with ThreadPoolExecutor() as pool:
         pool.submit(board.work, "claims/*", down, max_attempts=3, retry_after=0, ride_out=1800, stop=stop)
         try:
-            eventually(lambda: "ride_out=0" in caplog.text)
+            eventually(lambda: re.search(r"holds back claims.*ends in \d{4} s, at .*ride_out=0", caplog.text))
         finally:
             stop.set()
 

@@ -1,16 +1,10 @@
 // Checks a worker's retryForMs, and says what waits and until when. The board runs the retries.
-import type { Session } from "./session.js";
+import { PARTING, type Session } from "./session.js";
 import type { Answer, WorkOptions } from "./types.js";
 
 const DAY_MS = 86_400_000;
-const CHECK = "check this machine and the services that its jobs call";
 
-/** What to do about each reason for which the board holds a worker back. */
-export const ADVICE: Record<string, string> = {
-  backing_off: CHECK,
-  riding_out: `${CHECK}; to end the wait, start a worker with rideOutMs: 0`,
-  slot_paused: `${CHECK}; to end the wait, restart the worker`,
-};
+const after = (ms: number) => `in ${ms / 1000} s, at ${new Date(Date.now() + ms).toTimeString().slice(0, 8)}`;
 
 export const pauseAfter = (attempt: number) => Math.min(500 * 2 ** attempt, 300_000);
 
@@ -36,11 +30,19 @@ export function warnOfHardLimits(session: Session, retryForMs: number, namespace
 
 /** Says what follows a failure, from the board's answer to it. */
 export function outlook(session: Session, { key, retry_after_ms: pauseMs = 0 }: Answer, boardRetries: boolean): string {
-  const when = `in ${pauseMs / 1000} s, at ${new Date(Date.now() + pauseMs).toTimeString().slice(0, 8)}`;
+  const when = after(pauseMs);
   // Without retryForMs, the answer does not say whether the namespace's limit has parked the item.
   if (!boardRetries) return `if attempts are left, it is tried again ${pauseMs ? when : "at once"}`;
   if (!pauseMs) return "it is parked";
   return `it is tried again ${when}; to end the wait, run ${command(session, `retry ${key} --status delayed`)}`;
+}
+
+export async function warnOfRideOut(session: Session, pattern: string): Promise<void> {
+  const { retry_waits: waits = [] } = await session.send("GET", "workers", { ...PARTING, query: { pattern } });
+  for (const wait of waits.filter((wait: Answer) => wait.rides_out)) {
+    const what = `the ride-out holds back ${wait.pattern} (${wait.items} in all)`;
+    session.warn(`${what}, and ends ${after(Math.ceil(wait.ends_in_ms / 1000) * 1000)}; to end it now, start a worker with rideOutMs: 0`);
+  }
 }
 
 function command({ board }: Session, words: string): string {

@@ -10,7 +10,7 @@ import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
 import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
 import { countQueue } from "./queue.js";
-import { ADVICE, checkRetryFor, warnOfHardLimits } from "./retrying.js";
+import { checkRetryFor, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
 import { type Call, PARTING, randomName, type Session } from "./session.js";
 import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
@@ -200,15 +200,17 @@ export class Worker {
       return { askedAt, grant: await this.session.send("POST", "claims", { ...call, body, waitMs, headers: CLAIM_HEADERS }) };
     } catch (error) {
       if (!hasCode(error, "timeout", "not_ready", "held", "done", "cancelled")) throw error;
-      this.#explainPause(error.details, slot);
+      await this.#explainPause(error.details, slot);
       return { askedAt, grant: error.details };
     }
   }
 
-  #explainPause({ field, message }: Answer, slot: Slot): void {
-    if (!ADVICE[field] || this.#toldOf.has(field)) return;
+  async #explainPause({ field, message }: Answer, slot: Slot): Promise<void> {
+    if (!["backing_off", "riding_out", "slot_paused"].includes(field) || this.#toldOf.has(field)) return;
     this.#toldOf.set(field, slot);
-    this.session.warn(`${field === "slot_paused" ? `slot ${slot.number}: ` : ""}${message}: ${ADVICE[field]}`);
+    if (field === "slot_paused") return this.session.warn(`slot ${slot.number}: ${message}`);
+    this.session.warn(`${message}: check this machine and the services that its jobs call`);
+    if (field === "riding_out") await warnOfRideOut(this.session, this.pattern).catch(() => {}); // The claims report an outage.
   }
 
   /** A broken slot stays paused while the others succeed, which is no news. */

@@ -42,6 +42,16 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.equal((await board.work("claims/*", job, { ...twice, concurrency: 2, retryForMs: 60_000 })).done, 12);
   });
 
+  test("a ride-out says how long it lasts and how to end it", async (t) => {
+    const { board, warnings } = await withItems(3);
+    const stop = new AbortController();
+    t.after(() => stop.abort());
+    const working = board.work("claims/*", down, { ...twice, maxAttempts: 3, retryAfterMs: 0, rideOutMs: 1_800_000, signal: stop.signal });
+    await until(() => /holds back claims.*ends in \d{4} s, at .*rideOutMs: 0/.test(warnings.join()));
+    stop.abort();
+    await working;
+  });
+
   test("retryForMs refuses options that contradict it, and warns of a namespace that cuts it short", async () => {
     const { board, warnings } = await freshBoard(node, "claims/**:max_attempts=3");
     const work = (options: object) => board.work("claims/*", down, { ...twice, retryForMs: 3000, ...options });

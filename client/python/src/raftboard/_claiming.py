@@ -104,7 +104,7 @@ class Claim:
         await asyncio.shield(self._asking)  # `close` needs the answer.
         while self._worth_waiting and (left := deadline - now()) > 0:
             if self.slot and self.answer.get("field") in PASSED_OVER:
-                self.slot.presence.hear(self.answer, self.slot.number)
+                await self.slot.presence.hear(self.answer, self.slot.number)
                 await self.pause()
                 failures = 0
             try:

@@ -13,18 +13,12 @@ from dataclasses import dataclass, replace
 from ._engine import PARTING_TIME, log, now
 from ._errors import Error, is_unknown_to_node
 from ._records import Object, given
+from ._retrying import warn_of_ride_out
 from ._session import Request, Session, get, post
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5
 MAX_RETIRED = 64  # Older loops end by themselves.
-
-_CHECK = "check this machine and the services that its jobs call"
-ADVICE = {
-    "backing_off": _CHECK,
-    "riding_out": f"{_CHECK}; to end the wait, start a worker with ride_out=0",
-    "slot_paused": f"{_CHECK}; to end the wait, restart the worker",
-}
 
 
 class Presence:
@@ -84,12 +78,17 @@ class Presence:
             self._standing = self._standing or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))
 
-    def hear(self, answer: Object, slot: int) -> None:
+    async def hear(self, answer: Object, slot: int) -> None:
         why = answer.get("field", "")
-        if why in ADVICE and why not in self._told_of:
-            self._told_of[why] = slot
-            who = f"slot {slot}: " if why == "slot_paused" else ""
-            log.warning("%s%s: %s", who, answer["message"], ADVICE[why])
+        if why not in ("backing_off", "riding_out", "slot_paused") or why in self._told_of:
+            return
+        self._told_of[why] = slot
+        if why == "slot_paused":
+            return log.warning("slot %d: %s", slot, answer["message"])
+        log.warning("%s: check this machine and the services that its jobs call", answer["message"])
+        if why == "riding_out":
+            with suppress(Error):  # The claims report an outage.
+                warn_of_ride_out(await self._session.send(get("workers", pattern=self._process["pattern"])))
 
     def note_success(self, slot: int | None) -> None:
         """A broken slot stays paused while the others succeed, which is no news."""

@@ -53,12 +53,27 @@ def outlook(hold: Hold, batch_of: str = "") -> str:
     if hold.asked_to_park or (hold.board_retries and not hold.pause):
         return "; they are parked" if batch_of else "; it is parked"
     retry = "each is tried again alone" if batch_of else "it is tried again"
-    when = f"in {hold.pause:g} s, at {time.strftime('%H:%M:%S', time.localtime(time.time() + hold.pause))}"
+    when = _after(hold.pause)
     if not hold.board_retries:  # The board's answer then does not say whether the namespace's limit has parked it.
         return f"; if attempts are left, {retry} {when if hold.pause else 'at once'}"
     items = f"'{batch_of}'" if batch_of else hold.name
     command = _command(f"retry {items} --status delayed", hold.session.config.board)
     return f"; {retry} {when}; to end the wait, run {command}"
+
+
+def warn_of_ride_out(workers: Object) -> None:
+    for wait in workers.get("retry_waits", ()):
+        if wait["rides_out"]:
+            log.warning(
+                "the ride-out holds back %s (%d in all), and ends %s; to end it now, start a worker with ride_out=0",
+                wait["pattern"],
+                wait["items"],
+                _after(round(wait["ends_in_ms"] / 1000)),
+            )
+
+
+def _after(seconds: float) -> str:
+    return f"in {seconds:g} s, at {time.strftime('%H:%M:%S', time.localtime(time.time() + seconds))}"
 
 
 def _command(words: str, board: str) -> str:

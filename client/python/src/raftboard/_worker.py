@@ -367,7 +367,7 @@ class BaseWorker(ABC, Generic[C]):
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
         if claim.slot and claim.rests_slot:  # It pauses without the turn, which a healthier slot needs.
-            self._presence.hear(claim.answer, claim.slot.number)
+            await self._presence.hear(claim.answer, claim.slot.number)
             await first(claim.pause(), self._until_stopped())
 
     async def _until_stopped(self) -> None:
