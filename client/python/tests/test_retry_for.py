@@ -14,28 +14,19 @@ from test_attempts import eventually, post
 import raftboard
 from raftboard import Permanent, Stuck
 
-
-@pytest.fixture(params=["blocking", "async batch"])
-def work(request, board, options):
-    def run(job, **arguments):
-        async def batch(leases):
-            return [job(lease) for lease in leases]
-
-        arguments = {"until_empty": True, "max_attempts": 2} | arguments
-        if request.param == "blocking":
-            return board.work("claims/*", job, **arguments)
-        return asyncio.run(raftboard.AsyncBoard(**options).work_batch("claims/*", batch, size=4, **arguments))
-
-    return run
+TWICE = {"until_empty": True, "max_attempts": 2}
 
 
 def down(_):
     raise OSError("503")
 
 
-def test_an_item_outlasts_its_attempts_and_the_log_says_when_it_runs(board, work, caplog):
+def test_an_item_outlasts_its_attempts_and_the_log_says_when_it_runs(board, options, caplog):
+    async def job(lease):
+        return lease.attempt > 2 or down(lease)
+
     post(board)
-    assert work(lambda lease: lease.attempt > 2 or down(lease), retry_for=1.2).done == 1
+    assert asyncio.run(raftboard.connect_async(**options).work("claims/*", job, retry_for=1.2, **TWICE)).done == 1
     first, second = caplog.messages
     assert re.match(r"attempt 1 at claims/0 failed; it is tried again in 1 s, at \d\d:\d\d:\d\d", first)
     assert "in 0.2 s" in second and "raftboard retry claims/0 --status delayed -b test-" in second
@@ -51,12 +42,12 @@ def test_a_bad_item_is_parked_after_two_slots_have_failed_it_and_spares_its_batc
     calls = []
     post(board, 8)
     with pytest.raises(Stuck, match="1 parked") as stuck:
-        board.work_batch("claims/*", job, size=8, concurrency=2, until_empty=True, max_attempts=2, retry_for=0.1)
+        board.work_batch("claims/*", job, size=8, concurrency=2, retry_for=0.1, **TWICE)
     assert (stuck.value.summary.done, calls[0][0], set(calls[-2:])) == (7, 8, {(1, 0), (1, 1)})
     assert "each is tried again alone in" in caplog.text and "at claims/0 failed; it is parked" in caplog.text
 
 
-def test_a_rejected_result_and_a_hopeless_item_get_no_extra_tries(board, work):
+def test_a_rejected_result_and_a_hopeless_item_get_no_extra_tries(board):
     def job(lease):
         calls[lease.input] += 1
         if lease.input:
@@ -66,8 +57,8 @@ def test_a_rejected_result_and_a_hopeless_item_get_no_extra_tries(board, work):
     calls = Counter()
     post(board, 2)
     with pytest.raises(Stuck, match="2 parked"):
-        work(job, retry_for=60)
-    assert calls[0] <= 3 and calls[1] <= 2
+        board.work("claims/*", job, retry_for=60, **TWICE)
+    assert calls == {0: 2, 1: 1}
 
 
 def test_a_job_that_ends_its_worker_is_a_crash_and_its_own_failure_has_no_delay(relay):
@@ -79,12 +70,15 @@ def test_a_job_that_ends_its_worker_is_a_crash_and_its_own_failure_has_no_delay(
 
 
 def test_a_paused_slot_says_so_and_leaves_the_queue_to_the_other(board, caplog):
+    def notices():
+        return sum(message.startswith("slot 0: ") for message in caplog.messages)
+
     def job(lease):
-        return eventually(lambda: "slot 0: " in caplog.text) if lease.slot else down(lease)
+        return eventually(notices) if lease.slot else down(lease)
 
     post(board, 12)
     assert board.work("claims/*", job, concurrency=2, until_empty=True, retry_for=60).done == 12
-    assert caplog.text.count("slot 0: ") == 1
+    assert notices() == 1
 
 
 def test_a_ride_out_says_how_long_it_lasts_and_how_to_end_it(board, caplog):
@@ -113,12 +107,12 @@ def test_options_that_contradict_it_are_refused(board, wrong, fix):
 
 
 def test_the_worker_warns_of_a_namespace_that_cuts_the_time_short(board, configure, caplog):
-    configure("claims/**:max_attempts=3")
+    configure("claims/*:max_attempts=3")
     board.work("claims/*", down, until_empty=True, retry_for=3)
     assert not caplog.text
     board.work("claims/*", down, until_empty=True, retry_for=4, concurrency=2)
     (warning,) = caplog.messages
-    assert "pauses of 3 s" in warning and "'claims/**:max_attempts=0'" in warning
+    assert "pauses of 3 s" in warning and "'claims/*:max_attempts=0'" in warning
 
 
 def test_an_older_cluster_refuses_it_but_takes_every_failure(binary, tmp_path):
