@@ -45,6 +45,7 @@ type Work struct {
 	Ignored   []string `json:"ignored,omitempty"`    // of finished work, as in Note
 	Deaths    int      `json:"deaths,omitempty"`     // of workers that held it and ran no command
 	Unpushed  bool     `json:"unpushed,omitempty"`   // only its worker's clone has it
+	Refused   bool     `json:"refused,omitempty"`    // by a commit hook that also refuses a commit without it
 	Unusable  int      `json:"unusable,omitempty"`   // for so many attempts in a row
 	LostRaces int      `json:"lost_races,omitempty"` // conflicts with other items
 	TakesTurn bool     `json:"takes_turn,omitempty"` // the attempt first reserves the files of the work

@@ -16,6 +16,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
+	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
@@ -53,6 +54,7 @@ type attempt struct {
 	offered bool // the board has done and cites
 	inDoubt bool // a completion got no answer
 
+	commandFailed   bool
 	commandsMessage bool            // the commit has no subject of ours
 	uncommitted     bool            // the finished work is handed over without a commit that could land
 	secured         bool            // any worker could land the work
@@ -76,6 +78,9 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	task.Env = b.clone.environment(task.Env)
 	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}, passingRefs: map[string]bool{}}
 	err := a.work(ctx)
+	if !a.commandFailed { // more tries are for a provider's outage, and would only pay for the same work again
+		err = failkind.Check(err)
+	}
 	if a.tree == nil {
 		return err
 	}
@@ -188,11 +193,13 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	stop()
 	cancel()
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](ended); ended != nil && !exitedWell {
+		a.commandFailed = true
 		return ended
 	}
 	item, err := a.readOwnItem(ctx)
 	switch offer := item.GetReview().GetOffer(); {
 	case err != nil || offer == nil && ended != nil:
+		a.commandFailed = ended != nil
 		return cmp.Or(ended, err)
 	case offer != nil:
 		a.accept(offer, item.Lease.Owner)

@@ -11,7 +11,6 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/fsm/state"
 	"raftboard/internal/worker/landnote"
 )
@@ -66,7 +65,7 @@ func (a *attempt) blameCheck(ctx context.Context, failed candidate) error {
 		return err
 	}
 	advice := "mend that with a push or an item"
-	if exit, is := errors.AsType[*job.ExitError](bare.error); is && (exit.Status == 126 || exit.Status == 127) { // the shell could not run a program
+	if cannotRun(bare.error) {
 		advice = "correct --check or --setup and start the worker again, or add the missing program"
 	}
 	problem := fmt.Errorf("the check fails on the tip %s of %s too, so %s: %w", short(failed.base), a.Name, advice, err)
@@ -172,11 +171,15 @@ func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
 	again := from != nil && from.FinishedFor != "" && from.Form == landnote.Uncommitted
 	if a.uncommitted = true; again { // it needs no second ref
 		t.InUse, t.Commit, t.Ref = false, from.Commit, from.Ref
+		t.Refused = t.Refused || from.Refused
 	} else if t.Commit != "" { // with its message, it could not leave this clone
 		commit, err := a.clone.commitTree(ctx, t.Commit+"^{tree}", savedSubject+a.id.Key, append([]string{t.Commit + "^"}, t.Merged...)...)
 		if a.warn(ctx, err); err == nil {
 			t.Commit, t.Ref = commit, a.ownRef()
 		}
+	}
+	if is[brokenHook](problem) {
+		return a.waitForHook(ctx, problem)
 	}
 	if !is[messageRefused](problem) {
 		return a.handOver(ctx, problem)

@@ -38,12 +38,11 @@ func (a *attempt) commit(ctx context.Context) error {
 	if err != nil || len(d.work)+len(t.Merged) == 0 {
 		return err
 	}
-	if err = a.persist(ctx, func(ctx context.Context) error { return a.commitDraft(ctx, d) }); err == nil {
-		a.warn(ctx, t.writeRecord()) // without it, a sweep saves the files
-	} else if !is[uncommitted](err) {
-		err = mendable{err}
+	if err = a.persist(ctx, func(ctx context.Context) error { return a.commitDraft(ctx, d) }); err != nil {
+		return a.blameCommit(ctx, d, err)
 	}
-	return err
+	a.warn(ctx, t.writeRecord()) // without it, a sweep saves the files
+	return nil
 }
 
 // collect stages the work, and refuses it if a part of it would be missing from the branch.
@@ -75,7 +74,7 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 	marked, err := t.markedFiles(ctx, d.base, d.work)
 	if a.commandsMessage = len(d.messages) > 0; !a.commandsMessage && a.note.From != nil {
 		if text := q.messageOf(a.note.From.Commit); generationLine.MatchString(text) {
-			d.messages = []string{text}
+			d.messages = []string{withoutRefusedSubject(text)}
 		}
 	}
 	if err = cmp.Or(err, q.err); err != nil || len(marked) > 0 {
@@ -88,9 +87,10 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 		own := fillTemplate(a.CommitMessage, a.id.Key, a.Mask(titleOf(a.Input)))
 		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
 		if a.commandsMessage = false; is[messageRefused](err) {
-			if alone, untried := a.refusesMessageAlone(ctx, d.base); untried != nil {
+			if alone, untried := a.tryMessageHooks(ctx, d.base); untried != nil {
+				t.Refused = true
 				return untried
-			} else if alone {
+			} else if alone != nil && !cannotRun(alone) {
 				t.Refused = false
 				return uncommitted{err}
 			}

@@ -117,11 +117,20 @@ func (a *attempt) adoptOffer(ctx context.Context, work *landnote.Work, offer *bo
 
 // commitEarlier is takeOver for work that still has to pass the commit hooks.
 func (a *attempt) commitEarlier(ctx context.Context, offer *boardpb.Offer) (err error) {
-	if a.tree.Start, err = a.clone.commitOf(ctx, a.note.From.Commit+"^"); err == nil { // there it has no conflict
-		_, err = a.prepare(ctx)
+	// On its old base the work has no conflict. But only the tip can have the fix for a hook that refuses everything.
+	onTip := a.note.From.Refused
+	if !onTip {
+		a.tree.Start, err = a.clone.commitOf(ctx, a.note.From.Commit+"^")
+	}
+	var conflicts []string
+	if err == nil {
+		conflicts, err = a.prepare(ctx)
 	}
 	if err != nil {
 		return a.putOff(ctx, err)
+	}
+	if onTip && len(conflicts) > 0 {
+		return a.redoAfterConflict(ctx, conflicts)
 	}
 	if err = a.adoptOffer(ctx, a.note.From, offer); err != nil {
 		return err

@@ -86,7 +86,7 @@ func (a *attempt) offerFinished(ctx context.Context) error {
 		next.Postponed, next.Deaths = from.Postponed, from.Deaths
 	}
 	if a.uncommitted {
-		next.Form = landnote.Uncommitted
+		next.Form, next.Refused = landnote.Uncommitted, a.tree.Refused
 	} else if len(a.tree.Merged) > 0 {
 		next.Form = landnote.Merge
 	}

@@ -44,24 +44,28 @@ func (b *Branch) tryHook(ctx context.Context, commit string, env []string, name,
 	err = b.inScratchTree(ctx, commit, env, func(a *attempt) error {
 		err := a.prepareForHook(ctx, commit)
 		if err == nil {
-			a.Env = append(a.Env, "RAFTBOARD_HOOK="+filepath.Join(b.clone.hooks, name), "RAFTBOARD_HOOK_FILE="+argument)
-			refusal = a.shell(ctx, name+" hook", `cd "$(git rev-parse --show-toplevel)" && "$RAFTBOARD_HOOK" ${RAFTBOARD_HOOK_FILE:+"$RAFTBOARD_HOOK_FILE"}`)
+			refusal = a.runHook(ctx, name, argument)
 		}
 		return err
 	})
 	return refusal, err
 }
 
-// refusesMessageAlone tells whether the hooks refuse the last message without the work too. They may look at both.
-func (a *attempt) refusesMessageAlone(ctx context.Context, base string) (bool, error) {
+func (a *attempt) runHook(ctx context.Context, name, argument string) error {
+	a.Env = append(a.Env, "RAFTBOARD_HOOK="+filepath.Join(a.clone.hooks, name), "RAFTBOARD_HOOK_FILE="+argument)
+	return a.shell(ctx, name+" hook", `cd "$(git rev-parse --show-toplevel)" && "$RAFTBOARD_HOOK" ${RAFTBOARD_HOOK_FILE:+"$RAFTBOARD_HOOK_FILE"}`)
+}
+
+// tryMessageHooks returns how the hooks refuse the last message without the work. They may look at both.
+func (a *attempt) tryMessageHooks(ctx context.Context, base string) (refusal, err error) {
 	for _, name := range []string{"commit-msg", "prepare-commit-msg"} {
 		if a.clone.hasHook(name) {
 			if refusal, err := a.tryHook(ctx, base, a.Env, name, a.tree.own(messageFile)); refusal != nil || err != nil {
-				return true, err
+				return refusal, err
 			}
 		}
 	}
-	return false, nil
+	return nil, nil
 }
 
 // findMissingTools says what the repository relies on and this clone lacks. Git would go on without a word.
@@ -94,7 +98,7 @@ func (b *Branch) pushCommit(ctx context.Context, commit string, args ...string) 
 	return rejected, err
 }
 
-// checkCommitHook refuses a pre-commit hook that lacks a program, and so would park every item. Any other failure may
+// checkCommitHook refuses a pre-commit hook that lacks a program, and so would hold up every item. Any other failure may
 // come from having nothing to commit.
 func (b *Branch) checkCommitHook(ctx context.Context, commit string) error {
 	if !b.clone.hasHook("pre-commit") {

@@ -68,7 +68,7 @@ func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
 	if t.Refused {
 		subject = refusedSubject
 	}
-	commit, err := t.commitIndex(ctx, base, subject+t.Attempt.Key+"\n")
+	commit, err := t.commitIndex(ctx, base, strings.TrimSpace(subject+t.Attempt.Key+"\n\n"+t.message)+"\n")
 	if err != nil && t.clone.signs { // this commit never lands, so a locked key must not keep it from being saved
 		t.clone = new(*t.clone)
 		t.clone.signs = false

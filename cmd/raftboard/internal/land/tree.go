@@ -40,6 +40,7 @@ type tree struct {
 	submodules    string    // their changes before the command ran
 	earlierMerge  earlierMerge
 	ignoredBefore []string // all files that Git ignored then
+	message       string   // of the command's own commits, which is saved with refused work
 	isSetUp       bool
 	shared        string // the commit that Ref has on the remote
 }
