@@ -178,6 +178,9 @@ func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error
 	if namesFailureKind(cmd) {
 		return b.submitFailureKinds(ctx, cmd)
 	}
+	if cmd.GetLoopOpen().GetProcess().GetPolicy().GetFinishesWork() {
+		return b.submitFinishingLoop(ctx, cmd)
+	}
 	if pausesOrExplains(cmd) {
 		return b.submitReleases(ctx, cmd)
 	}

@@ -20,21 +20,22 @@ import (
 // Its writes go to the server even when it is lost. They are fenced there: the server's
 // refusal is the truth, and tells who holds the key now.
 type Lease struct {
-	loop      *Loop
-	id        leaseID
-	claimed   *boardpb.Result // the answer that granted it
-	value     []byte
-	previous  []*boardpb.Previous
-	attempts  uint32
-	duration  atomic.Int64 // a time.Duration, which only shorten changes
-	grantSeq  uint64       // 0: granted under a key, so acknowledged by nature
-	version   uint64
-	work      context.Context // that the claim was made with
-	watch     *workWatch      // nil if work cannot end
-	inDoubt   atomic.Bool     // it may have ended without the board saying so
-	lastTry   atomic.Bool     // it has reached the attempt limit of the worker that claimed it
-	grantedAt time.Time
-	timeLimit time.Duration // that the claim asked for
+	loop        *Loop
+	id          leaseID
+	claimed     *boardpb.Result // the answer that granted it
+	value       []byte
+	previous    []*boardpb.Previous
+	attempts    uint32
+	duration    atomic.Int64 // a time.Duration, which only shorten changes
+	grantSeq    uint64       // 0: granted under a key, so acknowledged by nature
+	version     uint64
+	work        context.Context // that the claim was made with
+	watch       *workWatch      // nil if work cannot end
+	inDoubt     atomic.Bool     // it may have ended without the board saying so
+	keepsOutput atomic.Bool     // this machine has output of the job that could not be stored
+	lastTry     atomic.Bool     // it has reached the attempt limit of the worker that claimed it
+	grantedAt   time.Time
+	timeLimit   time.Duration // that the claim asked for
 
 	elsewhere atomic.Pointer[Attempt] // set once another process, or the end of a drain, is known to have ended it
 	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it

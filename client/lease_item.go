@@ -70,7 +70,7 @@ func (l *Lease) Park(ctx context.Context, reason string) (*boardpb.Result, error
 // GiveBack releases the item without using up an attempt. Below feature level 2 every grant counts,
 // and GiveBack is Release.
 func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
-	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true}
+	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, KeepsOutput: l.keepsOutput.Load()}
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if errors.Is(err, ErrNotActive) {
 		return l.Release(ctx)

@@ -43,7 +43,20 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 // UploadKept stores what [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work,
 // and if found is true, return done and err in place of doing it. It finds nothing if the item's input, note or
 // prerequisites have changed since, or if the cluster still cannot take such files.
+// If it finds nothing under [Lease.FinishOnly], found is true too, and err postpones the item.
 func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
+	done, found, err = l.uploadKept(ctx, opts)
+	if !found && l.FinishOnly() {
+		return done, true, RetryAfter(0, kept.ErrNeedsJob)
+	}
+	return done, found, err
+}
+
+// FinishOnly tells that the item was granted past a budget so that its finished work is stored, and that its job must
+// not run. Only a worker with WorkOptions.FinishesKept gets such a lease.
+func (l *Lease) FinishOnly() bool { return l.claimed.GetFinishOnly() }
+
+func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
 	if len(l.previous) == 0 || l.version == 0 { // under a key that serves as a lock, each holder does something else
 		return done, false, nil
 	}
@@ -80,6 +93,7 @@ func (l *Lease) keptAt(opts KeepOptions) kept.Place {
 func (l *Lease) sayWhere(place kept.Place, cause error) error {
 	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Files())
 	_ = l.Progress(where, nil) // the error says it too
+	l.keepsOutput.Store(true)
 	return &kept.Error{Cause: cause, Where: where}
 }
 

@@ -30,6 +30,7 @@ func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason stri
 	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, RetryAfterMs: wholeMillis(later.delay),
 		PauseWorkerMs: wholeMillis(later.pause), Reason: reason}
 	_, op.KeepsOutput = errors.AsType[*kept.Error](later.cause)
+	op.NeedsJob = errors.Is(later.cause, kept.ErrNeedsJob)
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if refused, ok := errors.AsType[*Error](err); ok {
 		nameInactive(refused.Result, "postponing an item")

@@ -63,6 +63,9 @@ type WorkOptions struct {
 	// Then Work warns and stops them as Abort does. If a function has not returned 3 s later, its item goes back
 	// all the same, but Work still waits for it.
 	DrainTimeout time.Duration
+	// FinishesKept promises that the function begins with [Lease.UploadKept]. An item whose output this machine has kept
+	// then does not wait for a spent budget; see [Lease.FinishOnly]. It does nothing below feature level 6.
+	FinishesKept bool
 	// RetryFor tries a failed item again after pauses that double from 1 s to 5 minutes. The item is parked once it has used
 	// MaxAttempts (3 if that is 0) and its pauses add up to this time, so a shorter outage parks nothing. Return a Permanent
 	// error for an item that is bad. Panics, lost leases and refused results get no extra tries, and a namespace's max_attempts

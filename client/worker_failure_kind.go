@@ -38,10 +38,12 @@ func failuresIn(cmd *boardpb.Command) (failures []*boardpb.Fail) {
 }
 
 func namesFailureKind(cmd *boardpb.Command) bool {
-	return slices.ContainsFunc(failuresIn(cmd), func(op *boardpb.Fail) bool { return op.Kind != boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED })
+	return slices.ContainsFunc(failuresIn(cmd), func(op *boardpb.Fail) bool {
+		return op.Kind != boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED || op.KeepsOutput
+	})
 }
 
-// submitFailureKinds sends such a command, and leaves the kinds out if the cluster is below feature level 6. No rule reads
+// submitFailureKinds sends such a command, and leaves the kinds and keeps_output out if the cluster is below feature level 6. No rule reads
 // them there, and a refusal would leave the item held.
 func (b *Board) submitFailureKinds(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	ans, err := b.resubmit(ctx, cmd)
@@ -50,7 +52,7 @@ func (b *Board) submitFailureKinds(ctx context.Context, cmd *boardpb.Command) (a
 	}
 	plain := proto.CloneOf(cmd)
 	for _, op := range failuresIn(plain) {
-		op.Kind = boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED
+		op.Kind, op.KeepsOutput = boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED, false
 	}
 	return b.submit(ctx, plain)
 }

@@ -63,10 +63,22 @@ func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *b
 	return b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 }
 
+// submitFinishingLoop leaves finishes_work out if the cluster is below feature level 6, where no item passes a budget.
+func (b *Board) submitFinishingLoop(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+	ans, err := b.resubmit(ctx, cmd)
+	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
+		return ans, err
+	}
+	plain := proto.CloneOf(cmd)
+	plain.GetLoopOpen().Process.Policy.FinishesWork = false
+	return b.resubmit(ctx, plain)
+}
+
 func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
 	p.WorkerId, p.Pattern, p.BacksOffAlone = randomHex(8), opts.Pattern, opts.BackOffAlone
 	p.Policy = &boardpb.WorkerPolicy{Slots: uint32(min(opts.Concurrency, 1<<16)), UntilEmpty: opts.UntilEmpty, RetryForMs: wholeMillis(opts.RetryFor)}
+	p.Policy.FinishesWork = opts.FinishesKept
 	if opts.RideOut != 0 {
 		p.Policy.RideOutMs = new(wholeMillis(max(opts.RideOut, 0)))
 	}

@@ -154,6 +154,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 		x.Counters().Parks++
 	}
 	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
+	next.FinishedOn, next.FinishOnly = finishedOn(x, l, cause), false
 	next.FreeTMs, next.LetGo, next.MaxAttempts, next.TimeLimitMs = 0, false, 0, 0
 	addAttempt(x, l, next, cause, reason)
 	next.PartialRefs, next.PartialOmitted = nil, 0

@@ -19,7 +19,7 @@ var (
 		}})
 	releaseOp = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release,
 		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 || state.IsPathLock(o.GetKey()) },
-		usesLevel5: releaseUsesLevel5,
+		usesLevel5: releaseUsesLevel5, usesLevel6: (*boardpb.Release).GetNeedsJob,
 		check: func(o *boardpb.Release) *boardpb.Result {
 			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs), checkPause(o.PauseWorkerMs), checkText("reason", o.Reason, state.MaxText))
 		},
@@ -245,7 +245,7 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	next.DurationMs, next.ExpiresTMs = ms, x.T()+ms
 	next.GrantSeq = x.Command().Seq
 	next.LetGo, next.FreeTMs, next.EndedBy, next.Reason, next.ResultRef = false, 0, boardpb.EndedBy_ENDED_BY_UNSPECIFIED, "", ""
-	next.EndedTMs, next.EndedWallMs = 0, 0
+	next.EndedTMs, next.EndedWallMs, next.FinishOnly = 0, 0, false
 	// Whoever waited may have died meanwhile. Keepalives do not cover the grant until it claims the key again.
 	if confirm := max(x.Command().GetClaim().GetConfirmMs(), x.Command().GetClaimNext().GetConfirmMs()); confirm > 0 && confirm < ms {
 		next.ExpiresTMs, next.LetGo = x.T()+confirm, true

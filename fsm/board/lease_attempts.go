@@ -53,6 +53,7 @@ func limitsAttempt(o interface {
 
 // describeAttempt adds to a grant why its item came back, and how long the attempt may take.
 func describeAttempt(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
+	r.FinishOnly = l.GetFinishOnly()
 	if r.Retried = l.GetRetried(); l.GetTimeLimitMs() > 0 {
 		r.TimeLimitInMs = max(1, state.TimeLimitEnd(l)-x.T())
 	}

@@ -21,8 +21,11 @@ var (
 	loopOpenOp = newOp(operation[*boardpb.LoopOpen]{role: writers, flags: recallsAll, check: checkOpen, reach: noKeys[*boardpb.LoopOpen], apply: LoopOpen,
 		usesLevel4: func(o *boardpb.LoopOpen) bool { return o.GetProcess() != nil },
 		usesLevel5: func(o *boardpb.LoopOpen) bool { return o.GetProcess().GetPolicy() != nil },
-		usesLevel6: func(o *boardpb.LoopOpen) bool { return o.GetProcess().GetPolicy().GetRetryForMs() != 0 },
-		loops:      func(o *boardpb.LoopOpen) []string { return []string{o.ParentLoop} },
+		usesLevel6: func(o *boardpb.LoopOpen) bool {
+			policy := o.GetProcess().GetPolicy()
+			return policy.GetRetryForMs() != 0 || policy.GetFinishesWork()
+		},
+		loops: func(o *boardpb.LoopOpen) []string { return []string{o.ParentLoop} },
 		recall: func(x *state.Txn, _ *boardpb.Kept, r *boardpb.Result) {
 			r.Loop, r.TtlMs, r.Key = r.Key, x.Loop(r.Key).GetTtlMs(), ""
 		}})

@@ -25,6 +25,9 @@ func nextNow(x *state.Txn, o *boardpb.ClaimNext) *boardpb.Result {
 	if !x.AtLevel(state.Level2) {
 		return scanNext(x, o, p, spaces)
 	}
+	if key := x.FirstPastBudget(p, claimant(x)); key != "" {
+		return grantToFinish(x, o, key)
+	}
 	if key := x.FirstClaimable(p, spaces, claimant(x), o.After); key != "" {
 		return grantOrPassOver(x, o, key, p, spaces)
 	}

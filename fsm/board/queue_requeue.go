@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/leaseinfo"
 )
 
@@ -94,6 +95,7 @@ func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds
 		next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
 		ev.Kind, ev.Holder = boardpb.Kind_KIND_REOPEN, l.Owner
 	default:
+		attempts.RestartWaitForKeeper(x, l, note)
 		next.State, next.Cancelled, next.EndedBy, next.Reason, next.Attempts = free, false, boardpb.EndedBy_ENDED_BY_REOPENED, "", 0
 	}
 	if x.AtLevel(state.Level3) {

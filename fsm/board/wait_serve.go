@@ -73,7 +73,7 @@ func (s *server) serve(key string) (finished bool) {
 			w = s.patterns.First(key, leaseinfo.Audience(l))
 		}
 		if !x.Claimable(l, leaseinfo.Audience(l)) {
-			w = nil
+			w = waitToFinish(x, l)
 		}
 		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.
 		for len(named) > 0 && (keepsOut(l, named[0]) || x.Wait(named[0].Number) == nil) {
@@ -106,6 +106,8 @@ func attempt(x *state.Txn, w *boardpb.Wait, key string) (ok bool) {
 	x.As(c, func() {
 		switch {
 		case r != nil:
+		case w.Next != nil && passesBudget(x, w, x.Lease(key)):
+			r = grantToFinish(x, w.Next, key)
 		case w.Next != nil:
 			r = grantOrPassOver(x, w.Next, key, state.Pattern{}, nil)
 		case len(w.Claim.Keys) > 1 && x.AtLevel(state.Level3):

@@ -40,6 +40,9 @@ func grantNext(x *state.Txn, o *boardpb.Complete, p state.Pattern, unserved bool
 	if r != nil {
 		return r
 	}
+	if key := x.FirstPastBudget(p, claimant(x)); key != "" && !unserved {
+		return grantToFinish(x, o.Next, key)
+	}
 	first := ""
 	x.AsIfFull(wantedRules(x), func() { // the room that the completion has made goes to a waiting claim
 		first = x.FirstClaimableWithStaged(p, spaces, claimant(x)) // the completion may have unblocked it

@@ -76,6 +76,7 @@ func noteEnding(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boa
 	e := attempts.Ending{Cause: cause}
 	switch cause {
 	case boardpb.EndedBy_ENDED_BY_FAILED: // a job that parks its item early blames the item
+		e.KeepsOutput = x.Command().GetFail().GetKeepsOutput()
 		e.Failed = to != parked || exhausted(x, l, cause)
 		e.RetryAfterMs = x.Command().GetFail().GetRetryAfterMs()
 	case boardpb.EndedBy_ENDED_BY_RELEASED:

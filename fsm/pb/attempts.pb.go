@@ -186,6 +186,7 @@ type WorkerPolicy struct {
 	// its pauses add up to this time; at most a day, and not with ride_out_ms. The worker must not park an item for its number
 	// of attempts. A claim may then answer with the field slot_paused (feature level 6).
 	RetryForMs    int64 `protobuf:"varint,5,opt,name=retry_for_ms,json=retryForMs,proto3" json:"retry_for_ms,omitempty"`
+	FinishesWork  bool  `protobuf:"varint,6,opt,name=finishes_work,json=finishesWork,proto3" json:"finishes_work,omitempty"` // it obeys Result.finish_only, so its claim_next may get such grants (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -253,6 +254,13 @@ func (x *WorkerPolicy) GetRetryForMs() int64 {
 		return x.RetryForMs
 	}
 	return 0
+}
+
+func (x *WorkerPolicy) GetFinishesWork() bool {
+	if x != nil {
+		return x.FinishesWork
+	}
+	return false
 }
 
 // Retries is what an item remembers of its failures until it is done or somebody retries it (feature level 6).
@@ -1643,7 +1651,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\apattern\x18\x05 \x01(\tR\apattern\x12&\n" +
 	"\x0fbacks_off_alone\x18\x06 \x01(\bR\rbacksOffAlone\x128\n" +
 	"\x06policy\x18\a \x01(\v2 .raftboard.board.v1.WorkerPolicyR\x06policyB\a\n" +
-	"\x05_slot\"\xb8\x01\n" +
+	"\x05_slot\"\xdd\x01\n" +
 	"\fWorkerPolicy\x12\x14\n" +
 	"\x05slots\x18\x01 \x01(\rR\x05slots\x12#\n" +
 	"\vride_out_ms\x18\x02 \x01(\x03H\x00R\trideOutMs\x88\x01\x01\x12\x1f\n" +
@@ -1651,7 +1659,8 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"untilEmpty\x12\x1a\n" +
 	"\bdraining\x18\x04 \x01(\bR\bdraining\x12 \n" +
 	"\fretry_for_ms\x18\x05 \x01(\x03R\n" +
-	"retryForMsB\x0e\n" +
+	"retryForMs\x12#\n" +
+	"\rfinishes_work\x18\x06 \x01(\bR\ffinishesWorkB\x0e\n" +
 	"\f_ride_out_ms\"\xfa\x01\n" +
 	"\aRetries\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12\x1a\n" +

@@ -6139,6 +6139,7 @@ type Release struct {
 	// worker, the item is delayed instead (feature level 5).
 	PauseWorkerMs int64 `protobuf:"varint,7,opt,name=pause_worker_ms,json=pauseWorkerMs,proto3" json:"pause_worker_ms,omitempty"`
 	KeepsOutput   bool  `protobuf:"varint,8,opt,name=keeps_output,json=keepsOutput,proto3" json:"keeps_output,omitempty"` // with a delay: the holder's host has the job's output, so its workers go first (feature level 5)
+	NeedsJob      bool  `protobuf:"varint,9,opt,name=needs_job,json=needsJob,proto3" json:"needs_job,omitempty"`          // after a grant with finish_only: the work is of no use, so the item waits for its budget (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6225,6 +6226,13 @@ func (x *Release) GetPauseWorkerMs() int64 {
 func (x *Release) GetKeepsOutput() bool {
 	if x != nil {
 		return x.KeepsOutput
+	}
+	return false
+}
+
+func (x *Release) GetNeedsJob() bool {
+	if x != nil {
+		return x.NeedsJob
 	}
 	return false
 }
@@ -6331,6 +6339,7 @@ type Fail struct {
 	RetryAfterMs  int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	Park          bool                   `protobuf:"varint,5,opt,name=park,proto3" json:"park,omitempty"`                                     // park the item, however many attempts it has left (feature level 2)
 	Kind          FailureKind            `protobuf:"varint,6,opt,name=kind,proto3,enum=raftboard.board.v1.FailureKind" json:"kind,omitempty"` // feature level 6
+	KeepsOutput   bool                   `protobuf:"varint,7,opt,name=keeps_output,json=keepsOutput,proto3" json:"keeps_output,omitempty"`    // as in Release; for a parked item it counts from the retry (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6405,6 +6414,13 @@ func (x *Fail) GetKind() FailureKind {
 		return x.Kind
 	}
 	return FailureKind_FAILURE_KIND_UNSPECIFIED
+}
+
+func (x *Fail) GetKeepsOutput() bool {
+	if x != nil {
+		return x.KeepsOutput
+	}
+	return false
 }
 
 // Finishes and claims several items in one log entry (feature level 3). The steps run in order, each as if it
@@ -11748,6 +11764,8 @@ type Lease struct {
 	StoredAfterRepeat bool     `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
 	Retries           *Retries `protobuf:"bytes,55,opt,name=retries,proto3" json:"retries,omitempty"`
 	Rounds            *Rounds  `protobuf:"bytes,56,opt,name=rounds,proto3" json:"rounds,omitempty"`
+	FinishedOn        string   `protobuf:"bytes,60,opt,name=finished_on,json=finishedOn,proto3" json:"finished_on,omitempty"`  // the host that keeps finished work of it, which only has to be stored or landed; "*": any host can land it
+	FinishOnly        bool     `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"` // as in Result, of the current grant
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12172,6 +12190,20 @@ func (x *Lease) GetRounds() *Rounds {
 		return x.Rounds
 	}
 	return nil
+}
+
+func (x *Lease) GetFinishedOn() string {
+	if x != nil {
+		return x.FinishedOn
+	}
+	return ""
+}
+
+func (x *Lease) GetFinishOnly() bool {
+	if x != nil {
+		return x.FinishOnly
+	}
+	return false
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -14919,11 +14951,13 @@ type Result struct {
 	Attachments    []*Attachment          `protobuf:"bytes,103,rep,name=attachments,proto3" json:"attachments,omitempty"`                              // upload_end
 	// Following citations can take too long for a log entry. So the state machine only sets needs_marks, and the node
 	// that answers the caller replaces it with the other two (feature level 5).
-	NeedsMarks    bool        `protobuf:"varint,120,opt,name=needs_marks,json=needsMarks,proto3" json:"needs_marks,omitempty"`
-	Mark          *Mark       `protobuf:"bytes,121,opt,name=mark,proto3" json:"mark,omitempty"`                                // of the value in a conflict
-	InputNotes    *InputNotes `protobuf:"bytes,122,opt,name=input_notes,json=inputNotes,proto3" json:"input_notes,omitempty"`  // claim
-	ForgetLane    bool        `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"` // the board remembers many keys: send ForgetLanes when this lane is no longer used
-	File          *FileAnswer `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
+	NeedsMarks bool        `protobuf:"varint,120,opt,name=needs_marks,json=needsMarks,proto3" json:"needs_marks,omitempty"`
+	Mark       *Mark       `protobuf:"bytes,121,opt,name=mark,proto3" json:"mark,omitempty"`                                // of the value in a conflict
+	InputNotes *InputNotes `protobuf:"bytes,122,opt,name=input_notes,json=inputNotes,proto3" json:"input_notes,omitempty"`  // claim
+	ForgetLane bool        `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"` // the board remembers many keys: send ForgetLanes when this lane is no longer used
+	File       *FileAnswer `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
+	// The item was granted past a budget, so that its finished work is stored or landed. Its job must not run (feature level 6).
+	FinishOnly    bool `protobuf:"varint,160,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15474,6 +15508,13 @@ func (x *Result) GetFile() *FileAnswer {
 		return x.File
 	}
 	return nil
+}
+
+func (x *Result) GetFinishOnly() bool {
+	if x != nil {
+		return x.FinishOnly
+	}
+	return false
 }
 
 // Tally counts what an Enqueue, a Purge or a steering command did.
@@ -18161,7 +18202,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12 \n" +
 	"\textend_ms\x18\x03 \x01(\x03H\x00R\bextendMs\x88\x01\x01B\f\n" +
 	"\n" +
-	"_extend_ms\"\x8a\x02\n" +
+	"_extend_ms\"\xa7\x02\n" +
 	"\aRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18172,7 +18213,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x12ignore_claim_limit\x18\x05 \x01(\bR\x10ignoreClaimLimit\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12&\n" +
 	"\x0fpause_worker_ms\x18\a \x01(\x03R\rpauseWorkerMs\x12!\n" +
-	"\fkeeps_output\x18\b \x01(\bR\vkeepsOutput\"\x90\x02\n" +
+	"\fkeeps_output\x18\b \x01(\bR\vkeepsOutput\x12\x1b\n" +
+	"\tneeds_job\x18\t \x01(\bR\bneedsJob\"\x90\x02\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18184,7 +18226,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05cites\x18\x05 \x03(\tR\x05cites\x121\n" +
 	"\x04next\x18\x06 \x01(\v2\x1d.raftboard.board.v1.ClaimNextR\x04next\x12@\n" +
 	"\vattachments\x18\a \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\t\n" +
-	"\a_result\"\xbf\x01\n" +
+	"\a_result\"\xe2\x01\n" +
 	"\x04Fail\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18193,7 +18235,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
 	"\x04park\x18\x05 \x01(\bR\x04park\x123\n" +
-	"\x04kind\x18\x06 \x01(\x0e2\x1f.raftboard.board.v1.FailureKindR\x04kind\"?\n" +
+	"\x04kind\x18\x06 \x01(\x0e2\x1f.raftboard.board.v1.FailureKindR\x04kind\x12!\n" +
+	"\fkeeps_output\x18\a \x01(\bR\vkeepsOutput\"?\n" +
 	"\tWorkBatch\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x9f\x02\n" +
 	"\bWorkStep\x12\x12\n" +
@@ -18741,7 +18784,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\x8b\x0f\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xcd\x0f\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -18809,7 +18852,11 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rrepeated_step\x185 \x01(\tR\frepeatedStep\x12.\n" +
 	"\x13stored_after_repeat\x186 \x01(\bR\x11storedAfterRepeat\x125\n" +
 	"\aretries\x187 \x01(\v2\x1b.raftboard.board.v1.RetriesR\aretries\x122\n" +
-	"\x06rounds\x188 \x01(\v2\x1a.raftboard.board.v1.RoundsR\x06roundsB\v\n" +
+	"\x06rounds\x188 \x01(\v2\x1a.raftboard.board.v1.RoundsR\x06rounds\x12\x1f\n" +
+	"\vfinished_on\x18< \x01(\tR\n" +
+	"finishedOn\x12\x1f\n" +
+	"\vfinish_only\x18= \x01(\bR\n" +
+	"finishOnlyB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
@@ -19120,7 +19167,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xd9\x14\n" +
+	" \x01(\x04R\bassigned\"\xfb\x14\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -19209,7 +19256,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"inputNotes\x12 \n" +
 	"\vforget_lane\x18\x8c\x01 \x01(\bR\n" +
 	"forgetLane\x123\n" +
-	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04fileB\x0f\n" +
+	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04file\x12 \n" +
+	"\vfinish_only\x18\xa0\x01 \x01(\bR\n" +
+	"finishOnlyB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
 	"_failed_op\"\x91\x04\n" +

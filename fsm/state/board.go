@@ -69,6 +69,7 @@ type board struct {
 	workers     links // their active loops
 
 	endedLoops    stringSet     // check time, loop: the order in which they give way
+	finished      stringMap     // the ready items with finished work, from the host and key to the key
 	queues        []*readyQueue // by namespace; see queueOf
 	patterns      patternQueues
 	statuses      statusIndex

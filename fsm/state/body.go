@@ -192,6 +192,7 @@ func (e *encoder) fail(o *boardpb.Fail) {
 	e.signedField(4, o.RetryAfterMs)
 	e.flagField(5, o.Park)
 	e.signedField(6, int64(o.Kind))
+	e.flagField(7, o.KeepsOutput)
 }
 
 func (e *encoder) release(o *boardpb.Release) {
@@ -203,6 +204,7 @@ func (e *encoder) release(o *boardpb.Release) {
 	e.textField(6, o.Reason)
 	e.signedField(7, o.PauseWorkerMs)
 	e.flagField(8, o.KeepsOutput)
+	e.flagField(9, o.NeedsJob)
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {

@@ -45,6 +45,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.Lineage = l.Lineage
 	to.RepeatedStep, to.StoredAfterRepeat = l.RepeatedStep, l.StoredAfterRepeat
 	to.Retries = l.Retries
+	to.FinishedOn, to.FinishOnly = l.FinishedOn, l.FinishOnly
 	return to
 }
 

@@ -100,6 +100,7 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	e.writeRounds(v.Rounds)
 	e.writeRepeatedStep(v)
 	e.writeRetries(v.Retries)
+	e.writeFinished(v)
 }
 
 // Fields of nested messages have no number in a Lease, so they borrow those of fields that are written without one.
@@ -182,6 +183,7 @@ func (e *encoder) loop(board string, v *boardpb.Loop) Sum {
 			e.flag(v.UntilEmpty)
 			e.flag(v.Draining)
 			e.added(5, uint64(v.RetryForMs))
+			e.flagField(6, v.FinishesWork)
 		}
 	}
 	return e.sum()

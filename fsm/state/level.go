@@ -195,6 +195,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"QueueSet":      9,
 	"Spending":      10,
 	"Spent":         4,
+	"Release":       9,
 	"StoreSteps":    4,
 	"WorkerPolicy":  5,
 

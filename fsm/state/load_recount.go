@@ -10,6 +10,7 @@ func (b *board) recount() {
 	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space, b.claimedLast = "", nil, nil
 	b.counts, b.uncounted = make([]*boardpb.NamespaceCounts, len(b.schema.spaces)), nil
+	b.finished = stringMap{}
 	b.queues, b.patterns, b.neededBy = make([]*readyQueue, len(b.schema.spaces)), patternQueues{}, links{}
 	b.after, b.followers, b.locks, b.sentBack = afterIndex{}, links{}, links{}, links{}
 	b.onceNeededBy, b.doneFollowers, b.lineage = links{}, links{}, lineageIndex{}

@@ -89,6 +89,7 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 	}
 	b.queueOf(space).follow(in, l, sign)
 	b.patterns.follow(in, l, sign, b)
+	b.followFinished(l, sign)
 	b.countForFollowers(l, sign)
 	for _, w := range b.triggers.stalls {
 		if w.on.Match(l.Key) {

@@ -102,7 +102,7 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 		cost := 0.0
 		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 && reported {
 			cost = totals[i].Value
-		} else if i >= 0 && x.ItemReview(l.Key) != nil { // it has only landed the work of the attempt that reported
+		} else if i >= 0 && (x.ItemReview(l.Key) != nil || old.FinishedOn != "") { // it has only stored or landed the work of the attempt that reported
 			return
 		} else if completed && s.LastEnding != ending { // the first item of a batch may report for all
 			s.Unreported++

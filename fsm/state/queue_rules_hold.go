@@ -25,6 +25,14 @@ type Hold struct {
 
 // Hold is the one place that decides whether a rule allows so many grants, which add so many leases.
 func (r RuleState) Hold(grants, leases int) (h Hold) {
+	h = r.holdWithoutBudgets(grants, leases)
+	for _, s := range r.GetBudgets() {
+		h = h.or(r.budgetHold(s, leases))
+	}
+	return h
+}
+
+func (r RuleState) holdWithoutBudgets(grants, leases int) (h Hold) {
 	switch {
 	case r.GetPaused():
 		return Hold{Why: boardpb.FieldPaused, Rule: r.QueueRule}
@@ -32,9 +40,6 @@ func (r RuleState) Hold(grants, leases int) (h Hold) {
 		h = Hold{Why: boardpb.FieldRunningLimit, Rule: r.QueueRule}
 	case r.GetRate() != nil && int(r.RecentGrants())+grants > int(r.Rate.Count):
 		h = Hold{Why: boardpb.FieldRateLimit, Rule: r.QueueRule, Until: oldestGrantEnd(r.QueueRule)}
-	}
-	for _, s := range r.GetBudgets() {
-		h = h.or(r.budgetHold(s, leases))
 	}
 	return h
 }

@@ -171,6 +171,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	l.Rounds = r.rounds()
 	r.repeatedStep(l)
 	l.Retries = r.retries()
+	r.finished(l)
 }
 
 func (r *reader) replacedInputs(l *boardpb.Lease) {

@@ -140,6 +140,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 			(!l.Cancelled || l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_PARKED), "the steering of %q is not valid", key)
 		s.must(isSoundRetries(l.Retries), "the retries of %q are not valid", key)
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
+		s.must(isSoundFinished(l), "the host with the finished work of %q is not valid", key)
 		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
 		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)
 		generation, rev = l.Generation, l.Rev

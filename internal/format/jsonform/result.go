@@ -55,6 +55,7 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("depth", r.GetDepth())
 	o.AddSet("retried", Retried(r.GetRetried()))
 	o.AddSet("time_limit_in_ms", r.GetTimeLimitInMs())
+	o.AddSet("finish_only", r.GetFinishOnly())
 	o.AddSet("rule", r.GetRule())
 	o.AddSet("open", r.GetOpen())
 	o.AddSet("cancelled", r.GetStatus() == boardpb.ItemStatus_ITEM_STATUS_CANCELLED)

@@ -30,7 +30,8 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 		log := changedLog(x, granted, Listed(l)[0])
 		if log.Ended, log.PausedWorker = true, e.PausesWorker; e.Failed {
 			log.RetryTMs = x.T() + e.RetryAfterMs
-		} else if e.KeepsOutput {
+		}
+		if e.KeepsOutput {
 			log.KeepsOutputTMs = x.T() + e.RetryAfterMs
 		}
 		x.PutAttemptLog(log)

@@ -210,6 +210,7 @@ type (
 		RetryAfter  int64        `json:"retry_after_ms" doc:"How long nobody can claim the item."`
 		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
 		Park        bool         `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+		KeepsOutput bool         `json:"keeps_output" doc:"This host has the output of the job, so the next attempt waits for its workers for up to an hour."`
 		Kind        string       `json:"kind" enum:"crash check time_limit" doc:"The job was killed, its finished work was rejected, or you stopped it at its time limit. Leave it out for any other failure. retry_for_ms gives crash and check no extra tries."`
 		lastReport
 	}
@@ -220,6 +221,7 @@ type (
 		Pause       int64        `json:"pause_worker_ms" doc:"How long your worker gets no item. This claim does not count as an attempt. Without a worker, the item waits instead."`
 		PauseHeader jsonform.Raw `json:"pause_worker" doc:"Instead of pause_worker_ms: the seconds or the date of Retry-After, where 0 means a second."`
 		KeepsOutput bool         `json:"keeps_output" doc:"With a delay: this host has the output of the job, so the item waits for its workers for up to an hour."`
+		NeedsJob    bool         `json:"needs_job" doc:"After a claim with finish_only: the kept output is of no use, so the item waits for its budget."`
 		Reason      string       `json:"reason" doc:"Why the item goes back. The first 512 bytes are kept."`
 		lastReport
 	}
@@ -235,14 +237,14 @@ func (in failure) op() (*boardpb.Fail, error) {
 		return nil, badRequest("kind", "use crash, check or time_limit, or leave it out", "%q is no kind of failure", in.Kind)
 	}
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 0)
-	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind}, err
+	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind, KeepsOutput: in.KeepsOutput}, err
 }
 
 func (in release) op() (*boardpb.Release, error) {
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 1)
 	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, 1000)
 	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason,
-		KeepsOutput: in.KeepsOutput}, cmp.Or(err, pauseErr)
+		KeepsOutput: in.KeepsOutput, NeedsJob: in.NeedsJob}, cmp.Or(err, pauseErr)
 }
 
 // delayMs reads a time that is given either as in the header Retry-After, or in milliseconds.

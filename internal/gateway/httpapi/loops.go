@@ -51,6 +51,7 @@ func openLoop(q *request, in *struct {
 			RetryFor   int64  `json:"retry_for_ms" doc:"The board pauses a failed item, and parks it once it has used its attempts and its pauses add up to this time. Send fail without a delay, and park only bad items. After the answer slot_paused, only that slot rests. At most a day, and not with ride_out_ms; it needs feature level 6."`
 			RideOut    *int64 `json:"ride_out_ms" doc:"How long last attempts wait while everybody fails. Claims may then answer riding_out."`
 			UntilEmpty bool   `json:"until_empty" doc:"The worker ends with its queue, which shortens the default of ride_out_ms."`
+			Finishes   bool   `json:"finishes_work" doc:"Take items past a spent budget if this host has kept their output. Such a claim has finish_only, and you must not run its job."`
 			Draining   bool   `json:"draining" doc:"The whole worker claims nothing more, so no item waits for it."`
 		} `json:"policy" doc:"How the board treats the worker when its jobs fail. It is refused below feature level 5."`
 	} `json:"process" doc:"Where the loop's holder runs. Below feature level 4 it is left out."`
@@ -61,7 +62,7 @@ func openLoop(q *request, in *struct {
 		op.Process.WorkerId, op.Process.Pattern, op.Process.BacksOffAlone = p.WorkerID, p.Pattern, p.Alone
 		if v := p.Policy; v != nil {
 			op.Process.Policy = &boardpb.WorkerPolicy{Slots: v.Slots, RetryForMs: v.RetryFor, RideOutMs: v.RideOut,
-				UntilEmpty: v.UntilEmpty, Draining: v.Draining}
+				UntilEmpty: v.UntilEmpty, Draining: v.Draining, FinishesWork: v.Finishes}
 		}
 	}
 	return written(lease.OpenLoop(q.ctx, q.board, op))

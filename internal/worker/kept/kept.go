@@ -45,6 +45,9 @@ type Error struct {
 func (e *Error) Error() string { return fmt.Sprintf("%s: %v", e.Where, e.Cause) }
 func (e *Error) Unwrap() error { return e.Cause }
 
+// ErrNeedsJob is why a worker gives back an item that it was granted only to store or land its finished work.
+var ErrNeedsJob = errors.New("its job has to run again, so it waits for its budget")
+
 // Root is the folder of all outputs.
 func Root() string { return filepath.Join(os.TempDir(), fmt.Sprint("raftboard-kept-", os.Getuid())) }
 

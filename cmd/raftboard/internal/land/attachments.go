@@ -3,11 +3,13 @@ package land
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/kept"
 	"raftboard/internal/worker/landnote"
 )
 
@@ -71,6 +73,9 @@ func withInherited(own, inherited []*boardpb.Attachment) []*boardpb.Attachment {
 func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 	var work unstoredWork
 	done, found, err := a.Kept(ctx)
+	if errors.Is(err, kept.ErrNeedsJob) { // the finished work may be in Git alone
+		return nil, nil
+	}
 	if !found || err != nil {
 		return nil, err
 	}

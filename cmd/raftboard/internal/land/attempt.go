@@ -17,6 +17,7 @@ import (
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
 	"raftboard/internal/worker/failkind"
+	"raftboard/internal/worker/kept"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
@@ -114,16 +115,25 @@ func (a *attempt) work(ctx context.Context) error {
 	if err != nil {
 		return a.putOff(ctx, err)
 	}
-	kept, err := a.keptWork(ctx)
+	unstored, err := a.keptWork(ctx)
 	if err != nil {
 		return err
 	}
+	from := a.note.From
+	needsCommand := unstored == nil && (from == nil || from.FinishedFor == "")
+	if needsCommand && a.Lease.FinishOnly() {
+		if from != nil {
+			a.note.Commit, a.note.Ref = from.Commit, from.Ref
+			a.tell(ctx, landnote.Saved, nil)
+		}
+		return client.RetryAfter(time.Millisecond, kept.ErrNeedsJob)
+	}
 	a.tree = a.newTree(a.id, v.base(), a.Env)
 	a.note.Ref = a.tree.Ref
-	switch from := a.note.From; {
-	case kept != nil:
-		err = a.takeOverKept(ctx, kept)
-	case from == nil || from.FinishedFor == "":
+	switch {
+	case unstored != nil:
+		err = a.takeOverKept(ctx, unstored)
+	case needsCommand:
 		err = a.runCommand(ctx, item.GetReview())
 	case from.Form == landnote.Uncommitted:
 		err = a.commitEarlier(ctx, item.Review.Offer)

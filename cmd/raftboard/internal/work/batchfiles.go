@@ -59,7 +59,7 @@ func moveEach(ctx context.Context, items []*client.ItemResult, move func(context
 func (w *workRun) storeKeptOfBatch(dirs *job.Dirs, results []client.ItemResult) []client.ItemResult {
 	var tried []*client.ItemResult
 	for i := range results {
-		if len(results[i].Lease.Previous()) > 0 {
+		if mayHaveKeptOutput(results[i].Lease) {
 			tried = append(tried, &results[i])
 		}
 	}

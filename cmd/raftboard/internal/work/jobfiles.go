@@ -101,13 +101,17 @@ func (f jobFiles) store(ctx context.Context, done client.Done, ending error, fai
 
 // storeKept stores the output that this machine has kept of an earlier attempt. If there is one, the command must not run.
 func (f jobFiles) storeKept(ctx context.Context) (done client.Done, found bool, err error) {
-	if len(f.lease.Previous()) > 0 {
+	if mayHaveKeptOutput(f.lease) {
 		done, err = f.upload(func(opts client.KeepOptions) (client.Done, error) {
 			done, found, err = f.lease.UploadKept(ctx, opts)
 			return done, err
 		})
 	}
 	return done, found, err
+}
+
+func mayHaveKeptOutput(lease *client.Lease) bool {
+	return len(lease.Previous()) > 0 || lease.FinishOnly()
 }
 
 func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (client.Done, error) {
@@ -118,7 +122,7 @@ func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (cl
 	} else if e, is := errors.AsType[*kept.Error](err); is { // the transfer's last report may have replaced it
 		_ = f.lease.Progress(e.Where, nil)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, kept.ErrNeedsJob) {
 		err = fmt.Errorf("the files in RAFTBOARD_OUT could not be stored: %w", err)
 	}
 	return done, err

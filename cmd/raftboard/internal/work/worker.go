@@ -234,7 +234,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)
-	opts.DrainTimeout = 0
+	opts.DrainTimeout, opts.FinishesKept = 0, true
 	opts.Abort, opts.OnItem, opts.OnProgress, opts.OnError = aborted.Done(), display.attempt, display.progress, display.trouble
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 

@@ -1,0 +1,79 @@
+package board
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// The board cannot know whether finished work is still whole and current. So it grants such an item past a budget only to
+// a worker that has promised to run no job for it. If that worker cannot use the work, the item waits like any other.
+
+// finishedOn says where an item has finished work once its held lease has ended, or returns "".
+func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
+	if cause == boardpb.EndedBy_ENDED_BY_COMPLETED || !x.AtLevel(state.Level6) {
+		return ""
+	}
+	if l.FinishOnly && hasReportedCost(x, l) { // a check that costs money must not be repeated past the budget
+		return ""
+	}
+	keepsOutput := false
+	switch c := x.Command(); cause {
+	case boardpb.EndedBy_ENDED_BY_FAILED:
+		if keepsOutput = c.GetFail().GetKeepsOutput(); !keepsOutput {
+			return ""
+		}
+	case boardpb.EndedBy_ENDED_BY_RELEASED:
+		if keepsOutput = c.GetRelease().GetKeepsOutput(); c.GetRelease().GetNeedsJob() {
+			return ""
+		}
+	case boardpb.EndedBy_ENDED_BY_CANCELLED:
+		return ""
+	}
+	if keepsOutput {
+		return x.Loop(l.Loop).GetProcess().GetHost()
+	}
+	if v := x.ItemReview(l.Key); v.GetOffer() != nil && v.Generation == l.Generation {
+		return leaseinfo.AnyHost
+	}
+	return l.FinishedOn
+}
+
+func hasReportedCost(x *state.Txn, l *boardpb.Lease) bool {
+	return slices.ContainsFunc(x.ItemCounts(l.Key).GetAttempts(), func(a *boardpb.AttemptCounts) bool {
+		return a.Generation == l.Generation && slices.ContainsFunc(a.Values, func(n float64) bool { return n > 0 })
+	})
+}
+
+// grantToFinish grants an item past its budgets. No job runs, so it does not matter how the worker's jobs have fared.
+func grantToFinish(x *state.Txn, o *boardpb.ClaimNext, key string) *boardpb.Result {
+	r := grant(x, x.Space(key), key, x.Lease(key), o.DurationMs)
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK {
+		l := x.CloneLease(x.Lease(key))
+		l.FinishOnly, r.FinishOnly = true, true
+		x.PutLease(l)
+	}
+	return r
+}
+
+// waitToFinish is the oldest waiting claim of a pattern that may have an item past its budgets, or nil.
+func waitToFinish(x *state.Txn, l *boardpb.Lease) *boardpb.Wait {
+	if l.GetFinishedOn() == "" || l.QueuePos == 0 {
+		return nil
+	}
+	for w := x.NextWait(0); w != nil; w = x.NextWait(w.Number) {
+		stillWaits := w.Next != nil && x.Wait(w.Number) != nil
+		if stillWaits && passesBudget(x, w, l) {
+			if p, _ := state.ParsePattern(w.Next.Pattern); p.Match(l.Key) { // checked when it was claimed
+				return w
+			}
+		}
+	}
+	return nil
+}
+
+func passesBudget(x *state.Txn, w *boardpb.Wait, l *boardpb.Lease) bool {
+	return l.GetFinishedOn() != "" && x.PassesBudget(l, x.Loop(w.Loop).GetProcess(), x.Claimant(state.Waiter(w), w.TakesAttachments))
+}
