@@ -41,7 +41,8 @@ func failOf(c *boardpb.Command, key string) *boardpb.Fail {
 // onlyLands tells that the work of a held item is finished. A worker drops the offer before it starts another job.
 func (x *Txn) onlyLands(held *boardpb.Lease) bool {
 	v := x.ItemReview(held.Key)
-	return v.GetOffer() != nil || v.GetRefundIfLost() && v.Generation == held.Generation
+	betweenJobs := v.GetRefundIfLost() && v.Generation == held.Generation
+	return held.FinishOnly || v.GetOffer() != nil || betweenJobs
 }
 
 // hasReported tells whether an attempt has reported a count, even as 0.
