@@ -436,6 +436,34 @@ def test_kept_output_is_stored_later_unless_its_task_has_changed(node, options, 
     assert names(found["same"]) == ["epoch3", "last"]
 
 
+@pytest.mark.parametrize("work", ["work", "async work_batch"], indirect=True)
+def test_kept_output_is_stored_past_a_spent_budget_but_no_job_runs(board, work, configure):
+    runs, stop = [], threading.Event()
+
+    def job(lease):
+        runs.append(lease.key)
+        (lease.output_dir / "model").write_bytes(b"weights")
+
+    def stop_once_stored():
+        try:
+            list(board.results("claims/same", wait=60))
+        finally:
+            stop.set()
+
+    configure("max_attachment_bytes=1")
+    board.post_all([Item("claims/edited", 1), Item("claims/same", 1)])
+    with pytest.raises(raftboard.Stuck):
+        work(job)
+    configure("max_attachment_bytes=0")
+    board.limit_queue("claims/*", budget="usd=0")
+    board.edit("claims/edited", value=2)
+    board.retry("claims/*")
+    threading.Thread(target=stop_once_stored).start()
+    work(job, stop=stop)
+    assert names(rows(board)["same"]) == ["model"]
+    assert sorted(runs) == ["claims/edited", "claims/same"]
+
+
 @pytest.mark.parametrize("work", ["work", "work_batch"], indirect=True)
 def test_a_result_outlasts_an_outage_that_is_longer_than_its_lease(binary, tmp_path, work):
     def job(lease):

@@ -58,14 +58,15 @@ def failure_request(
         retry_after = retry_delay(hold.grant)
     hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
-    return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, kind=kind)
+    level6 = given(kind=kind, keeps_output=hold.journal.keeps_output or None)
+    return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **level6)
 
 
 def _without_kind(request: Request, refusal: Error) -> Request | None:
-    """Below feature level 6, a failure has no kind."""
+    """Below feature level 6, a failure has no kind, and does not say that its output is kept."""
     is_old = refusal.code == "not_active" or is_unknown_to_node(refusal)
-    if is_old and request.path.endswith("/fail") and "kind" in (body := decode(request.body)):
-        return replace(request, body=encode(given(**body | {"kind": None})))
+    if is_old and request.path.endswith("/fail") and (body := decode(request.body)).keys() & {"kind", "keeps_output"}:
+        return replace(request, body=encode(given(**body | {"kind": None, "keeps_output": None})))
     return None
 
 

@@ -26,6 +26,11 @@ def release_for(journal: Journal, cause: BaseException, delay: float) -> Request
     return release_later(journal, None if delay == pause else delay, pause, why_postponed(cause))
 
 
+def release_until_budget(journal: Journal) -> Request:
+    reason = "its job has to run again, so it waits for its budget"
+    return post(f"claims/{journal.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
+
+
 def plainer_release(request: Request, refusal: Error) -> Request | None:
     """Leave out what a hook or a node before 0.5.0 has refused, if there is any."""
     old_node = is_unknown_to_node(refusal)

@@ -42,12 +42,16 @@ class Presence:
         self._keeper = self._keeper or asyncio.create_task(self._keep())
         process = self._process | given(slot=slot)
         if self.policy:
-            full = process | {"policy": self.policy | {"draining": self._draining()}}
+            policy = self.policy | {"draining": self._draining()}
+            full = process | {"policy": policy}
             try:
                 return str((await self._session.send(post("loops", nonce=nonce, label="work", process=full)))["loop"])
             except Error as error:
                 if not (error.code == "not_active" or is_unknown_to_node(error)):
                     raise
+                if "finishes_work" in policy and is_unknown_to_node(error):  # A node of 0.5.0 takes the rest.
+                    self.policy.pop("finishes_work", None)
+                    return await self.open_loop(nonce, slot)
                 if self.policy.get("retry_for_ms"):
                     hint = "upgrade every node to 0.6.0 or later, or leave out retry_for"
                     raise Error.make("not_active", "retry_for needs feature level 6", hint) from error

@@ -38,7 +38,7 @@ from ._jobs import GRACE
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._patterns import may_overlap
-from ._postponing import release_for
+from ._postponing import release_for, release_until_budget
 from ._presence import Presence, Slot
 from ._records import Object, given, millis
 from ._retrying import check_retry_for, outlook, warn_of_hard_limits
@@ -152,6 +152,7 @@ class BaseWorker(ABC, Generic[C]):
             ride_out_ms=millis(self.ride_out),
             retry_for_ms=millis(self.retry_for) or None,
             until_empty=bool(self.until_empty),
+            finishes_work=True,
         )
         _kept.sweep()
         signals = draining_on_signals(self) if self._session.config.strict else nullcontext()
@@ -408,6 +409,15 @@ class BaseWorker(ABC, Generic[C]):
             self._error = self._error or StuckWithoutStore(queue.json | problem | {"message": message})
 
     async def _deliver_kept(self, lease: AsyncLease) -> bool:
+        """End an attempt whose job need not run, or must not because its budget is spent. Say whether it has ended."""
+        if await self._store_kept(lease):
+            return True
+        if not lease._held.grant.get("finish_only"):
+            return False
+        await lease._finish(release_until_budget(lease._held.journal), "postponed")
+        return True
+
+    async def _store_kept(self, lease: AsyncLease) -> bool:
         """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
         hold, space = lease._held, lease._held.workspace
         if not (found := await find_kept(hold, self.client._run)):
@@ -426,6 +436,7 @@ class BaseWorker(ABC, Generic[C]):
                 raise
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
             space.outputs, space.unstored, space.sent = None, None, False
+            hold.journal.keeps_output = False
             return False
         await self.client._run.compute(place.remove)
         self._outage = Outage()
