@@ -35,7 +35,7 @@ func (b *jobBoard) postAll(items ...*boardpb.Item) {
 
 func (b *jobBoard) counts() *boardpb.NamespaceCounts {
 	b.t.Helper()
-	queue, _, err := b.Queue(b.t.Context(), "jobs/*", client.ReadOptions{})
+	queue, _, err := b.Queue(b.t.Context(), "jobs/**", client.ReadOptions{})
 	if err != nil {
 		b.t.Fatal(err)
 	}

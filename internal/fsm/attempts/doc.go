@@ -2,7 +2,7 @@
 //
 // It stores reports, and decides when a worker must leave an item to others or back off. The board makes these
 // decisions, and not each client, because only the board knows who else serves a queue and how they fare.
-// docs/outages.md states that policy, and client/outage_test.go has the scenarios that it is tuned against.
+// docs/internals/ride-out.md states that policy, and client/outage_test.go has the scenarios that it is tuned against.
 // streak.go keeps the records, crew.go judges workers by them, and choice.go picks the item of a claim.
 // A worker with retry_for_ms follows package retryfor instead, through retry_for.go.
 //
