@@ -69,6 +69,13 @@ def test_a_job_that_ends_its_worker_is_a_crash_and_its_own_failure_has_no_delay(
     assert b'"kind":"crash"' in crash and b'"kind"' not in own and b"retry_after_ms" not in own + crash
 
 
+def test_a_job_at_its_time_limit_says_when_it_is_tried_again(board, caplog):
+    stop = threading.Event()
+    post(board)
+    board.work("claims/*", lambda lease: stop.set() or lease.wait_lost(60), time_limit=0.2, retry_for=60, stop=stop)
+    assert "claims/0 ran out of time, and is tried again after at most 1 s" in caplog.text
+
+
 def test_a_paused_slot_says_so_and_leaves_the_queue_to_the_other(board, caplog):
     def notices():
         return sum(message.startswith("slot 0: ") for message in caplog.messages)

@@ -178,7 +178,7 @@ export class Attempt {
     const isStopped = lease.loss || lease.job.signal.aborted || lease.gaveUp;
     const warnsWithAnswer = !(isExcused || isStopped || this.#steps.running); // Only the board knows when the item is tried again.
     const wasCompleted = error === lease.loss && lease.cause === "completed";
-    if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line);
+    if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line + this.#outlookIfOverdue());
     await this.#awaitSteps();
     if (error instanceof StopWork) throw error; // The slot gives the item back once no other slot can claim it.
     try {
@@ -199,6 +199,12 @@ export class Attempt {
       if (refusal !== cause) lease.session.warn(`the board has not heard how that attempt at ${key} ended: ${refusal}`);
       return BY_CAUSE[lease.cause] ?? "lost";
     }
+  }
+
+  /** The board itself ends an attempt at its time limit, so the worker knows only the longest pause. */
+  #outlookIfOverdue(): string {
+    if (!this.options.retryForMs || this.lease.cause !== "time_limit") return "";
+    return `; it is tried again after at most ${pauseAfter(this.lease.grant.attempt) / 1000} s, unless it is now parked`;
   }
 
   /** Fails the attempt, and says what becomes of the item. */

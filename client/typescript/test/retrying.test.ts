@@ -36,6 +36,14 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.equal(details.summary.failed, 4);
   });
 
+  test("under retryForMs a job at its time limit says when it is tried again", async () => {
+    const { board, warnings } = await withItems(1);
+    const stop = new AbortController();
+    const job = (job: Job) => until(() => job.signal.aborted).then(() => stop.abort());
+    await board.work("claims/*", job, { ...twice, timeLimitMs: 1000, retryForMs: 60_000, signal: stop.signal });
+    assert.match(warnings.join(), /time limit.*tried again after at most 1 s/);
+  });
+
   test("under retryForMs a paused slot says so, and leaves the queue to the other", async () => {
     const { board, warnings } = await withItems(12);
     const job = (job: Job) => (job.slot ? until(() => /slot 0: /.test(warnings.join())) : down());

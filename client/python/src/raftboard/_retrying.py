@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from numbers import Real
 
 from ._engine import log
-from ._holding import Hold
+from ._holding import Hold, retry_delay
 from ._records import Object
 
 MAX_RETRY_FOR = 86_400
@@ -59,6 +59,15 @@ def outlook(hold: Hold, batch_of: str = "") -> str:
     items = f"'{batch_of}'" if batch_of else hold.name
     command = _command(f"retry {items} --status delayed", hold.session.config.board)
     return f"; {retry} {when}; to end the wait, run {command}"
+
+
+def tell_of_overdue(holds: Iterable[Hold]) -> None:
+    """The board itself ends an attempt at its time limit, so the worker knows only the longest pause."""
+    if overdue := [hold for hold in holds if hold.board_retries and hold.halt() == "time_limit"]:
+        first = overdue[0]
+        what = first.name if len(overdue) == 1 else f"the batch of {first.name}"
+        pause = retry_delay(first.grant)
+        log.warning("%s ran out of time, and is tried again after at most %g s, unless it is now parked", what, pause)
 
 
 def warn_of_ride_out(workers: Object) -> None:

@@ -41,7 +41,7 @@ from ._patterns import may_overlap
 from ._postponing import release_for, release_until_budget
 from ._presence import Presence, Slot
 from ._records import Object, given, millis
-from ._retrying import check_retry_for, outlook, warn_of_hard_limits
+from ._retrying import check_retry_for, outlook, tell_of_overdue, warn_of_hard_limits
 from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
@@ -338,6 +338,7 @@ class BaseWorker(ABC, Generic[C]):
         finally:
             self._idle.restart()
             del self._working[claim]
+            tell_of_overdue(holds)
             for hold in holds:
                 hold.close_journal()
                 if hold.ended != "postponed":
