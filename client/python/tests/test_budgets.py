@@ -46,6 +46,6 @@ def test_a_batch_at_its_time_limit_is_charged_the_estimate_unless_it_has_reporte
     board.limit_queue("claims/*", budget="usd=50", per_job="usd=1")
     board.post_all(Item(f"claims/{n}", n) for n in range(3))
     with pytest.raises(Stuck):
-        board.work_batch("claims/*", job, size=3, time_limit=1, max_attempts=1, until_empty=True)
+        board.work_batch("claims/*", job, size=3, time_limit=0.5, max_attempts=1, until_empty=True)
     [budget] = board.rules()[0].budgets
     assert (budget.spent, budget.estimated) == (spent, estimated)
