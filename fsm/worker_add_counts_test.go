@@ -15,7 +15,7 @@ func TestLateCountsOfSixteenAttemptsReachTheSumsOnce(t *testing.T) {
 	for name, r := range map[string]*queueRig{"without a budget": queueOfItems(t, 1), "with a budget": newBudgetedQueue(t, 1e6, 1)} {
 		var grants []*boardpb.Result
 		for range 16 {
-			grant := r.claimForADay()
+			grant := r.must(`op claim_next {pattern: "claims/*"}`)
 			grants = append(grants, grant)
 			r.must(sum, grant.Key, grant.Generation, 1)
 			r.must(amount, grant.Key, grant.Generation, 10)

@@ -15,7 +15,7 @@ func TestTheManualsScriptCountsWhatAnAgentUses(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/attempts.md")
 	check(t, err)
 	blocks := regexp.MustCompile("(?s)```bash\n(.*?)```").FindAllStringSubmatch(string(page), -1)
-	claude, codex, _ := strings.Cut(strings.ReplaceAll(blocks[1][1], " -- ", " --until-empty --max-attempts 1 -- "), "\n")
+	claude, codex, _ := strings.Cut(strings.ReplaceAll(blocks[1][1], "--retry-for 30m", "--until-empty --max-attempts 1"), "\n")
 	cluster, dir := startCluster(t)
 	for _, host := range chosen("claude-code", "codex") {
 		w := newWorld(t, cluster, dir, host)

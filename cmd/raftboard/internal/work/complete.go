@@ -25,8 +25,6 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	cmd, write := &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}}, transfer.Write{Key: cmp.Or(op.ResultsKey, op.Key)}
 	inJob := op.Key == cli.Getenv("RAFTBOARD_KEY") && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") && a.g.Board == cli.Getenv("RAFTBOARD_BOARD")
 	if inJob {
-		own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
-		cmd.WithReport = counts.Report(own, countFileOf(own).Read().Added())
 		if err := job.WithdrawCompletion(cli.Getenv("RAFTBOARD_OUT")); err != nil {
 			return err
 		}
@@ -38,7 +36,7 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 		return err
 	}
 	if len(write.Files) == 0 {
-		return a.lease(ctx, "completed", op.Key, cmd)
+		return a.sendCompletion(ctx, op, inJob)
 	}
 	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
 		return err
@@ -50,13 +48,28 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 	}
 	op.Attachments, err = write.Upload(ctx, a.remote, a.console)
 	if err == nil {
-		return a.lease(ctx, "completed", op.Key, cmd)
+		return a.sendCompletion(ctx, op, inJob)
 	}
 	refused, err := transfer.RefusalIn(err), cli.Refused(err)
 	if inJob && (errcode.RulesOutFiles(refused) || errcode.HoldsUpFiles(refused) || exitcode.From(err) == exitcode.Unavailable) {
 		return a.leaveToWorker(op, paths, err)
 	}
 	return err
+}
+
+// sendCompletion lets the completion of a job's own item carry the counts that the board may lack.
+func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bool) error {
+	send := func(spent *boardpb.Report) error {
+		return a.lease(ctx, "completed", op.Key, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}, WithReport: spent})
+	}
+	own := &boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}
+	if spent := counts.Report(own, countFileOf(own).Read().Unsent()); inJob && spent != nil {
+		err := send(spent)
+		if refused, is := errors.AsType[*exitcode.Refused](err); !is || refused.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+			return err
+		}
+	}
+	return send(nil) // also below feature level 4, where a board keeps no counts
 }
 
 // leaveToWorker hands a completion whose files cannot be stored to the worker. It returns the cause, because the item is not done yet.

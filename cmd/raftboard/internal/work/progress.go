@@ -73,7 +73,7 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 			first.Counts = append(first.Counts, total)
 		}
 	}
-	if len(news.text)+len(first.Counts) == 0 {
+	if inBatch := len(news.reports) > 1; !inBatch && len(news.text)+len(first.Counts) == 0 { // a batch must still say who shares the cost
 		return nil
 	}
 	workerHasCounts := noted || len(sums) > 0
@@ -98,9 +98,9 @@ func (a *app) attemptsToReport(ctx context.Context, key string) ([]*boardpb.Atte
 	if key == "" {
 		return own, nil
 	}
-	for i, attempt := range own {
+	for _, attempt := range own {
 		if attempt.Key == key && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP") {
-			return own[i : i+1], nil
+			return []*boardpb.AttemptReport{{Key: key, Generation: attempt.Generation}}, nil
 		}
 	}
 	if a.g.Loop == "" {

@@ -61,9 +61,10 @@ func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
 		}
 		patient, cancel := context.WithTimeout(ctx, addPatience)
 		defer cancel()
-		ctx = client.WithOnWait(patient, func(refusal *boardpb.Result) {
-			a.console.Warn("the addition waits for the board: %s", refusal.GetMessage())
-		})
+		ctx = patient
+		defer time.AfterFunc(a.g.Timeout, func() {
+			a.console.Warn("the addition waits for the board, because it cannot reach the worker's file beside $RAFTBOARD_IN")
+		}).Stop()
 	}
 	b, err := a.remote.Board(ctx)
 	if err == nil {
