@@ -7,152 +7,184 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// nightProvider bills for its answers. It goes down after 60 of them, until a notice of the stall arrives.
-type nightProvider struct {
-	sync.Mutex
-	calls, answers int
-	billed         map[string]int
-	down           bool
-	notices        chan string
-	halfway        chan struct{}
-}
+const (
+	firstNight, secondNight  = "2030-01-01", "2030-01-02"
+	nightBudget, nightPerJob = 1_000_000, 20_000 // as on the page
+)
 
-func isBadPrompt(n int) bool { return n%50 == 17 }
-
-func (p *nightProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var in struct {
-		Team, Text string
-		Prompt     int
-	}
-	err := json.NewDecoder(r.Body).Decode(&in)
-	p.Lock()
-	defer p.Unlock()
-	switch p.calls++; {
-	case r.URL.Path == "/chat":
-		p.down = false
-		p.notices <- in.Text
-	case p.down:
-		w.WriteHeader(http.StatusServiceUnavailable)
-	case r.Header.Get("Authorization") == "Bearer poor":
-		w.Header().Set("Retry-After", time.Now().Add(time.Hour).UTC().Format(http.TimeFormat))
-		w.WriteHeader(http.StatusTooManyRequests)
-	case p.calls%40 == 0:
-		w.Header().Set("Retry-After", "1")
-		w.WriteHeader(http.StatusTooManyRequests)
-	case err != nil || isBadPrompt(in.Prompt):
-		w.WriteHeader(http.StatusBadRequest)
-	default:
-		tokens := 9900 + in.Prompt
-		p.billed[in.Team] += tokens
-		_, _ = fmt.Fprintf(w, `{"usage":{"total_tokens":%d}}`, tokens)
-		if p.answers++; p.answers == 150 {
-			close(p.halfway)
-		}
-		p.down = p.answers == 60
-	}
-}
-
-// The test runs the blocks of the page as they stand, but for a shorter --stalled-for and a line that breaks one slot.
-func TestAShortNightWithTheCommandsOfItsPage(t *testing.T) {
+// The test runs the blocks of the page as they stand, but for the date, a shorter --stalled-for, and two lines in front
+// of the job, which break one slot and tell the provider which slot calls.
+func TestTwoNightsWithTheCommandsOfTheOvernightPage(t *testing.T) {
 	t.Parallel()
-	var blocks []string
-	for _, found := range regexp.MustCompile("(?s)```(?:sh|cron)\n(.*?)```").FindAllStringSubmatch(repoFile(t, "docs/overnight.md"), -1) {
-		blocks = append(blocks, strings.ReplaceAll(found[1], "--stalled-for 15m", "--stalled-for 20s"))
+	n := newNights(t)
+	n.provider.downAt = nightPrompt{"red", firstNight, 5}
+	n.provider.allDownAt = nightPrompt{"blue", secondNight, 10}
+	n.provider.killAt = map[nightPrompt]bool{
+		{"blue", firstNight, 10}: true, {"blue", firstNight, 25}: true, {"red", secondNight, 10}: true, {"red", secondNight, 25}: true,
 	}
-	job, setUp, worker, notifier, morning, raise, cron := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4], blocks[5], blocks[6]
-	p := &nightProvider{billed: map[string]int{}, notices: make(chan string, 100), halfway: make(chan struct{})}
-	server := httptest.NewServer(p)
+
+	t.Log("in the first night, red's provider is down until blue has finished, and then red spends its budget")
+	n.writePrompts("red", firstNight, 60)
+	n.writePrompts("blue", firstNight, 30)
+	n.run(strings.Replace(n.page.setUp, "date -u +%F", "echo "+firstNight, 1))
+	n.start("chat", n.page.notifier)
+	n.start("planner", n.page.planner)
+	n.startWorkers("good", "gpu", "poor")
+	n.killAndReplaceAWorker()
+	n.killAndReplaceAWorker()
+	n.wantNotices("team-red/** is stalled: its attempts fail")
+	n.wantFinished("blue", 30)
+	n.provider.endOutage()
+	n.run(`raftboard results 'claims/team-red/**' --follow --count 20`)
+	n.cluster.nodes[n.cluster.awaits("ready", ready(3)).Leader.Name].signal(syscall.SIGKILL)
+	n.wantNotices("team-red/** is stalled: a budget is spent")
+	n.wantBudgetSpent("red")
+	red, blue := n.checkBill("red", 0), n.checkBill("blue", 0)
+	if seen := n.run(n.page.morning); !strings.Contains(seen, "the draft is not allowed") {
+		t.Errorf("the morning does not show the provider's message:\n%s", seen)
+	}
+
+	t.Log("in the second night, the workers are dead when cron posts on two machines")
+	for name := range n.workers {
+		n.kill(name)
+	}
+	n.writePrompts("red", secondNight, 50)
+	n.writePrompts("blue", secondNight, 20)
+	cron := strings.NewReplacer("0 22 * * * ", "", `\%F`, secondNight, "/usr/local/bin/", "").Replace(n.page.cron)
+	posted := n.run(cron + "export RAFTBOARD_AS=other\n" + cron + "raftboard results 'claims/nightly/*' --wait 5m -o name")
+	if posted != "claims/nightly/"+secondNight+"\n" {
+		t.Errorf("two machines have posted: %s", posted)
+	}
+	n.wantNotices("team-red/** is stalled: no worker", "team-blue/** is stalled: no worker")
+	n.startWorkers("good-2", "gpu-2")
+	n.killAndReplaceAWorker()
+	n.killAndReplaceAWorker()
+	n.wantNotices("team-red/** is stalled: a budget is spent")
+	n.wantBudgetSpent("red")
+	n.run(n.page.raise)
+	n.wantFinished("red", 110)
+	n.wantFinished("blue", 50)
+	n.checkBill("red", red)
+	n.checkBill("blue", blue)
+	t.Log(n.run(n.page.morning))
+	if len(n.notices) > 0 {
+		t.Errorf("one notice too many: %s", <-n.notices)
+	}
+	n.provider.Lock()
+	defer n.provider.Unlock()
+	for _, status := range []int{http.StatusBadRequest, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable} {
+		if n.provider.statuses[status] == 0 {
+			t.Errorf("the provider never answered %d", status)
+		}
+	}
+	t.Logf("the provider billed %d calls, and refused these: %v", len(n.provider.bill), n.provider.statuses)
+}
+
+// nights is a cluster, a provider and a chat, with the scripts of the overnight page in a directory.
+type nights struct {
+	*pageShell
+	page     struct{ ask, job, night, setUp, worker, notifier, morning, raise, planner, cron string }
+	cluster  *trio
+	provider *nightProvider
+	notices  chan string
+	workers  map[string]*background
+}
+
+func newNights(t *testing.T) *nights {
+	n := &nights{cluster: launchTrio(t), notices: make(chan string, 100), workers: map[string]*background{}}
+	p, blocks := &n.page, shellBlocksOf(t, "docs/overnight.md")
+	fields := []*string{&p.ask, &p.job, &p.night, &p.setUp, &p.worker, &p.notifier, &p.morning, &p.raise, &p.planner, &p.cron}
+	if len(blocks) != len(fields) {
+		t.Fatalf("docs/overnight.md has %d blocks, but the test runs %d", len(blocks), len(fields))
+	}
+	for i, field := range fields {
+		*field = strings.ReplaceAll(blocks[i], "--stalled-for 15m", "--stalled-for 30s")
+	}
+	n.provider = &nightProvider{lastOfSlot: map[string]*nightCall{}, statuses: map[int]int{}, killed: map[string]bool{}, victims: make(chan string, 100)}
+	routes := http.NewServeMux()
+	routes.Handle("/model", n.provider)
+	routes.HandleFunc("/chat", func(_ http.ResponseWriter, r *http.Request) {
+		var message struct{ Text string }
+		if err := json.NewDecoder(r.Body).Decode(&message); err != nil {
+			t.Errorf("the chat got no JSON: %v", err)
+		}
+		n.notices <- message.Text
+	})
+	server := httptest.NewServer(routes)
 	t.Cleanup(server.Close)
-	c, dir := launchTrio(t), t.TempDir()
-	c.awaits("ready", ready(3))
-	env := []string{"RAFTBOARD_ENDPOINTS=" + c.endpoints, "PROVIDER=" + server.URL, "WEBHOOK_URL=" + server.URL + "/chat", "NO_PROXY=*", "DIR=" + dir}
-	shell := func(script string) string {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", script, err, out)
-		}
-		return string(out)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "job.sh"), []byte(`[ "$API_KEY$RAFTBOARD_SLOT" != gpu2 ] || exit 1`+"\n"+job), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	shell(`for team in red blue; do seq 200 | jq -c "{team: \"$team\", prompt: .}" > $team.jsonl; done` + "\n" + setUp)
-	for name, script := range map[string]string{"good": worker, "gpu": worker, "poor": worker, "chat": notifier} {
-		begin(t, append([]string{"API_KEY=" + name, "RAFTBOARD_AS=" + name}, env...), exec.Command("sh", "-c", `cd "$DIR" && exec `+script))
-	}
-	notice := func(want string) {
-		t.Helper()
-		select {
-		case text := <-p.notices:
-			if !strings.Contains(text, want) {
-				t.Fatalf("want %q in the notice %q\n%s", want, text, shell(morning))
-			}
-		case <-time.After(5 * time.Minute):
-			t.Fatalf("no notice with %q\n%s", want, shell(morning))
-		}
-	}
-	finished := func(team string) {
-		t.Helper()
-		got := shell(strings.ReplaceAll(`raftboard results 'claims/team-TEAM/*' --wait 5m -o name 2>/dev/null | wc -l
-			raftboard claims 'claims/team-TEAM/*' --parked -o name | cut -d/ -f3 | sort -n`, "TEAM", team))
-		if got = strings.Join(strings.Fields(got), " "); got != "196 17 67 117 167" {
-			t.Fatalf("%s has this number of results, and these parked items: %s\n%s", team, got, shell(morning))
-		}
-	}
-	spent := func(team string) int {
-		t.Helper()
-		got := shell(`raftboard queue list 'claims/team-` + team + `/*' -o json | jq '.. | .spent? | numbers'`)
-		p.Lock()
-		defer p.Unlock()
-		if got != fmt.Sprintln(p.billed[team]) {
-			t.Errorf("%s has spent %s, and the provider has billed %v", team, got, p.billed)
-		}
-		return p.billed[team]
-	}
+	n.cluster.awaits("ready", ready(3))
+	n.pageShell = newPageShell(t, "RAFTBOARD_ENDPOINTS="+n.cluster.endpoints, "PROVIDER="+server.URL+"/model", "MODEL=scripted",
+		"WEBHOOK_URL="+server.URL+"/chat", "NO_PROXY=*")
+	n.write("ask.sh", p.ask)
+	n.write("job.sh", "API_KEY=$RAFTBOARD_AS/$RAFTBOARD_SLOT\ncase $API_KEY in gpu*/2) exit 1 ;; esac\n"+p.job)
+	n.write("night.sh", p.night)
+	return n
+}
 
-	leader := c.awaits("ready", ready(3)).Leader.Name
-	notice("fail")
+func (n *nights) writePrompts(team, night string, rows int) {
+	var lines []byte
+	for row := 1; row <= rows; row++ {
+		lines = fmt.Appendln(lines, nightPrompt{team, night, row})
+	}
+	n.write(team+".txt", string(lines))
+}
+
+func (n *nights) start(name, block string) *background {
+	env := append([]string{"API_KEY=unused-key", "RAFTBOARD_AS=" + name, "DIR=" + n.dir}, n.env...)
+	return begin(n.t, env, exec.Command("sh", "-c", `cd "$DIR" && exec `+block))
+}
+
+func (n *nights) startWorkers(names ...string) {
+	for _, name := range names {
+		n.workers[name] = n.start(name, n.page.worker)
+	}
+}
+
+func (n *nights) kill(name string) {
+	n.workers[name].signal(syscall.SIGKILL)
+	delete(n.workers, name)
+}
+
+// killAndReplaceAWorker waits until a job hangs in its second step. The worker's other jobs may be anywhere.
+func (n *nights) killAndReplaceAWorker() {
+	n.t.Helper()
+	name := n.receive(n.provider.victims, "a call that hangs")
+	if n.workers[name] == nil { // two of its calls hung at once
+		return
+	}
+	n.provider.noteKill(name)
+	n.kill(name)
+	n.startWorkers(name + "-again")
+}
+
+func (n *nights) receive(from <-chan string, what string) string {
+	n.t.Helper()
 	select {
-	case <-p.halfway:
-		c.nodes[leader].signal(syscall.SIGKILL)
+	case text := <-from:
+		return text
 	case <-time.After(5 * time.Minute):
-		t.Fatalf("the run has not resumed\n%s", shell(morning))
+		n.t.Fatalf("waited in vain for %s\n%s", what, n.run(n.page.morning+"raftboard trigger list"))
+		return ""
 	}
-	notice("budget")
-	finished("blue")
-	spent("blue")
-	if tokens := spent("red"); tokens < 1_000_000 || tokens > 1_030_000 {
-		t.Errorf("red has spent %d", tokens)
-	}
-	seen := shell(morning)
-	// The run may end before a sound slot of that worker has had an item since the outage. Then all of it still backs off.
-	deadSlot := regexp.MustCompile(`(?m)^gpu .*(failing slot 2|backs off .*ended with 1$)`)
-	if t.Log(seen); !deadSlot.MatchString(seen) || !strings.Contains(seen, "answered 400") {
-		t.Error("the morning does not show the dead slot and the bad items")
-	}
-	shell(raise)
-	finished("red")
-	spent("red")
-	if len(p.notices) > 0 {
-		t.Errorf("one notice too many: %s", <-p.notices)
-	}
+}
 
-	cron = strings.NewReplacer("0 22 * * * ", "", `\%F`, "2030-01-01", "/usr/local/bin/", "").Replace(cron)
-	if got := shell(cron + "export RAFTBOARD_AS=other\n" + cron + "raftboard list 'claims/nightly/*' -o name | wc -l"); got != "1\n" {
-		t.Errorf("two machines have posted: %s", got)
+// wantNotices requires the next notices to contain these texts, in any order.
+func (n *nights) wantNotices(want ...string) {
+	n.t.Helper()
+	for len(want) > 0 {
+		notice := n.receive(n.notices, fmt.Sprintf("the notices %q", want))
+		at := slices.IndexFunc(want, func(text string) bool { return strings.Contains(notice, text) })
+		if at < 0 {
+			n.t.Fatalf("got the notice %q, want %q\n%s", notice, want, n.run(n.page.morning))
+		}
+		want = slices.Delete(want, at, at+1)
 	}
 }
