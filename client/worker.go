@@ -257,12 +257,14 @@ func (w *worker) report(err error) {
 }
 
 // warn is report for what must be heard even without OnError, or without a worker.
-func (w *worker) warn(text string) {
+func (w *worker) warn(text string) { w.warnOf(errors.New(text)) }
+
+func (w *worker) warnOf(err error) {
 	if w == nil || w.opts.OnError == nil {
-		slog.Warn("raftboard: " + text)
+		slog.Warn("raftboard: " + err.Error())
 		return
 	}
-	w.report(errors.New(text))
+	w.report(err)
 }
 
 // survivable errors go away by waiting, or with a new loop.

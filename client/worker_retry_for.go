@@ -59,8 +59,9 @@ func (w *worker) warnOfNamespaceLimits() error {
 			paused += RetryAfterAttempts(attempt)
 		}
 		if paused < w.opts.RetryFor {
-			w.warn(fmt.Sprintf("the namespace %s has max_attempts %d, which parks a failing item after %v of pauses instead of %v; "+
-				"set it to 0 to retry for the whole time", ns.Pattern, ns.MaxAttempts, paused, w.opts.RetryFor))
+			text := fmt.Sprintf("the namespace %s has max_attempts %d, which parks a failing item after %v of pauses instead of %v; "+
+				"set it to 0 to retry for the whole time", ns.Pattern, ns.MaxAttempts, paused, w.opts.RetryFor)
+			w.warnOf(explained{text, &Error{Result: &boardpb.Result{Field: "retry_for", Message: text}}})
 		}
 	}
 	return nil

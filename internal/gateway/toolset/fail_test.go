@@ -93,3 +93,21 @@ func TestParkNeedsAReasonAndARetryOfAFailureIsHarmless(t *testing.T) {
 		bob.call("ok", `claims/a parked.*OBEY`, `bb_claims {"status":"parked"}`)
 	})
 }
+
+func TestAnAgentLeavesPausesAndParkingToTheBoardIfItsWorkerRetriesForATime(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, ann, _ *model) {
+		ann.post("claims/a", `"x"`)
+		b := ann.Client.Board("")
+		loop := must(b.OpenLoop(t.Context(), client.LoopOptions{Process: &boardpb.Process{Host: "h", WorkerId: "w", Pattern: "claims/*",
+			Policy: &boardpb.WorkerPolicy{RetryForMs: 10_000}}}))
+		for _, want := range []string{"for 1s", "for 2s", "for 4s", "for 3s", "it is parked"} {
+			held, res, err := loop.ClaimNext(t.Context(), "claims/*", client.ClaimOptions{MaxAttempts: 2})
+			if held == nil {
+				t.Fatal(res, err)
+			}
+			ann.call("ok", want, failure, lease.Handle{Incarnation: b.Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()})
+			time.Sleep(8 * time.Second)
+		}
+	})
+}

@@ -48,3 +48,21 @@ func (w *workRun) lacksProgram(err error) bool {
 	notFound := exited && exit.Status == statusNotFound
 	return notFound && w.retryFor > 0 && !w.hasSucceeded.Load()
 }
+
+// missingProgramError ends the worker as a command does that cannot start.
+type missingProgramError struct{ exit error }
+
+func (e missingProgramError) Error() string {
+	return e.exit.Error() + " (127 means that a program was not found; install it, or add its directory to PATH)"
+}
+
+func (missingProgramError) Unwrap() error { return job.ErrNotStarted }
+
+// retryRules is for the prompt of an agent, which would otherwise be started many times for an item that it knows to be bad.
+func (w *workRun) retryRules() string {
+	if w.retryFor == 0 {
+		return ""
+	}
+	return "A failed item is tried again many times. If the item itself is at fault, so that another attempt cannot help, " +
+		"end it with action park and the reason instead.\n"
+}

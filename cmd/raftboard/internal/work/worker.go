@@ -304,8 +304,7 @@ func (w *workRun) blame(err error) error {
 		return gone
 	}
 	if w.lacksProgram(err) {
-		return fmt.Errorf("%w: %w (127 means that a program was not found, and no job has succeeded here; "+
-			"install it or mend PATH, and start the worker again)", client.ErrStopWork, err)
+		return fmt.Errorf("%w: %w", client.ErrStopWork, missingProgramError{err})
 	}
 	if errors.Is(err, job.ErrNotStarted) || cli.SignalledWithUs(w.claiming, err) {
 		return fmt.Errorf("%w: %w", client.ErrStopWork, err)
@@ -356,7 +355,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place
 	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	defer stop()
 	if w.runner.Prompt {
-		input = append(promptFor(ctx, lease, input, w.runner.Instruction), place.Rules+files.prompt()...)
+		input = append(promptFor(ctx, lease, input, w.runner.Instruction), w.retryRules()+place.Rules+files.prompt()...)
 	}
 	defer job.ForwardCounts(files.in, lease)()
 	runner := w.runnerFor(files.in)
