@@ -61,6 +61,13 @@ func AttachmentLimits() []Limit {
 	}
 }
 
+// OptionalLimits lists all numbers that stay absent in that way.
+func OptionalLimits() []Limit {
+	return append(AttachmentLimits(), Limit{"max_rounds", 0, math.MaxUint32,
+		func(b *boardpb.BoardSettings) uint64 { return uint64(b.GetMaxRounds()) },
+		func(b *boardpb.BoardSettings, n uint64) { b.MaxRounds = new(uint32(n)) }})
+}
+
 // filesOf are the settings of a board's files, made if there are none.
 func filesOf(b *boardpb.BoardSettings) *boardpb.FileSettings {
 	if b.Files == nil {
@@ -82,6 +89,7 @@ func EffectiveSettings(s *boardpb.BoardSettings) *boardpb.BoardSettings {
 	out := &boardpb.BoardSettings{Namespaces: s.GetNamespaces(), Files: proto.CloneOf(s.GetFiles()), Without: s.GetWithout()}
 	if s != nil {
 		out.KeepLogs = s.KeepLogs
+		out.MaxRounds = s.MaxRounds
 		out.MaxAttachmentBytes = s.MaxAttachmentBytes
 		out.MaxItemAttachmentBytes = s.MaxItemAttachmentBytes
 		out.MaxBoardAttachmentBytes = s.MaxBoardAttachmentBytes
@@ -96,7 +104,7 @@ func numbersObject(s *boardpb.BoardSettings) (o Object) {
 	for _, one := range Limits() {
 		o.Add(one.Name, one.Get(s))
 	}
-	for _, one := range AttachmentLimits() {
+	for _, one := range OptionalLimits() {
 		o.AddSet(one.Name, one.Get(s))
 	}
 	return o

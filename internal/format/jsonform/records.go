@@ -61,6 +61,12 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("reason", l.GetReason())
 	o.AddSet("result_ref", l.GetResultRef())
 	o.AddSet("previous", Previous(l.GetPrevious()))
+	if p := leaseinfo.FailureBeforeReleases(l); p != nil {
+		o.Add("last_failure", Previous([]*boardpb.Previous{p})[0])
+	}
+	if r := l.GetRounds(); r != nil {
+		o.Add("rounds", Obj("count", r.Count, "reviewer", r.Reviewer, "since", Time(r.SinceWallMs)))
+	}
 	o.Add("status", l.Status().Word())
 	o.AddSet("free_in_ms", row.GetFreeInMs())
 	o.AddSet("retries", retries(l.GetRetries()))

@@ -41,6 +41,8 @@ type Schema struct {
 	MaxAttachmentBytes      *units.Bytes `json:"max_attachment_bytes" yaml:"max_attachment_bytes" doc:"Of one attached file. 0 is the default. If it is absent, it stays as it is."`
 	MaxItemAttachmentBytes  *units.Bytes `json:"max_item_attachment_bytes" yaml:"max_item_attachment_bytes" doc:"Of the files of one version. 0 is the default. If it is absent, it stays as it is."`
 	MaxBoardAttachmentBytes *units.Bytes `json:"max_board_attachment_bytes" yaml:"max_board_attachment_bytes" doc:"Of all different attached files. 0 is the default. If it is absent, it stays as it is."`
+
+	MaxRounds *uint32 `json:"max_rounds" yaml:"max_rounds" doc:"Park an item when jobs send its result back more often than this. 0 is no limit. If it is absent, it stays as it is."`
 }
 
 type schemaNamespace struct {
@@ -68,6 +70,7 @@ func (f *Schema) Settings() (s *boardpb.BoardSettings, err error) {
 	s = &boardpb.BoardSettings{MaxValueBytes: uint64(f.MaxValueBytes), MaxBoardBytes: uint64(f.MaxBoardBytes),
 		HistoryVersions: f.HistoryVersions, MaxChanges: f.MaxChanges, MaxNotes: f.MaxNotes, MaxChangeAgeMs: int64(f.MaxChangeAgeMS),
 		MaxTombstones: f.MaxTombstones, MaxAudit: f.MaxAudit, ConflictNames: f.ConflictNames, LeaseStates: f.LeaseStates, Files: files, KeepLogs: f.KeepLogs,
+		MaxRounds:               f.MaxRounds,
 		MaxAttachmentBytes:      (*uint64)(f.MaxAttachmentBytes),
 		MaxItemAttachmentBytes:  (*uint64)(f.MaxItemAttachmentBytes),
 		MaxBoardAttachmentBytes: (*uint64)(f.MaxBoardAttachmentBytes)}

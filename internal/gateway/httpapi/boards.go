@@ -14,7 +14,7 @@ func boardAdminRoutes() group {
 	for _, limit := range jsonform.Limits() {
 		limits += limit.Name + ":int "
 	}
-	for _, limit := range jsonform.AttachmentLimits() {
+	for _, limit := range jsonform.OptionalLimits() {
 		limits += limit.Name + "?:int "
 	}
 	return group{name: "boards", about: "Boards as a whole. Every change takes the role operator.", routes: []route{

@@ -19,6 +19,7 @@ func recordShapes() shapes {
 			ended?:bool`,
 		"Counts":  "pattern? entries:int ready:int held:int delayed:int parked:int done:int blocked:int cancelled?:int assigned?:int",
 		"Retried": "by note? result_ref? input_ref? worker?",
+		"Rounds":  "count:int reviewer since:time",
 		"FileAnswer": `path? deleted?:bool changed?:[string] more?:bool from_line?:int lines?:int text? notice? instructions?
 			files?:[FileRow] unseen?:int unseen_ids?:[string] gone?:[string]`,
 		"FileRow":  "id path version:int author",
@@ -33,6 +34,7 @@ func recordShapes() shapes {
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]
+			last_failure?:Previous rounds?:Rounds
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
 			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?
 			path? item? running?:Attempt landing?:Landing has_attachments?:bool retries?:Retries`,

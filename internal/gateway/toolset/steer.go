@@ -199,7 +199,7 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 		out.add("It left %s unchanged that only the poster or an orchestrator may change. To ask them, call bb_send.", counted(n.Forbidden, "item"))
 	}
 	if n.Skipped > 0 {
-		out.add("It skipped %s that lost the input or a prerequisite, or would be in a cycle. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
+		out.add("It skipped %s that lost the input or a prerequisite, or would be in a cycle or exceed max_rounds. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
 	}
 	switch reached := n.Changed + passed; {
 	case reached == 0 && n.Dependents+n.Withdrawn > 0: // the selected items were cancelled or sent back already

@@ -14,7 +14,7 @@ import (
 	"raftboard/internal/format/units"
 )
 
-func allLimits() []jsonform.Limit { return append(jsonform.Limits(), jsonform.AttachmentLimits()...) }
+func allLimits() []jsonform.Limit { return append(jsonform.Limits(), jsonform.OptionalLimits()...) }
 
 func settingNames() string {
 	var names []string

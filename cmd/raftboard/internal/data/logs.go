@@ -18,6 +18,7 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -185,8 +186,11 @@ func (p *logPrinter) listEarlier(log *wirepb.LogsAnswer) {
 	for i, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation < log.Generation {
 			line := attempttext.Join(attempttext.Course(attempt, log.Attempts...), attempttext.Latest(attempt))
-			if attempt.LastLine != "" && slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt }) {
-				line += p.console.Hint("; its log: {logs $key --gen $generation}", p.query.Key, attempt.Generation) // --attempt finds the newer one
+			// --attempt would find the newer one.
+			sharesNumber := slices.ContainsFunc(log.Attempts[:i], func(newer *wirepb.AttemptRow) bool { return newer.Attempt == attempt.Attempt })
+			failedBeforeRelease := i > 0 && leaseinfo.IsFailure(attempt.EndedBy) && log.Attempts[i-1].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED
+			if attempt.LastLine != "" && (sharesNumber || failedBeforeRelease) {
+				line += p.console.Hint("; its log: {logs $key --gen $generation}", p.query.Key, attempt.Generation)
 			}
 			p.note(line)
 		}

@@ -192,7 +192,7 @@ func (a *app) leftOut(act action, s selection, total client.Steered) error {
 	var reasons, hints []string
 	if total.Skipped > 0 {
 		failure.Status = exitcode.State
-		reasons = append(reasons, cli.CountOf(total.Skipped, "item")+" whose input or prerequisite is lost, or that would form a cycle")
+		reasons = append(reasons, cli.CountOf(total.Skipped, "item")+" whose input or prerequisite is lost, or that would form a cycle or exceed max_rounds")
 		hints = append(hints, a.console.Hint("{claims $pattern --all} lists the items, and a retry of one key says what is in its way", s.Pattern))
 	}
 	if total.Forbidden > 0 {
