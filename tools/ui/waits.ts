@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { newBoard, numbered } from "./boards.ts";
 import { eventually, kill, nodes, operator, start, untilHealthy } from "./harness.ts";
-import { audit, card, confirm, go, open, PHONE, see } from "./user.ts";
+import { audit, button, card, confirm, follow, go, open, PHONE, see } from "./user.ts";
 import { GIT_ENV, work } from "./worker.ts";
 
 type Board = Awaited<ReturnType<typeof newBoard>>;
@@ -78,7 +78,38 @@ async function addDecisions({ call }: Board) {
   await call(`phases/${LONG}/resolve`, { strategy: "escalate", local: { [LONG]: 2 }, version_read: 0, version_seen: 1 }, LONG_NAME);
 }
 
+async function addEndlessReview({ call, post, finish }: Board) {
+  const [draft, review] = [`draft/${LONG}`, `review/${LONG}`];
+  await post([draft], { for: LONG_NAME });
+  await post([review], { needs: [`claims/${draft}`] });
+  for (let round = 0; round < 5; round++) {
+    await finish(draft, LONG_NAME, "complete", { result: round });
+    await finish(review, "reviewer", "complete", { result: "no" });
+    await call("items/retry", { key: `claims/${draft}`, status: "done", dependents: true }, "reviewer");
+  }
+}
+
 export function waitTests() {
+  test("waits: an endless review needs you until its reviewer is cancelled", async (t) => {
+    const board = await newBoard("rounds");
+    await addEndlessReview(board);
+    const page = await open(t, "rounds/now");
+    await see(needsRow(page, "looping"), "Sent back 5 times");
+    await follow(page, `claims/review/${LONG}`);
+    await button(page, `Cancel claims/review/${LONG}`).click();
+    await confirm(page, "Cancelled claims/review");
+    await go(page, "rounds/now");
+    await see(page, "Nothing is stalled");
+  });
+
+  test("waits: a postponed item still shows its failure", async (t) => {
+    const { post, finish } = await newBoard("postponed");
+    await post(["job"]);
+    await finish("job", "scout", "fail", { reason: "HTTP 503" });
+    await finish("job", "scout", "release", { reason: "not yet" });
+    await see(await open(t, "postponed/items"), "Failed before: HTTP 503");
+  });
+
   test("waits: last attempts that wait out a ride-out need you", async (t) => {
     const board = await newBoard("ride-out");
     await board.post(numbered("job", 3));
@@ -114,7 +145,7 @@ export function waitTests() {
 
   test("on a phone, Needs you comes first, and every kind of row fits with long keys", async (t) => {
     const board = await newBoard("phone");
-    for (const add of [addStuckItems, addStuckQueues, addFailingWorkers, addDecisions]) await add(board);
+    for (const add of [addStuckItems, addStuckQueues, addFailingWorkers, addDecisions, addEndlessReview]) await add(board);
     execSync("git init -q repo && git -C repo -c user.name=a -c user.email=a@example.com commit --allow-empty -m first", { env: GIT_ENV });
     await board.post([`code/${LONG}`]);
     t.after(await work("phone", "lander", `touch ${LONG} "$HOME/red"`, "--git", LONG, "--check", 'test ! -e "$HOME/red"'));
@@ -137,6 +168,7 @@ export function waitTests() {
       "held up",
       "parked",
       "conflict",
+      "looping",
     ]);
 
     const many = numbered(`parked/${LONG}`, 6);

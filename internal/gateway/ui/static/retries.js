@@ -26,7 +26,7 @@ function outlook({ rides_out, items, ends_in_ms, next_in_ms, need_second_slot },
 const retryNow = ({ pausing, pattern, failure, last_error }) =>
   pausing && groupRequeue({ status: "delayed", pattern, failure }, lastLine(last_error), "now");
 
-/** @param {WorkerTrouble} trouble @param {string} [scope] */
+/** @param {Trouble} trouble @param {string} [scope] */
 export const retryTable = ({ waits, unlisted, time }, scope) => [
   table(waits, (w) => [w.failure, w.rides_out, w.pattern].join(), [
     ["Status", (w) => badge(w.rides_out ? "ride-out" : "retrying"), "status"],

@@ -13,9 +13,10 @@ import { byReason, processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
 import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
 import { retryTable } from "../retries.js";
+import { countsRounds, roundsTable } from "../rounds.js";
 import { href } from "../route.js";
 import { countText } from "../team.js";
-import { h } from "../third_party/preact.js";
+import { Fragment, h } from "../third_party/preact.js";
 import { age, badge, card, empty, html, itemsLink, show, table, tile, toneOf } from "../widgets.js";
 import { CurrentRuns } from "./runs.js";
 
@@ -60,16 +61,19 @@ const itemTable = ({ matches, groups = [] }, pattern) =>
     ["Action", (g) => groupRequeue({ status: "parked", pattern, failure: g.id }, visible(g.reason), number(g.parked)), "action"],
   ]) ?? table(matches, (m) => m.key, ITEM_COLUMNS);
 
-/** The shortest window spares the node a walk through its events. @param {Get} get @param {Session} session @returns {Promise<WorkerTrouble>} */
-async function loadTrouble(get, { counts, scope }) {
+/** The shortest window spares the node a walk through its events. @param {Get} get @param {Session} session @returns {Promise<Trouble>} */
+async function loadTrouble(get, session) {
+  const { counts, scope } = session;
+  const hasQueue = !counts?.without.includes("lease");
   /** @type {{workers?: WorkerRow[], time?: string, retry_waits?: RetryWait[], retries_unlisted?: number}} */
-  const answer = counts?.without.includes("lease")
-    ? {}
-    : await get("workers", { pattern: scope, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({}));
+  const answer = hasQueue ? await get("workers", { pattern: scope, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({})) : {};
   const { workers = [], time = "", retry_waits: waits = [], retries_unlisted: unlisted = 0 } = answer;
   const backingOff = byReason(processesOf(workers).filter((row) => row.backing_off || row.failing_slots));
   const hasWorkers = workers.some((w) => w.waiting > 0 || w.processes?.some((row) => row.process.worker_id));
-  return { backingOff, waits, unlisted, hasWorkers, time };
+  const none = { matches: [], total: 0 };
+  const query = { pattern: scope, status: "looping", limit: NEEDS_SHOWN, count: true };
+  const looping = hasQueue && countsRounds(session) ? await get("search", query).catch(ifNoQueue(none)) : none;
+  return { looping, backingOff, waits, unlisted, hasWorkers, time };
 }
 
 /** @param {string} status @param {Matches} found */
@@ -78,16 +82,17 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<WorkerTrouble>} trouble @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
-function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, { cluster, counts, scope, questions, asked }) {
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<Trouble>} trouble @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
+function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, session) {
+  const { board, cluster, counts, scope, questions, asked } = session;
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
   const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
-  const { backingOff = [], waits = [], unlisted = 0 } = trouble.data ?? {};
+  const { backingOff = [], waits = [], unlisted = 0, looping } = trouble.data ?? {};
   const rows = [stalls, budgets, notes, backingOff, waits, quiet, conflicts].flat().length;
-  const count = rows + asked + stalled.total + parked.total + heldUp.total;
+  const count = rows + asked + stalled.total + parked.total + heldUp.total + (looping?.total ?? 0);
   const isLoaded = questions.data && trouble.data && listed.data;
   const body = html`<div class="needs">
     ${show(listed, () => stallTable(stalls))}
@@ -103,6 +108,8 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed,
       ["Details", (note) => note, "text"],
     ])}
     ${show(trouble, (found) => [
+      roundsTable(found.looping, board),
+      linkToAll("looping", found.looping),
       retryTable(found, scope),
       processTable(backingOff.slice(0, NEEDS_SHOWN)),
       backingOff.length > NEEDS_SHOWN &&
@@ -122,13 +129,13 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed,
   );
 }
 
-/** @param {WorkerTrouble} [trouble] */
+/** @param {Trouble} [trouble] */
 function whyNothingIsHeld(trouble) {
   if (trouble && !trouble.hasWorkers) return html`<a href=${href("connect")}>Connect a worker.</a>`;
   return Boolean(trouble?.waits.length) && "“Needs you” lists the failed items that wait.";
 }
 
-/** @param {Matches} held @param {WorkerTrouble} [trouble] */
+/** @param {Matches} held @param {Trouble} [trouble] */
 const heldItems = (held, trouble) =>
   card(
     "Held",
@@ -238,7 +245,7 @@ export function Now() {
   /** @type {Loaded<Conflict[]>} */
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
   const hasQueue = !counts?.without.includes("lease");
-  const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope], { everyMs: 3000 });
+  const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope, countsRounds(session)], { everyMs: 3000 });
   const hasStalls = hasQueue && (session.cluster?.level ?? 0) >= 5;
   const triggers = useLive(async (get) => (hasStalls ? get("triggers") : { triggers: [] }), [hasStalls], { everyMs: 3000 });
   const loadedQueues = useQueues();
@@ -248,10 +255,10 @@ export function Now() {
   // The overview would fill a phone's screen. It moves in the document, so that the keyboard and screen readers get the same order.
   useWindowEvent("resize");
   const isNarrow = matchMedia("(width < 820px)").matches;
+  const needs = show(items, (found) => show(conflicts, (open) => needsYou(found, open, trouble, triggers, budgetsInNeed(rows), session)));
+  const top = [h(Fragment, { key: "overview" }, overview), h(Fragment, { key: "needs" }, needs)];
   return html`
-    ${!isNarrow && overview}
-    ${show(items, (found) => show(conflicts, (open) => needsYou(found, open, trouble, triggers, budgetsInNeed(rows), session)))}
-    ${isNarrow && overview}
+    ${isNarrow ? top.toReversed() : top}
     ${counts && show(loadedQueues, () => queues(rows, counts))}
     ${hasQueue && h(CurrentRuns, {})}
     ${items.data && heldItems(items.data.held, trouble.data)}`;
