@@ -144,7 +144,7 @@ func mayImport() map[string][]string {
 		"transport/internal/httpport":    serverParts("member", "wire", "auth", "service", "watch", "attachments"),
 		"transport/internal/grpcapi":     serverParts("member", "wire", "auth", "query", "service", "watch", "peer", "attachments"),
 
-		"internal/fsm/attemptreads":    {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
+		"internal/fsm/attemptreads":    {"fsm/pb", "fsm/state", "fsm/board", "fsm/insight", "internal/fsm/attempts", "internal/fsm/leaseinfo"},
 		"internal/fsm/triggercause":    {"fsm/pb", "fsm/state"},
 		"internal/fsm/inbox":           {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},
 		"internal/fsm/attempts":        {"fsm/pb", "fsm/state", "internal/fsm/logtail", "internal/fsm/leaseinfo", "internal/fsm/retryfor"},

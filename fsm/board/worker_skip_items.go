@@ -38,7 +38,7 @@ func explainPassedOver(r *boardpb.Result) {
 		r.Message = "several new items have failed in a row, so this slot takes the next of them in " + span((r.RetryAfterMs+999)/1000*1000) +
 			"; its pauses grow to at most 2 minutes, and end when one succeeds or you restart the worker"
 	case boardpb.FieldRidingOut:
-		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends; raftboard who says when that is; " +
+		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends; the dashboard says when that is; " +
 			"to end the wait, restart the workers with a ride-out of 0, or with retry-for in its place"
 	}
 }
