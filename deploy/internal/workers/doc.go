@@ -1,6 +1,7 @@
-// Package workers runs one table of scenarios against the workers of the command line, Go, Python and TypeScript.
+// Package workers runs tables of scenarios against the workers of the command line, Go, Python and TypeScript.
 //
 // The folder testdata has the same job in each language. The job asks a provider in six steps, and once more for its result.
 // The provider belongs to the test, so it counts what the job pays for, and holds a call while a scenario breaks something.
+// The scenarios about a whole queue use shorter jobs, and their provider refuses calls or has the worker killed.
 // tools/workers.sh installs the clients outside the checkout, and runs the tests, which have the build tag workers.
 package workers

@@ -46,6 +46,7 @@ type scenario struct {
 }
 
 func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
+	t.Parallel()
 	large, unencodable := strings.Repeat("x", 600_000), "\xff"
 	const tooLarge, noJSON = `too.large|600\d\d\d bytes`, `JSON|UTF-8`
 	for _, c := range []scenario{

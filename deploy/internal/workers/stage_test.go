@@ -24,7 +24,8 @@ import (
 
 // constant: how each worker starts, with its pattern as $0. It has no options but those of the scenario's variables.
 var commands = map[string]string{
-	"shell":        `raftboard work "$0" ${TTL:+--ttl=${TTL}s} ${DRAIN_TIMEOUT:+--drain-timeout=${DRAIN_TIMEOUT}s} ${STRICT:+--strict} -- sh job.sh`,
+	"shell": `raftboard work "$0" ${TTL:+--ttl=${TTL}s} ${DRAIN_TIMEOUT:+--drain-timeout=${DRAIN_TIMEOUT}s} ${STRICT:+--strict} ` +
+		`${SLOTS:+-j $SLOTS} ${MAX_ATTEMPTS:+--max-attempts=$MAX_ATTEMPTS} ${RETRY_FOR:+--retry-for=${RETRY_FOR}s} -- sh job.sh`,
 	"go":           `worker "$0"`,
 	"python":       `env PYTHONPATH=from-wheel python blocking.py "$0"`,
 	"python-async": `env PYTHONPATH=from-git python asynchronous.py "$0"`,
@@ -117,10 +118,7 @@ func (s *stage) command(env []string, line string, args ...string) *exec.Cmd {
 
 // ServeHTTP is the provider. The path of a call is its item's key and the name of its step.
 func (s *stage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	key, call := path.Dir(r.URL.Path[1:]), path.Base(r.URL.Path)
-	s.mu.Lock()
-	s.asked[key] = append(s.asked[key], call)
-	s.mu.Unlock()
+	key, call := s.record(r)
 	answer := "answer-" + call
 	if call == "result" {
 		answer = "result-of-" + r.URL.RawQuery
@@ -134,6 +132,14 @@ func (s *stage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	_, _ = w.Write([]byte(answer))
+}
+
+func (s *stage) record(r *http.Request) (key, call string) {
+	key, call = path.Dir(r.URL.Path[1:]), path.Base(r.URL.Path)
+	s.mu.Lock()
+	s.asked[key] = append(s.asked[key], call)
+	s.mu.Unlock()
+	return key, call
 }
 
 func (s *stage) callsOf(key string) string {
@@ -190,13 +196,15 @@ type worker struct {
 func (s *stage) start(w *worker, env []string) {
 	log, err := os.CreateTemp(s.dir, w.name)
 	s.check(err)
-	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, commands[w.name], "claims/"+w.name+"/*")
-	w.cmd.Env = slices.Concat(w.cmd.Env, []string{"TTL=", "DRAIN_TIMEOUT="}, strings.Fields(s.options))
+	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, commands[w.name], w.pattern())
+	w.cmd.Env = slices.Concat(w.cmd.Env, strings.Fields(s.options))
 	w.cmd.Stdout, w.cmd.Stderr = log, log
 	s.check(cmp.Or(w.cmd.Start(), log.Close()))
 	go func() { _ = w.cmd.Wait(); close(w.ended) }()
 	s.t.Cleanup(w.kill)
 }
+
+func (w *worker) pattern() string { return "claims/" + w.name + "/**" }
 
 func (w *worker) kill() {
 	_ = w.cmd.Process.Kill()

@@ -1,7 +1,7 @@
 import asyncio
 import sys
 
-from blocking import Answer, ask, ask_for_object, options
+from blocking import Answer, accept, ask, ask_for_object, options, pay
 
 import raftboard
 
@@ -18,6 +18,13 @@ async def job(lease):
     style, url = lease.input.split()
     if style == "quick":
         return "quick"
+    if style == "one-call":
+        return accept(await asyncio.to_thread(ask, f"{url}/ask"))
+    if style == "paid":
+        for n in "123":
+            await lease.step(n, asyncio.to_thread, pay, lease, f"{url}/{n}")
+            await asyncio.to_thread(ask, f"{url}/after-{n}")
+        return "paid"
     answers = [await step(lease, style, n, f"{url}/{n}") for n in "123456"]
     return await asyncio.to_thread(ask, f"{url}/result?{''.join(answers)}")
 

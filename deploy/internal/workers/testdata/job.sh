@@ -2,6 +2,19 @@ set -e
 read -r style url
 [ "$style" != quick ] || exec echo quick
 
+case $style in
+one-call)
+  answer=$(curl -fsS "$url/ask")
+  echo "$answer"
+  exec test "$answer" != refused ;;
+paid)
+  for n in 1 2 3; do
+    raftboard step "$n" -- sh -ec 'answer=$(curl -fsS "$0"); raftboard progress --add tokens=100; test "$answer" != refused' "$url/$n"
+    curl -fsS "$url/after-$n"
+  done
+  exit ;;
+esac
+
 step() {
   case $style in
   objects) # The output looks like JSON, but only its exact text has the answer on the second line.

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -37,10 +39,31 @@ func step(ctx context.Context, job *typed.Job[string], style, name, url string) 
 	return typed.Step(ctx, job, name, func() (any, error) { return ask(ctx, url) })
 }
 
+func payInSteps(ctx context.Context, job *typed.Job[string], url string) (any, error) {
+	for _, n := range "123" {
+		_, err := typed.Step(ctx, job, string(n), func() (any, error) {
+			answer, err := ask(ctx, url+"/"+string(n))
+			return answer, errors.Join(err, job.Lease.Add("tokens", 100))
+		})
+		if err == nil {
+			_, err = ask(ctx, url+"/after-"+string(n))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return "paid", nil
+}
+
 func run(ctx context.Context, job *typed.Job[string]) (any, error) {
 	style, url, _ := strings.Cut(job.Input, " ")
-	if style == "quick" {
+	switch style {
+	case "quick":
 		return "quick", nil
+	case "one-call":
+		return ask(ctx, url+"/ask")
+	case "paid":
+		return payInSteps(ctx, job, url)
 	}
 	answers := ""
 	for _, n := range "123456" {
@@ -59,6 +82,10 @@ func main() {
 	options := typed.WorkOptions{Pattern: os.Args[1], Strict: os.Getenv("STRICT") != ""}
 	options.Duration, _ = time.ParseDuration(os.Getenv("TTL") + "s")
 	options.DrainTimeout, _ = time.ParseDuration(os.Getenv("DRAIN_TIMEOUT") + "s")
+	options.RetryFor, _ = time.ParseDuration(os.Getenv("RETRY_FOR") + "s")
+	options.Concurrency, _ = strconv.Atoi(os.Getenv("SLOTS"))
+	attempts, _ := strconv.Atoi(os.Getenv("MAX_ATTEMPTS"))
+	options.MaxAttempts = uint32(attempts)
 	board, err := typed.Connect(ctx)
 	if err == nil {
 		err = typed.Work(ctx, board, options, run)
@@ -78,6 +105,9 @@ func ask(ctx context.Context, url string) (any, error) {
 	text, err := io.ReadAll(response.Body)
 	if string(text) == "\xff" {
 		return math.NaN(), nil
+	}
+	if string(text) == "refused" {
+		return nil, errors.New("the provider has refused the call")
 	}
 	return string(text), err
 }

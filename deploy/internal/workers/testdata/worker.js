@@ -22,18 +22,40 @@ async function step(job, style, name, url) {
   return job.step(style === "one-name" ? "ask" : name, ask, job, url);
 }
 
+function accept(answer) {
+  if (answer === "refused") throw new Error("the provider has refused the call");
+  return answer;
+}
+
+async function payInSteps(job, url) {
+  for (const n of "123") {
+    await job.step(n, async () => {
+      const answer = await ask(job, `${url}/${n}`);
+      job.count("tokens", 100);
+      return accept(answer);
+    });
+    await ask(job, `${url}/after-${n}`);
+  }
+  return "paid";
+}
+
 async function run(job) {
   const [style, url] = job.input.split(" ");
   if (style === "quick") return "quick";
+  if (style === "one-call") return accept(await ask(job, `${url}/ask`));
+  if (style === "paid") return payInSteps(job, url);
   let answers = "";
   for (const n of "123456") answers += await step(job, style, n, `${url}/${n}`);
   return ask(job, `${url}/result?${answers}`);
 }
 
-const { TTL, DRAIN_TIMEOUT, STRICT } = process.env;
+const { TTL, DRAIN_TIMEOUT, STRICT, SLOTS, MAX_ATTEMPTS, RETRY_FOR } = process.env;
 const options = {};
 if (TTL) options.ttlMs = TTL * 1000;
 if (DRAIN_TIMEOUT) options.drainTimeoutMs = DRAIN_TIMEOUT * 1000;
 if (STRICT) options.strict = true;
+if (SLOTS) options.concurrency = Number(SLOTS);
+if (MAX_ATTEMPTS) options.maxAttempts = Number(MAX_ATTEMPTS);
+if (RETRY_FOR) options.retryForMs = RETRY_FOR * 1000;
 const board = await connect();
 await board.work(process.argv[2], run, options);
