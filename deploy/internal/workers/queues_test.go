@@ -52,7 +52,7 @@ type call struct {
 	hasCalled  func(item string) bool
 }
 
-// Each worker allows two attempts, which keeps the pauses short.
+// Unless its scenario sets MAX_ATTEMPTS, a worker allows two attempts, which keeps the pauses short.
 func queueScenarios() []queueScenario {
 	return []queueScenario{
 		{name: "a short outage on three items", items: "a b c", style: "one-call", options: "RETRY_FOR=60 SLOTS=4", provider: refuseTwice, goodCalls: "ask ask ask"},
@@ -71,7 +71,7 @@ func queueScenarios() []queueScenario {
 			provider: killForBadItem, goodCalls: "ask ask", badCalls: "ask ask", reason: "crash",
 		},
 		{
-			name: "additions outlast a crash after a step and a failed step", items: "a", style: "paid", options: "RETRY_FOR=60 TTL=5",
+			name: "additions outlast a crash after a step and a failed step", items: "a", style: "paid", options: "RETRY_FOR=60 TTL=5 MAX_ATTEMPTS=3",
 			provider: interruptSteps, goodCalls: "1 after-1 after-1 2 after-1 2 after-2 3 after-3", tokens: 400,
 		},
 	}
