@@ -263,3 +263,41 @@ func TestABackupForLevel5KeepsWhatEstimatesHaveSpent(t *testing.T) {
 	}
 	olderSnapshotsRestore(t, r.fsm.View())
 }
+
+func TestAForkOfAnEarlierRevReplacesItsOwnEstimates(t *testing.T) {
+	for perJob := range uint64(2) {
+		r := newBudgetedQueue(t, 50, 9)
+		r.must(setPerJob, perJob)
+		rev := r.board().Rev()
+		r.crashesJob(r.claimWave(9)[8])
+		r.must("board.fork default copy at=%d", rev)
+		loop := ""
+		inFork := func(command string) *boardpb.Result {
+			c := r.command("%s", command)
+			c.Board, c.Loop = "copy", loop
+			return r.apply(c)
+		}
+		loop = inFork(`op loop_open {nonce: "fork"}`).Loop
+		job := fmt.Sprintf(`key: "claims/job-0" generation: %d`, inFork("claim claims/job-0").Generation)
+		inFork(`op fail {` + job + ` kind: FAILURE_KIND_CRASH}`)
+		inFork(`op report {attempts {` + job + ` counts {name: "usd" value: 0.5}}}`)
+		s := r.fsm.View().Board("copy").RuleStates()[0].Budgets[0]
+		if s.Reported() != 0.5 || s.Estimated() != float64(perJob) || s.Unreported != 1-perJob {
+			t.Errorf("only the crash before the fork should be left in %v", s)
+		}
+	}
+}
+
+func TestTheFailedItemsOfABatchShareItsCost(t *testing.T) {
+	r := newBudgetedQueue(t, 50, 4)
+	grants := r.claimWave(4)
+	r.reportsUSD("w1", grants[0], 3)
+	r.ends("complete", grants[0])
+	for _, grant := range grants[1:] {
+		r.sharesLog(grant, grants[0])
+		r.crashesJob(grant)
+	}
+	if got := r.firstBudget().MeanCost(); got != 0.75 {
+		t.Errorf("an item costs %v, want 0.75", got)
+	}
+}

@@ -184,7 +184,7 @@ func loadRule(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 // was spent stays spent.
 func (f *forking) rules() {
 	ruleTable.walk(f.then, func(r *boardpb.QueueRule) bool {
-		r = withBudgets(r, func(s *boardpb.Spending) { s.RunningCost = 0 })
+		r = withBudgets(r, forkSpending)
 		r.Grants = nil
 		return f.carry("queue_rule", r, 0)
 	})

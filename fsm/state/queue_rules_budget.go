@@ -98,6 +98,7 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 	item, ending := x.ItemCounts(l.Key), old.Loop+"@"+strconv.FormatInt(x.T(), 10)
 	totals, completed := totalsOf(item, old.Generation), l.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED
 	reported := slices.ContainsFunc(item.GetAttempts(), func(a *boardpb.AttemptCounts) bool { return a.Generation == old.Generation })
+	log := x.AttemptLog(old.Key, old.Generation)
 	x.changeBudgets(l.Key, func(_ string, s *boardpb.Spending) {
 		cost := 0.0
 		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 && reported {
@@ -107,11 +108,12 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 		} else if completed && s.LastEnding != ending { // the first item of a batch may report for all
 			s.Unreported++
 		}
-		if !completed && cost == 0 { // or an outage would make jobs seem free
+		paidByBatch := x.AtLevel(Level6) && x.batchHasReported(log, s.Budget.Name)
+		if !completed && cost == 0 && !paidByBatch { // or an outage would make jobs seem free
 			return
 		}
 		if x.AtLevel(Level6) {
-			inBatch := s.LastEnding == ending || x.AttemptLog(old.Key, old.Generation).GetSharesKey() != ""
+			inBatch := s.LastEnding == ending || log.GetSharesKey() != ""
 			priceEnding(s, cost, x.hasReported(old.Key, old.Generation, s.Budget.Name), inBatch)
 		}
 		s.RunningCost, s.EndedCost, s.Ended, s.LastEnding = max(0, s.RunningCost-cost), s.EndedCost+cost, s.Ended+1, ending
@@ -155,6 +157,17 @@ func (x *Txn) fitsBatch(rules []*ruleIndex) bool {
 	}
 	own := x.b.rulesOf(x.batchWith)
 	return !lacks(own, rules) && !lacks(rules, own)
+}
+
+// forkSpending adapts the copy of a budget to a fork, which has no leases and no records of lost attempts. Its revs
+// may begin below those at which the source has charged.
+func forkSpending(s *boardpb.Spending) {
+	s.RunningCost, s.FirstLostRev = 0, 0
+	s.Spent = slices.Clone(s.Spent)
+	for i, part := range s.Spent {
+		s.Spent[i] = cloneSpent(part)
+		s.Spent[i].FirstEstimateRev = 0
+	}
 }
 
 // withoutBudgets converts the records of budgets and fair turns for an older feature level, or leaves them out.

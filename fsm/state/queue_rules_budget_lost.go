@@ -61,7 +61,7 @@ func (x *Txn) hasReported(key string, generation uint64, name string) bool {
 
 // batchHasReported asks the first item of an attempt's batch, which may report for all.
 func (x *Txn) batchHasReported(v *boardpb.AttemptLog, name string) bool {
-	return v.SharesKey != "" && x.hasReported(v.SharesKey, v.SharesGeneration, name)
+	return v.GetSharesKey() != "" && x.hasReported(v.SharesKey, v.SharesGeneration, name)
 }
 
 // chargeLost charges each budget whose count a lost attempt has not reported.

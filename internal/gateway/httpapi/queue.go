@@ -48,7 +48,7 @@ func queueRoutes() group {
 	}, shapes: map[string]string{
 		"Rule": `pattern paused:bool max_running?:int rate?:Rate open:bool running:int recent_grants?:int holds_back? author reason? warning?
 			changed_at?:time counts?:Counts fair?:bool budgets?:[QueueBudget]`,
-		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time",
+		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
 		"Rate":           "count:int per_ms:int",
 		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing sums?:{number}" + files + marks,
