@@ -54,6 +54,18 @@ func TestWorkThatTricklesInGetsEverFewerNotices(t *testing.T) {
 	}
 }
 
+func TestATrickleOfSlowFailuresGetsEverFewerNotices(t *testing.T) {
+	r := newStallRig(t, 0)
+	for i := range 36 {
+		r.must("enqueue claims/job-%d 1", i)
+		held := r.take()
+		r.pass(7)
+		r.must("op fail {key: %q generation: %d park: true}", held.Key, held.Generation)
+		r.pass(13)
+	}
+	r.want("parked parked parked parked", stallOf(r.board()).Cause)
+}
+
 func TestWorkIsNewWhenItBecomesDue(t *testing.T) {
 	r := newStallRigAt(t, state.Level5, 1)
 	r.pass(16)

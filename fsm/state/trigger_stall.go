@@ -56,8 +56,8 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 	}
 	t := w.trigger.newest()
 	next := stall.Next(t, &w.items, news, x.T(), x.Wall())
-	if x.AtLevel(Level6) && !news.Completed && w.items.Due() > w.dueBefore {
-		next = stall.WithNewWork(t.Stall, next, x.T())
+	if x.AtLevel(Level6) && !news.Completed {
+		next = stall.WithNotices(t.Stall, next, w.items.Due() > w.dueBefore, x.T())
 	}
 	if x.head.closedRev > 0 {
 		next = nil

@@ -50,10 +50,12 @@ func gapMs(t *boardpb.Trigger, repeats uint32) int64 {
 	return min(t.StalledForMs<<(1+2*min(repeats, 8)), longestGapMs)
 }
 
-// WithNewWork returns the clock after a commit in which more work became due and none was completed.
-// before is the clock that the commit found, and s is what Next has made of it.
-func WithNewWork(before, s *boardpb.Stall, nowMs int64) *boardpb.Stall {
-	if s == nil || s.Notices.GetWorkTMs() > 0 {
+// WithNotices returns the clock after a commit that has completed nothing. before is the clock that the commit found,
+// and s is what Next has made of it, which lacks the notices if it has started again for a new run.
+func WithNotices(before, s *boardpb.Stall, moreIsDue bool, nowMs int64) *boardpb.Stall {
+	startedAgain := s.GetNotices() == nil && before.GetNotices() != nil
+	firstNewWork := moreIsDue && s.GetNotices().GetWorkTMs() == 0
+	if s == nil || !startedAgain && !firstNewWork {
 		return s
 	}
 	n := NoticesOf(before, nowMs)
