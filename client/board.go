@@ -184,7 +184,7 @@ func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error
 	if pausesOrExplains(cmd) {
 		return b.submitReleases(ctx, cmd)
 	}
-	if cmd.GetEnqueue() != nil && cmd.UnderItem == "" && b.itemIn(ctx, jobKey{}) != "" {
+	if namesItsJob(cmd) && cmd.UnderItem == "" && b.itemIn(ctx, jobKey{}) != "" {
 		named := proto.CloneOf(cmd)
 		named.UnderItem = b.itemIn(ctx, jobKey{})
 		// A cluster below feature level 4 refuses the name, and would have no use for it.

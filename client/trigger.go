@@ -73,6 +73,15 @@ func InJob(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, jobKey{}, underItem{key: key})
 }
 
+// namesItsJob tells the commands for which the board must know the job: it notes an item's parent, and counts the rounds of a review.
+func namesItsJob(cmd *boardpb.Command) bool {
+	switch cmd.Op.(type) {
+	case *boardpb.Command_Enqueue, *boardpb.Command_RetryItems, *boardpb.Command_Reopen, *boardpb.Command_Unpark:
+		return true
+	}
+	return false
+}
+
 // itemIn is the item of this board that ctx has under jobKey or underItemKey, or "".
 func (b *Board) itemIn(ctx context.Context, kind any) string {
 	item, _ := ctx.Value(kind).(underItem)

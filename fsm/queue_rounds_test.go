@@ -103,6 +103,19 @@ func TestAnAgentThatFinishesItsReviewFirstUsesRoundsToo(t *testing.T) {
 	r.wantStatus(reviewKey, "blocked")
 }
 
+func TestAJobThatNamesNoItemUsesRoundsToo(t *testing.T) {
+	r := newReviewLoop(t, MaxLevel, "needs")
+	r.must(limitRounds, 1)
+	for range 2 {
+		r.attempt("complete", "")
+		r.take()
+		c := r.command(sendDraftBack)
+		c.Loop = ""
+		r.apply(c)
+	}
+	r.wantStatus(draftKey, "parked")
+}
+
 func TestPeopleAndNightlyJobsUseUpNoRounds(t *testing.T) {
 	r := newReviewLoop(t, MaxLevel, "needs")
 	r.must(limitRounds, 1)

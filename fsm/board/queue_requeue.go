@@ -126,11 +126,7 @@ func retried(x *state.Txn, l *boardpb.Lease, note string) *boardpb.Retried {
 // ends as a cancelled one, which is the cause at which every worker stops its job, and it does not count.
 func Redo(x *state.Txn, l *boardpb.Lease, note string) {
 	if l.State == done {
-		rounds := l.Rounds // nobody has rejected its own result, so this is no further round
-		if rounds != nil && OriginOfWork(x).Item == "" {
-			rounds = nil
-		}
-		requeue(x, l, note, rounds)
+		requeue(x, l, note, l.Rounds) // nobody has rejected its own result, so this is no further round
 	} else {
 		endLease(x, refunded(x, l), free, boardpb.EndedBy_ENDED_BY_CANCELLED, Because(leaseinfo.StoppedBy+Caller(x), note))
 		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_RELEASE, Surface: leaseSurface, Key: l.Key, Generation: l.Generation,

@@ -27,7 +27,7 @@ func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
 	}
 	reviewer := OriginOfWork(x).Item
 	if reviewer == "" && l.State == done {
-		reviewer = finishedReviewer(x, l)
+		reviewer = reviewerOfCaller(x, l)
 	}
 	switch {
 	case reviewer == "": // a person has decided that it goes on
@@ -40,12 +40,16 @@ func nextRounds(x *state.Txn, l *boardpb.Lease) *boardpb.Rounds {
 	return &boardpb.Rounds{Count: l.Rounds.Count + 1, SinceWallMs: l.Rounds.SinceWallMs, Reviewer: strings.Clone(reviewer)}
 }
 
-// finishedReviewer is an item that has used the result of l, and that the calling agent completed before it sent that result back.
-func finishedReviewer(x *state.Txn, l *boardpb.Lease) string {
+// reviewerOfCaller is an item that uses the result of l, and that the caller holds or, as an agent, has completed.
+// It serves the commands that name no item, such as those of older clients and of batches.
+func reviewerOfCaller(x *state.Txn, l *boardpb.Lease) string {
 	left := originSample
 	for _, walk := range x.WaitersOf(l) {
 		for key := walk.Next(); key != "" && left > 0; key = walk.Next() {
-			if left--; wasFinishedByCaller(x, x.Lease(key)) {
+			left--
+			user := x.Lease(key)
+			holdsIt := user.GetState() == held && user.Owner == Caller(x)
+			if holdsIt || user != nil && wasFinishedByCaller(x, user) {
 				return key
 			}
 		}

@@ -45,7 +45,7 @@ func (a *Agent) underItem(ctx context.Context, tool string) (_ context.Context, 
 	switch outsideLoop := tool == "bb_post" || tool == "bb_steer"; {
 	case a.Item != nil && (outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)):
 		key, err = a.ownItemIfDeep(inprocess.Patient(ctx))
-	case outsideLoop && mayBeDeep, tool == "bb_post" && a.Depths.claimed.Load():
+	case outsideLoop && mayBeDeep, outsideLoop && a.Depths.claimed.Load():
 		var items []*boardpb.Lease
 		if items, err = a.heldItems(inprocess.Patient(ctx)); len(items) == 1 {
 			ctx = client.InJob(ctx, items[0].Key)

@@ -281,7 +281,8 @@ class Call:
         self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
         writes = self.on_board and request.method != "GET" and not request.renews
         item = item_behind(session.config.board, session.incarnation) if writes else ""
-        job = job_behind(session.config.board, session.incarnation) if request.path in ("items", "queue") else ""
+        names_job = request.path in ("items", "items/retry", "queue")
+        job = job_behind(session.config.board, session.incarnation) if names_job else ""
         self.headers = {
             "Content-Type": "application/json" if request.piece is None else "application/octet-stream",
             "Idempotency-Key": check_header("idempotency_key", key),
