@@ -62,9 +62,6 @@ func (a *app) deliver(ctx context.Context, cmd *boardpb.Command) error {
 		patient, cancel := context.WithTimeout(ctx, addPatience)
 		defer cancel()
 		ctx = patient
-		defer time.AfterFunc(a.g.Timeout, func() {
-			a.console.Warn("the addition waits for the board, because it cannot reach the worker's file beside $RAFTBOARD_IN")
-		}).Stop()
 	}
 	b, err := a.remote.Board(ctx)
 	if err == nil {
