@@ -54,7 +54,7 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     const { board, warnings } = await withItems(3);
     const stop = new AbortController();
     t.after(() => stop.abort());
-    const working = board.work("claims/*", down, { ...twice, maxAttempts: 3, retryAfterMs: 0, rideOutMs: 1_800_000, signal: stop.signal });
+    const working = board.work("claims/*", down, { handleSignals: false, retryAfterMs: 0, rideOutMs: 1_800_000, signal: stop.signal });
     await until(() => /holds back claims.*ends in \d{4} s, at .*rideOutMs: 0/.test(warnings.join()));
     stop.abort();
     await working;
