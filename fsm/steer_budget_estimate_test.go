@@ -172,7 +172,7 @@ func TestALateReportTakesNothingFromABudgetThatNoLongerHasItsEstimate(t *testing
 }
 
 func TestOneReportReplacesTheEstimatesOfAWholeBatch(t *testing.T) {
-	for _, order := range []string{"share report crash", "share crash report", "crash report share", "crash share report", "report crash share"} {
+	for _, order := range []string{"share report crash", "share crash report", "crash report share", "crash share report", "report crash share", "crash both"} {
 		t.Run(order, func(t *testing.T) {
 			r := newEstimatedQueue(t, 50, 4)
 			grants := r.claimWave(4) // the last is not of the batch
@@ -183,6 +183,9 @@ func TestOneReportReplacesTheEstimatesOfAWholeBatch(t *testing.T) {
 					r.sharesLog(grants[2], grants[0])
 				case "report":
 					r.reportsUSD("w1", grants[0], 2.5)
+				case "both":
+					const shares = `attempts {key: "claims/job-%d" generation: 1 shares_key: "claims/job-0" shares_generation: 1} `
+					r.must(`op report {`+shares+shares+`attempts {key: "claims/job-0" generation: 1 counts {name: "usd" value: 2.5}}}`, 1, 2)
 				case "crash":
 					for _, grant := range grants {
 						r.crashesJob(grant)
@@ -300,4 +303,13 @@ func TestTheFailedItemsOfABatchShareItsCost(t *testing.T) {
 	if got := r.firstBudget().MeanCost(); got != 0.75 {
 		t.Errorf("an item costs %v, want 0.75", got)
 	}
+}
+
+func TestAResumeThatSkipsAllItsPaidStepsIsNotUnreported(t *testing.T) {
+	r := newEstimatedQueue(t, 50, 1)
+	r.reportsUSD("w1", r.must("claim claims/job-0"), 2)
+	r.must(`op store_steps {key: "claims/job-0" generation: 1 steps {name: "ask" value: "1"}}`)
+	r.must(crashFirst)
+	r.ends("complete", r.must("claim claims/job-0"))
+	r.wantSpending(2, 0, 0)
 }

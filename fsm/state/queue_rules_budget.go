@@ -103,7 +103,7 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 		cost := 0.0
 		if i := slices.Index(item.GetNames(), s.Budget.Name); i >= 0 && reported {
 			cost = totals[i].Value
-		} else if i >= 0 && (x.ItemReview(l.Key) != nil || old.FinishedOn != "") { // it has only stored or landed the work of the attempt that reported
+		} else if i >= 0 && x.reusesWork(old) { // an earlier attempt has reported what that work cost
 			return
 		} else if completed && s.LastEnding != ending { // the first item of a batch may report for all
 			s.Unreported++
@@ -121,6 +121,12 @@ func (x *Txn) endSpending(old, l *boardpb.Lease) {
 			s.EndedCost, s.Ended = s.EndedCost/2, s.Ended/2
 		}
 	})
+}
+
+// reusesWork tells that an attempt may need no paid call, because it lands or stores earlier work, or resumes from steps.
+func (x *Txn) reusesWork(held *boardpb.Lease) bool {
+	resumes := x.AtLevel(Level6) && x.HasSteps(held.Key)
+	return resumes || x.ItemReview(held.Key) != nil || held.FinishedOn != ""
 }
 
 // budgetHold is the part of Hold that one budget decides.

@@ -119,6 +119,12 @@ func (x *Txn) ReplaceEstimates(o *boardpb.AttemptReport) {
 		}
 		return true
 	})
+	// The index lacks the items that have named their batch earlier in this command.
+	for _, ch := range logTable.staged(x).list {
+		if v := ch.v; v.GetLost() != nil && v.SharesKey == o.Key && v.SharesGeneration == o.Generation {
+			x.undoCharges(v, reports)
+		}
+	}
 }
 
 func (x *Txn) undoCharges(v *boardpb.AttemptLog, isReported func(name string) bool) {
