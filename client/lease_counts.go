@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/counts"
+	"raftboard/internal/testing/planted"
 	"raftboard/internal/worker/joblog"
 )
 
@@ -63,6 +64,9 @@ func refusalOfReport(log *joblog.Log) error {
 
 // unsentCounts returns the totals that a step's commit must carry. Call answered after that commit.
 func (s jobStep) unsentCounts() (totals []*boardpb.Count, answered func()) {
+	if planted.Bug("M68") { // the bug: the cost waits for the next report
+		return nil, func() {}
+	}
 	if s.lease != nil && s.lease.log.Load() != nil {
 		return s.lease.log.Load().Carry()
 	}

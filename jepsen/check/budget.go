@@ -7,7 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobsteps"
 	"raftboard/jepsen/internal/paidwork"
 )
 
@@ -18,15 +20,22 @@ type budget struct {
 	sums       map[string]float64 // by call: the sum when its report had first been applied
 }
 
+// countRiders follows the counts that come with a command. The board takes them first, whatever it then answers.
+func (q *queueModel) countRiders(r *history.Applied) {
+	if whole := cmp.Or(r.Batch, r); whole.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
+		q.count(r, whole.Command.GetWithReport())
+	}
+}
+
 // count follows a report, which in the workload always comes from the holder.
-func (q *queueModel) count(r *history.Applied) {
-	for _, a := range r.Command.GetReport().Attempts {
+func (q *queueModel) count(r *history.Applied, report *boardpb.Report) {
+	for _, a := range report.GetAttempts() {
 		for _, rule := range q.rules {
 			b, attempt := rule.budget, leaseName{a.Key, a.Generation}
 			if b == nil || len(a.Counts) == 0 || !matchesAny(a.Key, rule.pattern) {
 				continue
 			}
-			if len(r.Result.Results) > 0 {
+			if r.Command.GetReport() != nil && len(r.Result.Results) > 0 {
 				q.report(r, violation("Q18", "the count of generation %d of %s was refused", a.Generation, a.Key))
 			}
 			if rise := a.Counts[0].Value - b.totals[attempt]; rise > 0 {
@@ -37,24 +46,58 @@ func (q *queueModel) count(r *history.Applied) {
 	}
 }
 
-// checkSums is Q18: a read of a budget has every count that was acknowledged before it began, and none that was sent after it ended.
+// payment says that an attempt had paid a total, according to a report or a step.
+type payment struct {
+	op        *history.Op
+	attempt   leaseName
+	total     float64
+	confirmed bool // the board has acknowledged the report, or has kept the step
+}
+
+// paymentsIn is the bill. A skipped step confirms the payment of an earlier attempt, which may have crashed before it heard an answer.
+func paymentsIn(ops []history.Op) (bill []payment) {
+	for i := range ops {
+		op := &ops[i]
+		if op.Kind != paidwork.Report && op.Kind != jobsteps.Step {
+			continue
+		}
+		if generation, total, ok := paidwork.ParseReceipt(cmp.Or(op.Args.Value, op.Result.Value)); ok {
+			bill = append(bill, payment{op, leaseName{op.Key, generation}, float64(total), op.Outcome == history.OK})
+		}
+	}
+	return bill
+}
+
+// bounds says what a read may show: all that was confirmed before it began, and nothing that was paid after it ended.
+func (b *budget) bounds(bill []payment, read *history.Op) (least, most float64) {
+	confirmed, paid, applied := map[leaseName]float64{}, map[leaseName]float64{}, 0.0
+	for _, p := range bill {
+		if p.op.Began <= read.Ended {
+			paid[p.attempt] = max(paid[p.attempt], p.total)
+		}
+		if p.confirmed && p.op.Ended < read.Began {
+			confirmed[p.attempt] = max(confirmed[p.attempt], p.total)
+			applied = max(applied, b.sums[p.op.CallID()])
+		}
+	}
+	for attempt, total := range paid {
+		least, most = least+confirmed[attempt], most+total
+	}
+	return max(least, applied), min(most, b.sum) // the log tells what became of the calls that got no answer
+}
+
+// checkSums is Q18: each read of a budget agrees with what the jobs have paid.
 func (q *queueModel) checkSums(ops []history.Op) (found []Finding) {
-	reports := slices.DeleteFunc(slices.Clone(ops), func(op history.Op) bool { return op.Kind != paidwork.Report })
+	bill := paymentsIn(ops)
 	for _, rule := range q.rules {
 		for _, read := range ops {
-			if read.Kind != paidwork.ReadBudget || read.Outcome != history.OK || read.Key != rule.pattern || rule.budget == nil {
+			answered := read.Kind == paidwork.ReadBudget && read.Outcome == history.OK
+			if !answered || read.Key != rule.pattern || rule.budget == nil {
 				continue
 			}
-			var least, most float64
-			for _, op := range reports {
-				if sum := rule.budget.sums[op.CallID()]; op.Began < read.Ended {
-					if most = max(most, sum); op.Outcome == history.OK && op.Ended < read.Began {
-						least = max(least, sum)
-					}
-				}
-			}
+			least, most := rule.budget.bounds(bill, &read)
 			if sum, err := strconv.ParseFloat(read.Result.Value, 64); err != nil || sum < least || sum > most {
-				found = append(found, violation("Q18", "%s had spent %s, but its reports add up to between %v and %v", read.Key, read.Result.Value, least, most).of(read.ID))
+				found = append(found, violation("Q18", "%s had spent %s, but must show at least %v and at most %v", read.Key, read.Result.Value, least, most).of(read.ID))
 			}
 		}
 	}

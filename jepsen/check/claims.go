@@ -96,6 +96,7 @@ func followQueue(board string, a *Order) *queueModel {
 		case create.GetName() == board && r.OK():
 			q.leased = patternsOf(create.GetSettings(), boardpb.Mode_MODE_LEASED)
 		case r.Command.Board == board:
+			q.countRiders(r)
 			q.follow(r, a.leases.selected[at])
 		}
 		q.serve(a.served[at].after)
@@ -215,7 +216,7 @@ func (q *queueModel) apply(r *history.Applied, taken selected) {
 	case *boardpb.Command_QueueSet:
 		q.setRule(o.QueueSet)
 	case *boardpb.Command_Report:
-		q.count(r)
+		q.count(r, o.Report)
 	case *boardpb.Command_Unpark:
 		if it := q.byKey[o.Unpark.Key]; it != nil {
 			it.parked = false

@@ -73,7 +73,7 @@ func boardRules() []Rule {
 		{"Q15", "a last step is granted only while all that it comes after has ended, and no such queue is open"},
 		{"Q16", "an attempt ends when its time limit is over and no earlier, and the feed says so once"},
 		{"Q17", "no grant follows a spent budget"},
-		{"Q18", "a budget's sum has each reported count exactly once, whoever leads"},
+		{"Q18", "a budget's sum has each reported count and the cost of each stored step exactly once, whoever leads"},
 		{"Q19", "under a fair rule, a grant goes to a group with the fewest running items, and such groups alternate"},
 		{"F1", "a feed is in order"},
 		{"F2", "a feed tells nothing twice"},

@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -57,12 +58,43 @@ func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 	return spent
 }
 
+func (p *process) isPaid() bool { return p.lane != nil && p.lane.paid }
+
+// spend is the part of a job that costs money. It returns the total for a late report.
+// Most jobs of the Go client pay in steps. Some of the green team, and all over HTTP, report totals.
+func (p *process) spend(ctx context.Context, lease heldLease) (lateTotal int) {
+	crashesOrResumes := p.crashes || len(lease.Previous()) > 0
+	wantsSteps := crashesOrResumes || !strings.Contains(lease.Key(), "/green/")
+	if held, hasSteps := lease.(grpcLease); hasSteps && p.isPaid() && wantsSteps {
+		return p.payInSteps(ctx, held.Lease)
+	}
+	p.reportCost(ctx, lease, 2)
+	return 1 + p.count%4 // lower, the same or higher
+}
+
+// payInSteps pays a dollar in each step. Every attempt has one step more, so one that resumes both skips and pays.
+// A worker that crashes does so right afterwards, when only the steps' commits have told the board.
+func (p *process) payInSteps(ctx context.Context, lease *client.Lease) (paid int) {
+	ctx, cancel := context.WithTimeout(ctx, shortly(p.dice))
+	defer cancel()
+	for i := range 2 + len(lease.Previous()) {
+		if _, err := p.env.step(ctx, p.name, lease, stepName(i), func(string) (string, error) {
+			paid++
+			return paidwork.Receipt(lease.Generation(), paid), lease.Add("usd", 1)
+		}); err != nil {
+			break
+		}
+	}
+	return paid
+}
+
 // reportCost sends the total of a paid attempt until the board has answered, as a living worker does.
 func (p *process) reportCost(ctx context.Context, lease heldLease, total int) {
 	attempt := &boardpb.AttemptReport{Key: lease.Key(), Generation: lease.Generation(), Counts: []*boardpb.Count{{Name: "usd", Value: float64(total)}}}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: []*boardpb.AttemptReport{attempt}}}}
-	for p.lane != nil && p.lane.paid && !p.crashed && ctx.Err() == nil {
-		if _, err := p.send(ctx, p.c, history.Op{Client: p.name, Kind: paidwork.Report, Key: lease.Key()}, cmd, shortly(p.dice)); err == nil {
+	op := history.Op{Client: p.name, Kind: paidwork.Report, Key: lease.Key(), Args: history.Args{Value: paidwork.Receipt(lease.Generation(), total)}}
+	for p.isPaid() && !p.crashed && ctx.Err() == nil {
+		if _, err := p.send(ctx, p.c, op, cmd, shortly(p.dice)); err == nil {
 			return
 		}
 		p.pauseBriefly(ctx)

@@ -107,14 +107,19 @@ func (w *stepWorker) runSteps(ctx context.Context, lease *client.Lease, count in
 func (w *stepWorker) step(ctx context.Context, lease *client.Lease, name string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, shortly(w.dice))
 	defer cancel()
-	rec := w.env.Log.Begin(history.Op{Client: w.name, Loop: w.loop.ID(), Kind: jobsteps.Step, Board: w.env.Board, Key: lease.Key(),
+	return w.env.step(ctx, w.name, lease, name, func(callID string) (string, error) { return fmt.Sprintf("%q", callID), nil })
+}
+
+// step records one call of a step: what it made if it ran, and what it returned.
+func (e Env) step(ctx context.Context, worker string, lease *client.Lease, name string, run func(callID string) (string, error)) (string, error) {
+	rec := e.Log.Begin(history.Op{Client: worker, Loop: lease.Loop().ID(), Kind: jobsteps.Step, Board: e.Board, Key: lease.Key(),
 		Args: history.Args{Generation: lease.Generation(), Place: name}})
 	made := ""
-	got, err := lease.Step(ctx, name, func(context.Context) ([]byte, error) {
-		made = fmt.Sprintf("%q", rec.CallID())
-		return []byte(made), nil
+	got, err := lease.Step(ctx, name, func(context.Context) (_ []byte, err error) {
+		made, err = run(rec.CallID())
+		return []byte(made), err
 	})
-	w.env.Log.End(rec, func(op *history.Op) {
+	e.Log.End(rec, func(op *history.Op) {
 		op.Args.Value = made
 		if err != nil { // even after a refusal, an earlier try may have stored it
 			op.Outcome, op.Result.Error = history.Info, err.Error()

@@ -167,7 +167,7 @@ func (p *process) workOn(ctx, work context.Context, lease heldLease) (next heldL
 		rest(work, time.Second+time.Duration(p.dice.Int64N(int64(2*time.Second))))
 	}
 	p.partial(work, lease)
-	p.reportCost(work, lease, 2)
+	lateTotal := p.spend(work, lease)
 	if p.between != nil {
 		p.between(work)
 	}
@@ -186,7 +186,7 @@ func (p *process) workOn(ctx, work context.Context, lease heldLease) (next heldL
 	default:
 		next = p.complete(work, lease, p.nextPattern(ctx))
 	}
-	p.reportCost(work, lease, 1+p.count%4) // a late report, whose total is lower, the same or higher
+	p.reportCost(work, lease, lateTotal)
 	if !p.crashed && p.lane == nil && p.dice.IntN(tallyOneIn) == 0 {
 		p.tally(work)
 	}

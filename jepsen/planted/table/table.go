@@ -289,6 +289,8 @@ func steps() []Mutant {
 			Workloads: list("steps"), Nemeses: list("kill"), Fires: list("J1"), Driver: Sim},
 		{Name: "M67", What: "an earlier holder can store a step while another holds the item", Where: "fsm/board/worker_steps.go",
 			Workloads: list("steps"), Nemeses: list("kill"), Fires: list("J2"), Driver: Sim},
+		{Name: "M68", What: "a step's commit drops its cost", Where: "client/lease_counts.go",
+			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q18"), Driver: Sim},
 	}
 }
 

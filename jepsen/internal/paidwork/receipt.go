@@ -1,0 +1,14 @@
+package paidwork
+
+import "fmt"
+
+const receiptForm = `{"generation":%d,"usd":%d}`
+
+// Receipt says what an attempt has paid so far. It is the value of a paid step, and stands beside a report in the history.
+func Receipt(generation uint64, total int) string { return fmt.Sprintf(receiptForm, generation, total) }
+
+// ParseReceipt reads what Receipt has written.
+func ParseReceipt(text string) (generation uint64, total int, ok bool) {
+	_, err := fmt.Sscanf(text, receiptForm, &generation, &total)
+	return generation, total, err == nil
+}
