@@ -3,7 +3,6 @@ package httpapi_test
 import (
 	"fmt"
 	"testing"
-	"time"
 )
 
 func retryingLoop(c *session) string {
@@ -17,8 +16,7 @@ func TestUnderRetryForOnlyCrashesAndChecksCountAgainstMaxAttempts(t *testing.T) 
 		c.postNumbered(0, 1)
 		loop := retryingLoop(c)
 		claim := func() *reply {
-			time.Sleep(8 * time.Second)
-			return c.call(200, "POST /claims"+loop, `{"next":"claims/*","max_attempts":2}`)
+			return c.call(200, "POST /claims"+loop, `{"next":"claims/*","max_attempts":2,"wait_ms":10000}`)
 		}
 		c.call(200, claim().leaseRoute("fail"), `{}`).want(`{"retry_after_ms":1000}`)
 		c.call(200, claim().leaseRoute("fail"), `{"kind":"time_limit"}`).want(`{"retry_after_ms":2000}`)
