@@ -22,7 +22,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// The rules and options are those of docs/overnight.md.
+// The workers use a ride-out and report totals, as programs written for release 0.5.0 do.
 func TestANightOfEightHours(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
