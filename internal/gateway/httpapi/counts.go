@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
 )
+
+var countName = regexp.MustCompile(`^[\w.-]{1,32}$`) // constant: what a board takes
 
 // risingNames is embedded wherever a request has totals.
 type risingNames struct {
@@ -22,8 +24,11 @@ func parseCounts(given map[string]float64, rising []string) (counts []*boardpb.C
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		count := &boardpb.Count{Name: name, Value: given[name], Rising: slices.Contains(rising, name)}
-		if why := state.CheckCount(count); why != "" {
-			return nil, badRequest("counts", example, "the count %.40q is not valid: %s", name, why)
+		if !countName.MatchString(name) {
+			return nil, badRequest("counts", example, "the count %.40q needs a name of 1 to 32 of A-Z a-z 0-9 . _ -", name)
+		}
+		if count.Value < 0 || count.Value > 1e15 {
+			return nil, badRequest("counts", example, "the count %s needs a number from 0 to 1e15", name)
 		}
 		counts = append(counts, count)
 	}
