@@ -38,7 +38,7 @@ func TestRetryForMakesAtMost1000FailedCallsInAnOutageOf20Minutes(t *testing.T) {
 func TestRetryForResumesWithinTheLengthOfAnOutageOrFiveMinutes(t *testing.T) {
 	t.Parallel()
 	for _, run := range []retriedRun{{items: 1, workers: []int{1}}, {items: 3, workers: []int{4, 4}}, {items: 200, workers: []int{4}}} {
-		for _, seconds := range []time.Duration{1, 5, 17, 35, 66, 260, 516, 1200, 1790} { // most end just after a retry
+		for _, seconds := range []time.Duration{1, 3, 6, 19, 36, 69, 262, 519, 1200, 1790} { // most end just after a retry
 			length := seconds * time.Second
 			t.Run(fmt.Sprintf("%d items after %v", run.items, length), func(t *testing.T) {
 				t.Parallel()
