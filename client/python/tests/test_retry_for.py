@@ -69,6 +69,21 @@ def test_a_job_that_ends_its_worker_is_a_crash_and_its_own_failure_has_no_delay(
     assert b'"kind":"crash"' in crash and b'"kind"' not in own and b"retry_after_ms" not in own + crash
 
 
+def test_a_shell_job_leaves_the_pause_to_the_board(node, options, board, python_environment, monkeypatch):
+    job = """import raftboard
+with raftboard.connect() as board, board.adopt() as lease:
+    if lease.attempt < 3:
+        lease.fail("503")
+    else:
+        print(next(board.claims())["retries"]["paused_ms"])
+"""
+    post(board)
+    monkeypatch.setenv("PYTHONPATH", python_environment["PYTHONPATH"])
+    flags = f"--endpoints={node.grpc[0]}", f"--board={options['board']}", "--until-empty", "--retry-for=1.1s"
+    node.run("work", "claims/*", *flags, "--", sys.executable, "-c", job)
+    assert board.get("claims/0").value == 1100
+
+
 def test_a_job_at_its_time_limit_says_when_it_is_tried_again(board, caplog):
     stop = threading.Event()
     post(board)

@@ -356,6 +356,7 @@ class BorrowedClaim(Claim):
     async def acquire(self, wait: float = 0) -> None:
         self.holds = [self._hold(self.answer, now())]
         self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
+        self.holds[0].board_retries = bool(self.answer.get("retry_for_ms"))
         self.holds[0].journal.inherit()
         self.holds[0].additions = BoardAdditions(self.session, self.answer)
         await self.holds[0].renew()  # This proves that the lease lives.

@@ -4,6 +4,7 @@ from pathlib import Path
 
 from ._client import Client
 from ._config import setting
+from ._errors import Error
 from ._origin import inherited_depth
 from ._records import Object
 from ._session import get
@@ -34,7 +35,24 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         grant["input_gaps"] = (await client._send(get(f"keys/{key}"))).get("input_gaps")
     if "retried" in record:
         grant["retried"] = record["retried"]
+    if "retries" in record:  # After a first failure, the client's delay and the board's pause are both 1 s.
+        grant["retry_for_ms"] = await _retry_for_ms(client, record.get("running", {}).get("process", {}))
     return grant | await _input(client, key) if record.get("posted") else grant
+
+
+async def _retry_for_ms(client: Client, process: Object) -> int:
+    """Return the `--retry-for` of a worker, or 0. The item knows only that of the worker that failed it."""
+    if "worker_id" not in process:
+        return 0
+    try:
+        answer = await client._send(get("workers", pattern=process.get("pattern"), window_ms=1000, limit=1000))
+    except Error:  # Only the length of a pause depends on it, and the first heartbeat reports an outage.
+        return 0
+    for worker in answer["workers"]:
+        for row in worker.get("processes", ()):
+            if row["process"].get("worker_id") == process["worker_id"]:
+                return int(row.get("retry_for_ms", 0))
+    return 0
 
 
 def _need(line: str) -> Object:
