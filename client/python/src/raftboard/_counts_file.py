@@ -41,7 +41,7 @@ class CountsFile:
                 file.write(text.encode())
 
     def totals(self) -> Totals:
-        """Return the totals of all processes. The worker removes the file once it has taken them over."""
+        """Return the totals of all processes. They stay as they are once the worker has removed the directory."""
         with suppress(OSError), self._path.open("rb") as file:
             file.seek(self._offset)
             for line in file:

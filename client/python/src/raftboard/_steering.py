@@ -24,7 +24,7 @@ class Steered(Record):
 
     `dependents` were cancelled or redone along with the `changed` items. `held` counts the leases that this
     ended, or the items that an edit left alone. You may not change the `forbidden` items, and a retry
-    `skipped` those that have lost their input or a prerequisite, or would wait for themselves.
+    `skipped` those that have lost their input or a prerequisite, would wait for themselves, or exceed `max_rounds`.
     """
 
     changed: int
@@ -145,9 +145,10 @@ class SteeringCalls(Client):
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
+        why_skipped = "they have lost their input or a prerequisite, would wait for themselves, or exceed max_rounds"
         left_alone = {
             "only their poster, an orchestrator or an operator may change them": answer.get("forbidden", 0),
-            "they have lost their input or a prerequisite, or would wait for themselves": answer.get("skipped", 0),
+            why_skipped: answer.get("skipped", 0),
             "they are held, so edit them once their attempts end": answer.get("held", 0) if verb == "edit" else 0,
         }
         steered = Steered.parse(answer | {"left_alone": sum(left_alone.values())})
