@@ -56,7 +56,9 @@ export class Journal {
 
   count(name: string, amount: number | undefined): void {
     if (!/^[\w.-]{1,32}$/.test(name)) {
-      throw new RangeError(`${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`);
+      const problem = `${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`;
+      if (amount !== undefined) throw new RangeError(problem);
+      this.reporter.session.warnSeldom("count", `nothing was counted, because ${problem}`); // Such a job succeeds in 0.5.0.
     }
     if (amount === undefined) return;
     const total = (this.counts.get(name) ?? 0) + Number(amount);

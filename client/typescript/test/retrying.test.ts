@@ -89,12 +89,22 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.deepEqual((await board.request("GET", "logs", { query: { key: "claims/0" } })).sums, { usd: 1 });
   });
 
+  test("a malformed count without an amount warns, and does not fail its job", async () => {
+    const { board, warnings } = await withItems(1);
+    const job = (job: Job) => {
+      job.count("cached", undefined);
+      Reflect.apply(job.count, job, ["usd=1"]);
+    };
+    assert.equal((await board.work("claims/*", job, twice)).done, 1);
+    assert.match(warnings.join(), /^nothing was counted, because 'usd=1' .*as in job.count\("usd", 0.02\)$/);
+  });
+
   test("a count is added once through failed steps and lost answers, and a malformed one is refused", async (t) => {
     const { board, options } = await withItems(1);
     const relay = await startRelay(t, node, (route, nth) => ["steps", "fail", "complete"].includes(route) && nth % 2 === 1 && "lose");
     const job = async (job: Job) => {
-      for (const wrong of [["usd", -1], ["usd", "0.02"], ["usd", 1n], ["usd", NaN], ["usd=1"], [{ usd: 1 }]]) {
-        assert.throws(() => Reflect.apply(job.count, job, wrong), /as in job.count\("usd", 0.02\)/);
+      for (const wrong of [-1, "0.02", 1n, NaN]) {
+        assert.throws(() => Reflect.apply(job.count, job, ["usd", wrong]), /as in job.count\("usd", 0.02\)/);
       }
       const call = (n: number) => {
         job.count("usd", 1);
