@@ -37,3 +37,13 @@ func TestLateCountsOfSixteenAttemptsReachTheSumsOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestASumAndAmountsTogetherCannotPassTheLargestCount(t *testing.T) {
+	r := queueOfItems(t, 1)
+	r.must("claim claims/0")
+	r.must(`op add_counts {key: "claims/0" generation: 1 counts {name: "flops" value: 6e14}}`)
+	got := r.must(`op report {attempts {key: "claims/0" generation: 1 counts {name: "flops" value: 6e14 rising: true}}}`)
+	if len(got.Results) != 1 || got.Results[0].Field != "counts" {
+		t.Errorf("the report was answered %v", got)
+	}
+}

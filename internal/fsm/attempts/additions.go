@@ -18,12 +18,10 @@ func Add(x *state.Txn, o *boardpb.AddCounts) *boardpb.Result {
 	report := &boardpb.AttemptReport{Key: o.Key, Generation: o.Generation}
 	for _, c := range o.Counts {
 		total, _ := standing(x, o.Key, o.Generation, c.Name)
-		raised := &boardpb.Count{Name: c.Name, Value: total + c.Value}
-		if why := state.CheckCount(raised); why != "" {
-			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Hint: "count in a larger unit",
-				Message: fmt.Sprintf("counts: the total of %s would be too large: %s", c.Name, why)}
-		}
-		report.Counts = append(report.Counts, raised)
+		report.Counts = append(report.Counts, &boardpb.Count{Name: c.Name, Value: total + c.Value})
+	}
+	if refusal := checkTotals(report.Counts); refusal != nil {
+		return refusal
 	}
 	if refusal := Store(x, report); refusal != nil {
 		return refusal
@@ -37,6 +35,17 @@ func Add(x *state.Txn, o *boardpb.AddCounts) *boardpb.Result {
 	own := countsOfAttempt(item, o.Generation)
 	own.Added = plus(own.Added, o.Counts)
 	x.PutItemCounts(item)
+	return nil
+}
+
+// checkTotals refuses a total that additions have made larger than a count may be, or returns nil.
+func checkTotals(totals []*boardpb.Count) *boardpb.Result {
+	for _, c := range totals {
+		if why := state.CheckCount(c); why != "" {
+			return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "counts", Hint: "count in a larger unit",
+				Message: fmt.Sprintf("counts: the total of %s would be too large: %s", c.Name, why)}
+		}
+	}
 	return nil
 }
 

@@ -99,6 +99,10 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 	if len(o.Counts) == 0 {
 		return nil
 	}
+	totals := plainTotals(x, o)
+	if refusal := checkTotals(totals); refusal != nil {
+		return refusal
+	}
 	old := x.ItemCounts(o.Key)
 	item, refusal := changedCounts(old, l, o.Counts)
 	if refusal != nil {
@@ -106,7 +110,7 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 	}
 	others := len(item.Attempts)
 	values := valuesOf(item, o.Generation)
-	for _, c := range plainTotals(x, o) {
+	for _, c := range totals {
 		i := slices.Index(item.Names, c.Name)
 		values[i] = x.Spend(o.Key, p, c, values[i], (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0)
 	}
@@ -152,6 +156,9 @@ func changedCounts(old *boardpb.ItemCounts, l *boardpb.Lease, fresh []*boardpb.C
 
 // storeUnlisted takes the counts of an attempt that only the budgets and the sums still care about.
 func storeUnlisted(x *state.Txn, log *boardpb.AttemptLog, counts []*boardpb.Count) *boardpb.Result {
+	if refusal := checkTotals(counts); refusal != nil {
+		return refusal
+	}
 	a, p := log.Unlisted, &boardpb.Previous{EndedBy: boardpb.EndedBy_ENDED_BY_FAILED, EndedWallMs: log.WallMs}
 	if a.Completed {
 		p.EndedBy = boardpb.EndedBy_ENDED_BY_COMPLETED
