@@ -130,3 +130,11 @@ func TestARetriedItemGoesFirstToTheHostThatKeptItsOutput(t *testing.T) {
 		b.gets("claims/0")
 	}
 }
+
+func TestANewItemDoesNotInheritTheFinishedWorkOfItsKey(t *testing.T) {
+	_, a := spendsTheBudget(t)
+	a.keepsOutput()
+	a.must(`op delete {key: "claims/0" if_version: 1}`)
+	a.must("enqueue claims/0 2")
+	a.gets(boardpb.FieldBudget)
+}
