@@ -47,6 +47,15 @@ func TestAReaderSeesOnlyTheFailingGroupsWithinItsPattern(t *testing.T) {
 	}
 }
 
+func TestAPostponementIsNoPauseBetweenRetries(t *testing.T) {
+	a := queueOfItems(t, 1).retryingSlots("1", 1, halfAnHourMs)[0]
+	a.failsAndWaits(a.gets("claims/0"), `reason: "HTTP 503"`)
+	a.must(`op release {key: "claims/0" generation: %d retry_after_ms: 3600000}`, a.gets("claims/0").Generation)
+	if waits, _ := attemptreads.RetryWaitsOf(a.board(), ""); len(waits) > 0 {
+		t.Errorf("the postponed item is listed as %+v", waits[0])
+	}
+}
+
 // failMany posts items and fails each once. It claims them by key, so no pause of the slot applies.
 func (r *queueRig) failMany(n int, keys, reason string, park bool) {
 	for _, key := range r.postMany(n, &boardpb.Item{Key: keys}) {

@@ -81,7 +81,8 @@ func (f *waitFinder) examine(l *boardpb.Lease) {
 		return
 	}
 	id := waitID{f.b.Schema().Find(l.Key), insight.GroupOf(l), rideOutMs > 0}
-	if id.failure == "" && !id.ridesOut { // its job has postponed it since, so its delay is no pause between retries
+	failedLast := id.failure != "" && leaseinfo.FailureBeforeReleases(l) == nil
+	if !failedLast && !id.ridesOut { // its job has postponed it since, so its delay is no pause between retries
 		return
 	}
 	w := f.groups[id]
