@@ -47,7 +47,7 @@ func (r retrier) onlyForgets(l *boardpb.Lease) bool {
 
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
 	// A reviewer that comes after the item runs although that is parked. It must not keep redoing itself as a dependent.
-	if leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
+	if r.x.AtLevel(state.Level6) && leaseinfo.IsParkedForRounds(l) && l.Rev <= r.upToRev {
 		if refused = r.check(l); refused != nil {
 			return r.skip(refused)
 		}
