@@ -31,7 +31,8 @@ func failLease(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, o *boardpb
 	if isCrash {
 		l = withCrash(x, l)
 	}
-	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && !isUnconfirmed(l)
+	wasTried := cause == boardpb.EndedBy_ENDED_BY_FAILED || !isUnconfirmed(l)
+	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0 && wasTried
 	if retriesForATime && !park {
 		l = x.CloneLease(l)
 		if isCrash || isCheck {

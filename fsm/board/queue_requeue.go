@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/retryfor"
 )
 
 // itemToRequeue finds an item that must have a status, and the generation that the caller saw if it names one.
@@ -91,6 +92,7 @@ func requeue(x *state.Txn, l *boardpb.Lease, note string, rounds *boardpb.Rounds
 	switch l.State {
 	case free:
 		next.FreeTMs, ev.Reason = 0, Because("delay ended early", note)
+		next.Retries = retryfor.AfterCutPause(l, x.T())
 	case done:
 		next.State, next.EndedBy, next.Owner, next.Loop, next.ResultRef = free, boardpb.EndedBy_ENDED_BY_REOPENED, "", "", ""
 		ev.Kind, ev.Holder = boardpb.Kind_KIND_REOPEN, l.Owner

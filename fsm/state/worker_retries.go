@@ -58,7 +58,7 @@ func (x *Txn) LeasesOfWorker(worker string, each func(*boardpb.Lease)) {
 		}
 		return ours
 	})
-	for _, staged := range x.leasesOfStep() {
+	for _, staged := range leaseTable.staged(x).list { // with those of the earlier steps that share this Txn
 		visit(staged.v)
 	}
 }

@@ -44,11 +44,19 @@ func hashOf(loop *boardpb.Loop) uint64 {
 	return h.Sum64()
 }
 
+// takesRetries is false for a failing worker without retry_for_ms. Its own rules leave items to the others,
+// so both would wait for ever.
+func (f *Fleet) takesRetries(worker *boardpb.Loop) bool {
+	record := f.board.FailureStreak(worker)
+	mayRideOut := Ms(worker) == 0 && record.GetFailures() > 0
+	return !mayRideOut && !record.GetHistory().GetDraining()
+}
+
 // findSlot returns the worker of a slot that fits and may take an item, or nil.
 func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool) *boardpb.Loop {
 	if f.workers == nil {
 		f.board.Workers(func(loop *boardpb.Loop) {
-			if !f.board.FailureStreak(loop).GetHistory().GetDraining() {
+			if f.takesRetries(loop) {
 				pattern, _ := state.ParsePattern(loop.Process.Pattern) // the board has checked it
 				f.workers = append(f.workers, worker{loop, hashOf(loop), pattern})
 			}

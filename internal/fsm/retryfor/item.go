@@ -1,6 +1,8 @@
 package retryfor
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 )
@@ -43,6 +45,19 @@ func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries,
 func AfterCrashOrCheck(b Board, l *boardpb.Lease, askedMs int64) *boardpb.Retries {
 	r := failedOn(b.Loop(l.Loop), l)
 	r.PauseMs = max(firstPauseMs, askedMs)
+	return r
+}
+
+// AfterCutPause returns the record of an item whose delay somebody ends or replaces. The rest of its pause must not
+// count, or a few hopeful retries during an outage would park it.
+func AfterCutPause(l *boardpb.Lease, nowMs int64) *boardpb.Retries {
+	if l.Retries == nil || l.Retries.NeedsSecondSlot {
+		return l.Retries
+	}
+	r := proto.CloneOf(l.Retries)
+	if isPause := leaseinfo.IsFailure(l.EndedBy) && l.FreeTMs == l.EndedTMs+r.PauseMs; isPause {
+		r.PausedMs -= min(r.PausedMs, max(0, l.FreeTMs-nowMs))
+	}
 	return r
 }
 
