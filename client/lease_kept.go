@@ -43,7 +43,8 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 // UploadKept stores what [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work,
 // and if found is true, return done and err in place of doing it. It finds nothing if the item's input, note or
 // prerequisites have changed since, or if the cluster still cannot take such files.
-// If it finds nothing under [Lease.FinishOnly], found is true too, and err postpones the item.
+// If it finds nothing under [Lease.FinishOnly], found is true too, and err postpones the item, or parks it again
+// if its files are still refused.
 func (l *Lease) UploadKept(ctx context.Context, opts KeepOptions) (done Done, found bool, err error) {
 	done, found, err = l.uploadKept(ctx, opts)
 	if !found && l.FinishOnly() {
@@ -78,6 +79,7 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		l.logCause(errors.New("the job did not run again, because this machine had kept the output of an earlier attempt"))
 		_ = place.Remove() // a sweep tries again
 		return Done{Result: out.Result, ResultsKey: out.ResultsKey, Cites: out.Cites, Attachments: files}, true, nil
+	case l.FinishOnly() && isPermanent(err): // the job cannot run in its place, so the item is parked again
 	case !blameless(err) && ctx.Err() == nil && l.Context().Err() == nil:
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
 		return done, false, nil

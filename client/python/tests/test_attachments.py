@@ -454,8 +454,11 @@ def test_kept_output_is_stored_past_a_spent_budget_but_no_job_runs(board, work, 
     board.post_all([Item("claims/edited", 1), Item("claims/same", 1)])
     with pytest.raises(raftboard.Stuck):
         work(job)
-    configure("max_attachment_bytes=0")
     board.limit_queue("claims/*", budget="usd=0")
+    board.retry("claims/same")  # This is too early, so it is parked again.
+    with pytest.raises(raftboard.Stuck):
+        work(job)
+    configure("max_attachment_bytes=0")
     board.edit("claims/edited", value=2)
     board.retry("claims/*")
     threading.Thread(target=stop_once_stored).start()

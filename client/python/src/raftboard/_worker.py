@@ -435,6 +435,9 @@ class BaseWorker(ABC, Generic[C]):
                 return True
             if isinstance(error, LeaseLost | Unavailable | RateLimited):
                 raise
+            if error is hold.unfit_files and hold.grant.get("finish_only"):  # The job cannot run in its place.
+                await self._fail(lease, error)
+                return True
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
             space.outputs, space.unstored, space.sent = None, None, False
             hold.journal.keeps_output = False
