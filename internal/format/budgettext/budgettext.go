@@ -29,11 +29,20 @@ func Parse(text string) (budgets []*boardpb.QueueBudget, err error) {
 			b.PerMs = per.Milliseconds()
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%.80q is not a budget; %s", one, Example)
+			return nil, fmt.Errorf("%.80q is not a budget%s; %s", one, commaNote(text, one), Example)
 		}
 		budgets = append(budgets, b)
 	}
 	return budgets, nil
+}
+
+// commaNote explains a refused part of a list that looks like the rest of a number, as in usd=1,000. Otherwise it is "".
+func commaNote(list, part string) string {
+	isBareNumber := strings.IndexAny(part, "0123456789") == 0 && !strings.Contains(part, "=")
+	if !isBareNumber || !strings.Contains(list, ","+part) {
+		return ""
+	}
+	return " (a comma starts the next one, so write numbers as 1000 or 0.5)"
 }
 
 // Format writes a budget as Parse reads it. Events store this text, so another form needs a feature level.

@@ -23,7 +23,7 @@ func ParsePerJob(text string) (estimates []*boardpb.Count, err error) {
 			e.Value, err = strconv.ParseFloat(amount, 64)
 		}
 		if inRange := e.Value >= 0 && e.Value <= 1e15; err != nil || !inRange {
-			return nil, fmt.Errorf("%.80q is not a name with an amount from 0 to 1e15; %s", one, PerJobExample)
+			return nil, fmt.Errorf("%.80q is not a name with an amount from 0 to 1e15%s; %s", one, commaNote(text, one), PerJobExample)
 		}
 		estimates = append(estimates, e)
 	}
