@@ -40,7 +40,7 @@ type Steered struct {
 	Dependents uint64 // other items that were cancelled or redone with them
 	Held       uint64 // leases that Cancel or Retry ended, or items that Edit left alone because they are held
 	Forbidden  uint64 // items that the caller may not change
-	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, or would wait for themselves
+	Skipped    uint64 // items that Retry left alone, because they have lost their input or a prerequisite, would wait for themselves, or have reached max_rounds
 	Done       uint64 // changed items that Edit found done: they keep their results, and run again only after a Retry
 	Outdated   uint64 // done, held and triggered items that keep a result which Retry sent back; see RetryOptions.Dependents
 	Withdrawn  uint64 // items that triggers had posted for such a result, and that Retry cancelled
