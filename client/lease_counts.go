@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/counts"
@@ -13,16 +14,18 @@ import (
 
 // Add adds what one call has used, such as 0.02 to "usd", to a count of this attempt. It does not wait for the board, and any
 // goroutine may call it. The amount counts once, however the attempt ends. Inside a step, call it as soon as the cost is known:
-// the commit that stores the step, or that ends the attempt, carries what the board still lacks.
+// the commit that stores the step, or that ends the attempt, carries what the board still lacks. Otherwise it is sent about
+// a second later, and is lost if the process is killed before that.
 //
 // A total that was added to never falls, even if [Lease.Progress] sets a lower one. The errors are those of Progress.
+// If a work function fails after ErrBadRequest from either, that counts as a crash.
 func (l *Lease) Add(name string, amount float64) error {
 	if err := checkCount(name, amount); err != nil {
-		return err
+		return l.refuseCount(err)
 	}
 	log := l.batchLog()
 	if err := log.Add(name, amount); err != nil {
-		return badCounts("use fewer names, or a larger unit", "%v", err)
+		return l.refuseCount(badCounts("use fewer names, or a larger unit", "%v", err))
 	}
 	return refusalOfReport(log)
 }
@@ -39,6 +42,26 @@ func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, am
 	op := &boardpb.AddCounts{Key: lease.GetKey(), Generation: lease.GetGeneration(), Counts: []*boardpb.Count{{Name: name, Value: amount}}}
 	_, err := requireOK(l.b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_AddCounts{AddCounts: op}})) // outside the loop, which may have ended
 	return err
+}
+
+// refuseCount remembers a refusal for failureKind, and returns it.
+func (l *Lease) refuseCount(refusal error) error {
+	l.openLog().NoteRefusedCount()
+	return refusal
+}
+
+func (l *Lease) hasRefusedCount() bool {
+	log := l.log.Load()
+	return log != nil && log.HasRefusedCount()
+}
+
+// shareRefusedCount applies a refusal to a whole batch, because the amount may have been the cost of all its items.
+func shareRefusedCount(batch []*Lease) {
+	if slices.ContainsFunc(batch, (*Lease).hasRefusedCount) {
+		for _, l := range batch {
+			l.openLog().NoteRefusedCount()
+		}
+	}
 }
 
 func checkCount(name string, n float64) error {

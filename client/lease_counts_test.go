@@ -101,3 +101,16 @@ func TestADoubtfulTotalGetsOneWarningThatNamesAdd(t *testing.T) {
 		}
 	})
 }
+
+func TestAJobThatFailsAfterARefusedAmountGetsNoExtraTries(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newJobBoard(t, 1, state.Level6, jobSettings(0, 0), "jobs/a")
+		var ran []string
+		job := stepsOf(&ran, func(l *client.Lease, _ string) (string, error) { return "", l.Add("usd", math.NaN()) }, "pay")
+		opts := client.WorkOptions{UntilEmpty: true, RetryFor: time.Minute, MaxAttempts: 2}
+		if b.work(opts, job, "jobs/a 1 failed", "jobs/a 2 parked") == nil {
+			t.Error("the worker did not report the parked item")
+		}
+	})
+}

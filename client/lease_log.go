@@ -50,7 +50,7 @@ func (l *Lease) sendsOutput() bool { return l.loop.worker == nil || !l.loop.work
 func (l *Lease) Progress(text string, counts map[string]float64) error {
 	for name, n := range counts {
 		if err := checkCount(name, n); err != nil {
-			return err
+			return l.refuseCount(err)
 		}
 	}
 	log := l.batchLog()
@@ -60,7 +60,7 @@ func (l *Lease) Progress(text string, counts map[string]float64) error {
 		}
 	}
 	if !log.Progress(cutText(l.loop.c.safeText(text), boardpb.MaxProgressBytes), counts) {
-		return badCounts("use fewer names", "an item has at most %d names", boardpb.MaxCountNames)
+		return l.refuseCount(badCounts("use fewer names", "an item has at most %d names", boardpb.MaxCountNames))
 	}
 	return refusalOfReport(log)
 }

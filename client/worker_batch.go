@@ -78,6 +78,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	results, err := w.callBatch(ctx, leases)
 	returned = true
 	results = w.resultsFor(leases, results, err)
+	shareRefusedCount(leases)
 	w.logBatchCauses(leases, results)
 	w.attemptsEnded(w.endAll(leases, func(i int) Attempt {
 		ended, _ := w.finish(w.working, leases[i], results[i].Done, results[i].Err)

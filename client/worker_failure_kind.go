@@ -11,11 +11,14 @@ import (
 	"raftboard/internal/worker/failkind"
 )
 
-// kindOf tells the board what has failed an attempt.
-func kindOf(cause error) boardpb.FailureKind {
+// failureKind tells the board what has failed an attempt.
+func (l *Lease) failureKind(cause error) boardpb.FailureKind {
 	kind := failkind.Of(cause)
 	if kind == boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED && errors.Is(cause, ErrTimeLimit) {
 		return boardpb.FailureKind_FAILURE_KIND_TIME_LIMIT
+	}
+	if l.hasRefusedCount() { // the job has paid for something that no budget knows of, and would do so on every try
+		return boardpb.FailureKind_FAILURE_KIND_CRASH
 	}
 	return kind
 }

@@ -8,7 +8,7 @@ import pytest
 from test_attempts import eventually
 from test_langgraph_saver import chain
 
-from raftboard import _reporter
+from raftboard import Stuck, _reporter
 from raftboard.langgraph import RaftboardSaver
 
 
@@ -21,6 +21,7 @@ def item(board):
 def no_regular_reports(monkeypatch):
     """The board then has only what it would have after a crash."""
     monkeypatch.setattr(_reporter, "REPORT_EVERY", 3600)
+    monkeypatch.setattr(_reporter, "ADDITIONS_EVERY", 3600)
 
 
 def test_each_call_counts_once_through_failures_resumes_and_lost_answers(board, relay):
@@ -115,3 +116,23 @@ def test_totals_that_go_wrong_name_the_method_once(board, caplog):
     advised = [message.partition("lease.add(")[2].partition("=")[0] for message in caplog.messages]
     assert advised == ["inside", "falls", "added", "resumed"]
     assert board.sums("claims/*") == {"falls": 1, "rises": 9, "inside": 1, "added": 5, "resumed": 1}
+
+
+def test_an_addition_does_not_wait_for_the_regular_report(board, monkeypatch):
+    monkeypatch.setattr(_reporter, "REPORT_EVERY", 3600)
+    with board.claim("claims/a") as lease:
+        lease.add(usd=1)
+        eventually(lambda: board.sums("claims/*") == {"usd": 1})
+
+
+@pytest.mark.parametrize("in_batch", [False, True])
+def test_a_failure_after_a_refused_amount_is_charged(node, options, board, in_batch):
+    board.post("claims/b", 1)
+    board.limit_queue("claims/*", budget="usd=50", per_job="usd=1")
+    once = {"until_empty": True, "max_attempts": 1}
+    with pytest.raises(Stuck):
+        if in_batch:
+            board.work_batch("claims/*", lambda leases: leases[-1].add(usd="1.00"), size=2, **once)
+        else:
+            board.work("claims/*", lambda lease: lease.add(usd="1.00"), **once)
+    assert "2 estimated" in node.run("queue", "list", f"--endpoints={node.grpc[0]}", f"--board={options['board']}")

@@ -207,13 +207,19 @@ export class Attempt {
     return `; it is tried again after at most ${pauseAfter(this.lease.grant.attempt) / 1000} s, unless it is now parked`;
   }
 
+  /** Names a failure that waiting does not cure. */
+  #kindOf(error: unknown): "crash" | "check" | undefined {
+    if (this.journal.hasRefusedCount) return "crash"; // Every try would pay for something that no budget knows of.
+    return this.lease.rejections.has(error) ? "check" : undefined;
+  }
+
   /** Fails the attempt, and says what becomes of the item. */
   async #fail(error: unknown, reason: string): Promise<string> {
-    const { session, grant, rejections } = this.lease;
+    const { session, grant } = this.lease;
     const { retryForMs, retryAfterMs = pauseAfter(grant.attempt), maxAttempts } = this.options;
     const park = error instanceof Permanent;
     const how = park ? { park } : { retry_after_ms: retryForMs ? undefined : retryAfterMs };
-    const body = { ...how, kind: rejections.has(error) ? "check" : undefined, reason };
+    const body = { ...how, kind: this.#kindOf(error), reason };
     const answer = await this.#end("fail", body, { ...body, reason: "a hook rejected the reason; see the worker's log" });
     const isLast = !retryForMs && maxAttempts && grant.attempt >= maxAttempts;
     return park || isLast ? "it is parked" : outlook(session, answer, Boolean(retryForMs));

@@ -17,6 +17,7 @@ const EXAMPLE = 'as in job.count("usd", 0.02)';
 export class Journal {
   readonly counts = new Map<string, number>();
   unsent = Buffer.alloc(0);
+  hasRefusedCount = false;
   #secrets: string[] | undefined;
   #progress: string | undefined;
   #printed = 0;
@@ -55,6 +56,15 @@ export class Journal {
   }
 
   count(name: string, amount: number | undefined): void {
+    try {
+      this.#add(name, amount);
+    } catch (refusal) {
+      this.hasRefusedCount = true;
+      throw refusal;
+    }
+  }
+
+  #add(name: string, amount: number | undefined): void {
     if (!/^[\w.-]{1,32}$/.test(name)) {
       const problem = `${inspect(name)} cannot name a count: use 1 to 32 letters, digits, ".", "-" and "_", ${EXAMPLE}`;
       if (amount !== undefined) throw new RangeError(problem);

@@ -36,6 +36,13 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.equal(details.summary.failed, 4);
   });
 
+  test("under retryForMs a job that fails after a refused amount gets no extra tries", async () => {
+    const { board } = await withItems(1);
+    const job = (job: Job) => job.count("usd", NaN);
+    const { details } = await board.work("claims/*", job, { ...twice, retryForMs: 4000 }).catch((error) => error);
+    assert.equal(details.summary.failed, 2);
+  });
+
   test("under retryForMs a job at its time limit says when it is tried again", async () => {
     const { board, warnings } = await withItems(1);
     const stop = new AbortController();

@@ -67,3 +67,17 @@ func (l *Log) Carry() (totals []*boardpb.Count, answered func()) {
 		}
 	}
 }
+
+// NoteRefusedCount records that the job has given a count that no board takes.
+func (l *Log) NoteRefusedCount() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.countRefused = true
+}
+
+// HasRefusedCount tells whether [Log.NoteRefusedCount] was called.
+func (l *Log) HasRefusedCount() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.countRefused
+}

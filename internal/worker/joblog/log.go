@@ -42,7 +42,8 @@ type Log struct {
 	changes, delivered uint64
 	waitsSince         time.Time // zero unless the reporter lists it
 	riding             int       // commands in flight that end the attempt
-	doubted            []string  // the names of the counts that the job was warned of
+	countRefused       bool
+	doubted            []string // the names of the counts that the job was warned of
 	refusal            *boardpb.Result
 }
 

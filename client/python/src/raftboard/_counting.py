@@ -17,7 +17,8 @@ def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
             raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")
     numbers = checked_counts(amounts, ADD_EXAMPLE)
     if not hold.additions:
-        return hold.journal.add(numbers)
+        hold.journal.add(numbers)
+        return hold.session.reporter.hurry()
     if hold.journal.shares_additions:
         with suppress(OSError):  # The disk with the job's file of counts may be full.
             return hold.journal.add(numbers)
@@ -25,8 +26,9 @@ def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
 
 
 def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
-    numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.journal.totals()
-    hold.journal.progress(text, numbers)
+    with hold.journal.noting_refusal():
+        numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.journal.totals()
+        hold.journal.progress(text, numbers)
     for name, total in numbers.items():
         doubt = _doubt(hold, before, name, total)
         if doubt and hold.steps.is_news((set_totals, name)):

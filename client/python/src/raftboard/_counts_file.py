@@ -1,7 +1,7 @@
 """The file in which the processes of one `raftboard work` job note their counts.
 
 The worker delivers what a process leaves unsent. A line has the item's key, and then "- attempt GENERATION",
-"NAME add AMOUNT", or "NAME TOTAL STORED".
+"- refused -", "NAME add AMOUNT", or "NAME TOTAL STORED".
 """
 
 from collections.abc import Iterable, Mapping
@@ -30,6 +30,10 @@ class CountsFile:
     def note(self, counts: Mapping[str, float], *, stored: bool) -> None:
         with suppress(OSError):  # This process sends them too.
             self._append(f"{name} {total} {stored}" for name, total in counts.items())
+
+    def note_refusal(self) -> None:
+        with suppress(OSError):  # The job gets the refusal itself in any case.
+            self._append(["- refused -"])
 
     def add(self, amounts: Mapping[str, float]) -> None:
         self._append(f"{name} add {amount}" for name, amount in amounts.items())

@@ -176,6 +176,8 @@ class Hold:
         """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""
         if isinstance(cause, BaseException) and ends_worker(cause):
             return "crash"
+        if self.journal.has_refused_count:  # Every try would pay for something that no budget knows of.
+            return "crash"
         if isinstance(cause, BaseExceptionGroup):
             return next(filter(None, map(self.kind_of, cause.exceptions)), None)
         return "check" if cause in self.rejections else None

@@ -62,6 +62,7 @@ class Journal:
         self._printed_at = 0.0
         self._progress: str | None = None
         self._totals = self._totals_sent = Totals()
+        self._count_refused = False
         self._counts_file: CountsFile | None = None
         self._changes = self._changes_sent = 0  # Of all but the output.
         self._last = self._last_sent = False
@@ -183,6 +184,21 @@ class Journal:
             self._totals = totals
         self._announce()
 
+    @contextmanager
+    def noting_refusal(self) -> Iterator[None]:
+        """Remember that the block has refused a count. In a batch, that may have been the cost of all items."""
+        try:
+            yield
+        except (TypeError, ValueError):
+            (self._carrier or self)._count_refused = True
+            if self._counts_file:
+                self._counts_file.note_refusal()
+            raise
+
+    @property
+    def has_refused_count(self) -> bool:
+        return (self._carrier or self)._count_refused
+
     def totals(self) -> Totals:
         with self._lock:
             if self._counts_file and self.shares_additions:
@@ -227,6 +243,7 @@ class Journal:
             with old._lock, self._lock:
                 self._tail, self._printed, self._printed_at = old._tail.copy(), old._printed, old._printed_at
                 self._carrier, self._progress, self._cause = None, old._progress, old._cause
+                self._count_refused = old._count_refused
             self.carry(others)
 
     def close(self, *, last: bool) -> None:

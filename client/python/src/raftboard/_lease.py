@@ -184,9 +184,10 @@ class ItemGrant(Grant):
         Call it inside the step that makes the call. The amount then counts once, also if the step fails, and the board
         never keeps the step's result without it. An item has at most 16 names. None adds nothing.
         """
-        if unnamed:
-            raise TypeError(f"add takes named amounts, as in {ADD_EXAMPLE}")
-        add_amounts(self._held, amounts)
+        with self._held.journal.noting_refusal():
+            if unnamed:
+                raise TypeError(f"add takes named amounts, as in {ADD_EXAMPLE}")
+            add_amounts(self._held, amounts)
 
     @property
     def _claimed(self) -> Object:

@@ -12,6 +12,7 @@ from ._journal import Journal, Report
 from ._records import Object
 
 REPORT_EVERY = 1.0
+ADDITIONS_EVERY = 0.1  # A kill loses the costs that are unsent, but each report is a commit.
 WHILE_OFF_EVERY = 10.0  # A board that keeps no output still shows when a job last printed.
 TRY_AGAIN_AFTER = 60.0  # The cluster may be upgraded meanwhile, or the board may begin to keep output.
 GIVE_UP_AFTER = 600.0  # For so long, the last words of an attempt wait for the end of an outage. Counts wait on.
@@ -21,7 +22,7 @@ LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10
 
 
 class Reporter:
-    """All but `add` runs on the engine."""
+    """All but `add` and `hurry` runs on the engine."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, send: Callable[[list[Object]], Awaitable[Object]]) -> None:
         self._loop, self._send = loop, send
@@ -29,6 +30,7 @@ class Reporter:
         self._unanswered: set[Journal] = set()
         self._task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
+        self._hurried = False
         self._room = FIRST_BYTES
         self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
         self._warned: set[str] = set()
@@ -38,13 +40,24 @@ class Reporter:
             self._line[journal] = None
             self._loop.call_soon_threadsafe(self._start)
 
+    def hurry(self) -> None:
+        """Send the next report early, because it has a cost."""
+        self._hurried = True
+
+    async def _rest(self) -> None:
+        for _ in range(math.ceil(REPORT_EVERY / ADDITIONS_EVERY)):
+            await asyncio.sleep(ADDITIONS_EVERY)
+            if self._hurried:
+                break
+        self._hurried = False
+
     def _start(self) -> None:
         if not self._task or self._task.done():
             self._task = asyncio.create_task(self._run())
 
     async def _run(self) -> None:
         while self._line:
-            await asyncio.sleep(REPORT_EVERY)
+            await self._rest()
             try:
                 await self._round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
             except Exception:

@@ -22,6 +22,7 @@ import (
 //	KEY NAME TOTAL true        the board has stored that total
 //	KEY NAME warned -          the job was told that it should add instead
 //	KEY - skipped -            a step was skipped
+//	KEY - refused -            a count was refused
 const countsFile = "counts"
 
 // CountFile is the part of that file that concerns one attempt.
@@ -44,6 +45,7 @@ type Counts struct {
 	stored  map[string]bool
 	warned  map[string]bool
 	skipped bool
+	refused bool
 }
 
 // Read returns empty counts that are not followed if it cannot read the file.
@@ -76,6 +78,8 @@ func replayCounts(lines [][]string, generation uint64) *Counts {
 			c.Followed = false
 		case "skipped":
 			c.skipped = true
+		case "refused":
+			c.refused = true
 		case "warned":
 			c.warned[name] = true
 		case "add":
@@ -133,6 +137,11 @@ func (f CountFile) NoteAmounts(amounts []*boardpb.Count) error {
 // NoteSkippedStep makes later totals doubtful, because a running total would count that step again.
 func (f CountFile) NoteSkippedStep() {
 	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- skipped -")) // only a warning depends on it
+}
+
+// NoteRefusal makes the worker send a failure of this attempt as a crash.
+func (f CountFile) NoteRefusal() {
+	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- refused -")) // the job gets the refusal itself in any case
 }
 
 // Doubt says once for each name why a total was probably meant as an addition, and otherwise returns "".

@@ -53,6 +53,9 @@ func (f forwarder) forward() {
 	lines := f.dir.countLines()
 	for i, lease := range f.leases {
 		counts := replayCounts(lines[lease.Key()], lease.Generation())
+		if counts.refused {
+			lease.Stderr().(joblog.Writer).Log().NoteRefusedCount()
+		}
 		for name, total := range counts.Totals {
 			old, follows := f.taken[i][name]
 			if wanted := follows || counts.isUnsent(total); !wanted || proto.Equal(old, total) {

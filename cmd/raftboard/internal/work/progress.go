@@ -39,6 +39,7 @@ worker can, as in a container, --add waits for the board, and fails if the amoun
 				return err
 			}
 			if news.totals, news.amounts, err = parseCountFlags(count, add); err != nil {
+				countFileOf(news.held()).NoteRefusal()
 				return err
 			}
 			return a.progress(ctx, news)
@@ -56,9 +57,13 @@ type progressNews struct {
 	reports         []*boardpb.AttemptReport // the first gets the counts
 }
 
+// held is the attempt that gets the counts.
+func (n progressNews) held() *boardpb.LeaseRef {
+	return &boardpb.LeaseRef{Key: n.reports[0].Key, Generation: n.reports[0].Generation}
+}
+
 func (a *app) progress(ctx context.Context, news progressNews) error {
-	first := news.reports[0]
-	held := &boardpb.LeaseRef{Key: first.Key, Generation: first.Generation}
+	first, held := news.reports[0], news.held()
 	file := countFileOf(held)
 	a.warnOfTotals(held, news.totals)
 	// The notes come first, because the job may be stopped while this waits.

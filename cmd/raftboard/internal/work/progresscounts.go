@@ -36,6 +36,7 @@ func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardp
 		known.Totals.Add(c.Name, c.Value)
 	}
 	if err := known.Totals.Check(); err != nil {
+		file.NoteRefusal()
 		return exitcode.Usagef("use fewer names, or a larger unit", "nothing was added, because %v", err)
 	}
 	if !known.Followed || file.NoteAmounts(amounts) != nil { // a container may see the file, but only to read it
