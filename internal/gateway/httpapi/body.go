@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/strictjson"
 )
@@ -162,7 +163,11 @@ func decodeStruct(path string, raw []byte, members, parameters []field, v reflec
 			return nil
 		}
 		given[i] = true
-		return f.decodeJSON(path, raw, v.FieldByIndex(f.index))
+		err := f.decodeJSON(path, raw, v.FieldByIndex(f.index))
+		if refused, is := errors.AsType[*client.Error](err); is && f.typ == reflect.TypeFor[countsByName]() {
+			refused.Result.Hint += "; " + countsExample
+		}
+		return err
 	})
 	if err != nil {
 		return err

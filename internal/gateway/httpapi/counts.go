@@ -11,24 +11,28 @@ import (
 
 var countName = regexp.MustCompile(`^[\w.-]{1,32}$`) // constant: what a board takes
 
+const countsExample = `write it as "counts": {"usd": 0.02}`
+
+// countsByName is the type of every member "counts", by which a malformed one gets countsExample.
+type countsByName map[string]float64
+
 // risingNames is embedded wherever a request has totals.
 type risingNames struct {
 	Rising []string `json:"rising" doc:"The names in counts whose totals are sums of your additions. The board never lowers those, so requests may overtake each other."`
 }
 
 // parseCounts refuses what the board would refuse, because it leaves bad counts out of a step's commit in silence.
-func parseCounts(given map[string]float64, rising []string) (counts []*boardpb.Count, _ error) {
-	const example = `write it as "counts": {"usd": 0.02}`
+func parseCounts(given countsByName, rising []string) (counts []*boardpb.Count, _ error) {
 	if len(given) > boardpb.MaxCountNames {
 		return nil, badRequest("counts", "use fewer names", "an item has at most %d counts", boardpb.MaxCountNames)
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		count := &boardpb.Count{Name: name, Value: given[name], Rising: slices.Contains(rising, name)}
 		if !countName.MatchString(name) {
-			return nil, badRequest("counts", example, "the count %.40q needs a name of 1 to 32 of A-Z a-z 0-9 . _ -", name)
+			return nil, badRequest("counts", countsExample, "the count %.40q needs a name of 1 to 32 of A-Z a-z 0-9 . _ -", name)
 		}
 		if count.Value < 0 || count.Value > 1e15 {
-			return nil, badRequest("counts", example, "the count %s needs a number from 0 to 1e15", name)
+			return nil, badRequest("counts", countsExample, "the count %s needs a number from 0 to 1e15", name)
 		}
 		counts = append(counts, count)
 	}
@@ -37,7 +41,7 @@ func parseCounts(given map[string]float64, rising []string) (counts []*boardpb.C
 
 func addCounts(q *request, in *struct {
 	onClaim
-	Counts map[string]float64 `json:"counts" required:"true" doc:"The amounts to add, by name. Send an Idempotency-Key, so that a repeat adds nothing. The lease may have ended."`
+	Counts countsByName `json:"counts" required:"true" doc:"The amounts to add, by name. Send an Idempotency-Key, so that a repeat adds nothing. The lease may have ended."`
 }) (jsonform.Object, error) {
 	h, err := q.parseLease(&in.Handle)
 	if err != nil {

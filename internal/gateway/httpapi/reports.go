@@ -14,8 +14,8 @@ import (
 
 // report is news of one attempt.
 type report struct {
-	Progress *string            `json:"progress" doc:"How far the job is, in at most 512 bytes."`
-	Counts   map[string]float64 `json:"counts" doc:"Totals of this attempt, such as its tokens. An item has at most 16 names."`
+	Progress *string      `json:"progress" doc:"How far the job is, in at most 512 bytes."`
+	Counts   countsByName `json:"counts" doc:"Totals of this attempt, such as its tokens. An item has at most 16 names."`
 	risingNames
 	Log    string `json:"log" doc:"Text to add to the end of standard error. Unlike output, it is added again if you repeat the report."`
 	Output []struct {

@@ -62,7 +62,7 @@ func storeSteps(q *request, in *struct {
 	Forget   []string `json:"forget" doc:"The names of steps to drop. A request has at most 256 names in all."`
 	Repeated string   `json:"repeated" doc:"The name of a step that the job has used again after it had returned. The item's result then carries a warning. It needs no steps."`
 
-	Counts map[string]float64 `json:"counts" doc:"Totals of this attempt, as in a report. They are stored with the steps, so that no crash keeps a step without its cost."`
+	Counts countsByName `json:"counts" doc:"Totals of this attempt, as in a report. They are stored with the steps, so that no crash keeps a step without its cost."`
 	risingNames
 }) (jsonform.Object, error) {
 	totals, err := parseCounts(in.Counts, in.Rising)
