@@ -90,7 +90,7 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 			if alone, untried := a.tryMessageHooks(ctx, d.base); untried != nil {
 				t.Refused = true
 				return untried
-			} else if alone != nil && !cannotRun(alone) {
+			} else if alone != nil && a.needsTemplate(ctx, d.base, alone) {
 				t.Refused = false
 				return uncommitted{err}
 			}

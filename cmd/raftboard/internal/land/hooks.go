@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -52,17 +53,24 @@ func (b *Branch) tryHook(ctx context.Context, commit string, env []string, name,
 }
 
 func (a *attempt) runHook(ctx context.Context, name, argument string) error {
+	return a.runHookWith(ctx, name, argument, "")
+}
+
+func (a *attempt) runHookWith(ctx context.Context, name, argument, redirection string) error {
 	a.Env = append(a.Env, "RAFTBOARD_HOOK="+filepath.Join(a.clone.hooks, name), "RAFTBOARD_HOOK_FILE="+argument)
-	return a.shell(ctx, name+" hook", `cd "$(git rev-parse --show-toplevel)" && "$RAFTBOARD_HOOK" ${RAFTBOARD_HOOK_FILE:+"$RAFTBOARD_HOOK_FILE"}`)
+	return a.shell(ctx, name+" hook", `cd "$(git rev-parse --show-toplevel)" && "$RAFTBOARD_HOOK" ${RAFTBOARD_HOOK_FILE:+"$RAFTBOARD_HOOK_FILE"} `+redirection)
+}
+
+// messageHooks lists this clone's hooks that get a commit's message.
+func (c *clone) messageHooks() []string {
+	return slices.DeleteFunc([]string{"commit-msg", "prepare-commit-msg"}, func(name string) bool { return !c.hasHook(name) })
 }
 
 // tryMessageHooks returns how the hooks refuse the last message without the work. They may look at both.
 func (a *attempt) tryMessageHooks(ctx context.Context, base string) (refusal, err error) {
-	for _, name := range []string{"commit-msg", "prepare-commit-msg"} {
-		if a.clone.hasHook(name) {
-			if refusal, err := a.tryHook(ctx, base, a.Env, name, a.tree.own(messageFile)); refusal != nil || err != nil {
-				return refusal, err
-			}
+	for _, name := range a.clone.messageHooks() {
+		if refusal, err := a.tryHook(ctx, base, a.Env, name, a.tree.own(messageFile)); refusal != nil || err != nil {
+			return refusal, err
 		}
 	}
 	return nil, nil

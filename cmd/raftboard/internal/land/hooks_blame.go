@@ -1,6 +1,7 @@
 package land
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,15 +29,15 @@ func (a *attempt) blameCommit(ctx context.Context, d draft, failure error) error
 		a.warn(ctx, t.writeRecord()) // if this worker dies now, a sweep must not push the work
 	}
 	var refusal, untried error
-	switch {
+	switch timedOut := errors.Is(failure, client.ErrTimeLimit); {
 	case is[uncommitted](failure):
 		return failure
-	case is[messageRefused](failure):
+	case is[messageRefused](failure), timedOut && exists(t.own(messageFile)):
 		refusal, untried = a.tryMessageHooks(ctx, d.base)
-		if !cannotRun(refusal) { // no message is known to be good, so only this shows that the hook rejects them all
+		if refusal != nil && !a.rejectsEveryMessage(ctx, d.base, refusal) {
 			refusal = nil
 		}
-	case is[mendable](failure), errors.Is(failure, client.ErrTimeLimit):
+	case is[mendable](failure), timedOut:
 		refusal, untried = a.tryCommitHook(ctx, d.base)
 	}
 	if refusal == nil && untried == nil {
@@ -60,6 +61,63 @@ func cannotRun(err error) bool {
 // trialFile is a harmless change, for a hook that fails whenever there is nothing to commit.
 const trialFile = "raftboard-hook-test.txt"
 
+func (t *tree) stageTrialFile(ctx context.Context) error {
+	path := filepath.Join(t.Dir, trialFile)
+	_ = os.Remove(path) // a link of this name could lead out of the tree
+	if err := os.WriteFile(path, []byte("This file is never committed.\n"), 0o666); err != nil {
+		return err
+	}
+	return t.git.do(ctx, "add", "--force", trialFile)
+}
+
+// rejectsEveryMessage tells that a better message would not end the refusal of a message hook. In doubt, it returns false.
+func (a *attempt) rejectsEveryMessage(ctx context.Context, base string, refusal error) (rejects bool) {
+	if cannotRun(refusal) || errors.Is(refusal, client.ErrTimeLimit) {
+		return true
+	}
+	a.warn(ctx, a.inScratchTree(ctx, base, a.Env, func(trial *attempt) error {
+		q := a.clone.inquire(ctx)
+		landed := q.messageOf(base)
+		err := cmp.Or(q.err, trial.prepareForHook(ctx, base), trial.tree.stageTrialFile(ctx))
+		for _, name := range a.clone.messageHooks() {
+			if err == nil && !rejects {
+				rejects, err = trial.failsWithoutReading(ctx, name, landed)
+			}
+		}
+		return err
+	}))
+	return rejects
+}
+
+// needsTemplate tells whether the refusal of the worker's own message is answered by asking for --commit-message.
+// Work that already waits for a broken hook goes on waiting for that.
+func (a *attempt) needsTemplate(ctx context.Context, base string, refusal error) bool {
+	if from := a.note.From; from != nil && from.Refused {
+		return !a.rejectsEveryMessage(ctx, base, refusal)
+	}
+	return !cannotRun(refusal)
+}
+
+// failsWithoutReading tells that a hook rejects a message, and says just the same when the message's file is missing.
+// The rejection alone would prove nothing, because the hook's rules may be newer than any message that we know.
+func (a *attempt) failsWithoutReading(ctx context.Context, hook, text string) (bool, error) {
+	file, output := a.tree.own(messageFile), a.tree.own("raftboard-hook-output")
+	a.Env = append(a.Env, "RAFTBOARD_HOOK_OUTPUT="+output) // an error has only the end of it
+	if err := os.WriteFile(file, []byte(text+"\n"), 0o666); err != nil {
+		return false, err
+	}
+	var answers [2]string
+	for i := range answers {
+		refusal := a.runHookWith(ctx, hook, file, `>"$RAFTBOARD_HOOK_OUTPUT" 2>&1`)
+		said, err := os.ReadFile(output)
+		if err = cmp.Or(err, os.RemoveAll(file)); err != nil || refusal == nil {
+			return false, err
+		}
+		answers[i] = refusal.Error() + string(said)
+	}
+	return answers[0] == answers[1], nil
+}
+
 // tryCommitHook returns the refusal of a pre-commit hook that takes neither an empty commit on base nor a harmless one.
 func (a *attempt) tryCommitHook(ctx context.Context, base string) (refusal, err error) {
 	if !a.clone.hasHook("pre-commit") {
@@ -72,12 +130,7 @@ func (a *attempt) tryCommitHook(ctx context.Context, base string) (refusal, err 
 		if refusal = trial.runHook(ctx, "pre-commit", ""); refusal == nil {
 			return nil
 		}
-		path := filepath.Join(trial.tree.Dir, trialFile)
-		_ = os.Remove(path) // a link of this name could lead out of the tree
-		if err := os.WriteFile(path, []byte("This file is never committed.\n"), 0o666); err != nil {
-			return err
-		}
-		if err := trial.tree.git.do(ctx, "add", "--force", trialFile); err != nil {
+		if err := trial.tree.stageTrialFile(ctx); err != nil {
 			return err
 		}
 		refusal = trial.runHook(ctx, "pre-commit", "")
