@@ -220,7 +220,7 @@ raftboard queue limit 'claims/*' --budget usd=50 --per-job usd=1 --budget tokens
 			op.Budgets, op.PerJob = budgets, perJob
 			setsPace := running != nil || rate != nil || fair != nil
 			if !setsPace && budgets == nil && perJob == nil {
-				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget or --fair")
+				return exitcode.Usagef(a.console.Hint("give --running 4 or --rate 100/m; {queue-list} shows the limits"), "queue limit needs --running, --rate, --budget, --per-job or --fair")
 			}
 			return nil
 		},
