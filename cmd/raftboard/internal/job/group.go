@@ -25,6 +25,13 @@ type ExitError struct {
 	Killed bool   // by a signal; a shell that only passes on such a status was not
 }
 
+// Crashed tells that a signal has killed the command, or that it passes on the status of a child that has crashed or run out of memory.
+// Scripts stop their own children with other signals, such as SIGTERM and SIGPIPE.
+func (e *ExitError) Crashed() bool {
+	fatal := []syscall.Signal{syscall.SIGILL, syscall.SIGABRT, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGKILL, syscall.SIGSEGV}
+	return e.Killed || slices.Contains(fatal, syscall.Signal(e.Status-128))
+}
+
 func (e *ExitError) Error() string {
 	text := fmt.Sprintf("the command ended with %d", e.Status)
 	if e.Output != "" {

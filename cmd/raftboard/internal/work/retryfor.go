@@ -30,7 +30,7 @@ func checkRetryFor(flags *pflag.FlagSet, opts client.WorkOptions) error {
 
 // withKind marks the failures of a command that get no extra tries under --retry-for.
 func withKind(err error) error {
-	if exit, exited := errors.AsType[*job.ExitError](err); exited && exit.Killed {
+	if exit, exited := errors.AsType[*job.ExitError](err); exited && exit.Crashed() {
 		return failkind.Crash(err)
 	}
 	if errors.Is(err, job.ErrNotText) {
