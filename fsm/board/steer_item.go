@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/fsm/retryfor"
 	"raftboard/internal/testing/planted"
 )
 
@@ -102,6 +103,7 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 
 // DelayItem gives a copy of a free item a delay from now on. 0 ends its delay.
 func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
+	l.Retries = retryfor.AfterCutPause(l, x.T())
 	if l.FreeTMs, l.DelayMs = 0, 0; ms == 0 {
 		return
 	}

@@ -8,7 +8,6 @@ import (
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/retryfor"
 )
 
 // editor is one step of an edit.
@@ -87,7 +86,6 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 		next.Priority = op.Priority
 	}
 	if op.DelayMs != nil && next.Pending() {
-		next.Retries = retryfor.AfterCutPause(next, x.T())
 		board.DelayItem(x, next, *op.DelayMs)
 	}
 	if op.Needs != nil {
