@@ -111,7 +111,9 @@ func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (st
 		case statusOf(err) != 1:
 			return err
 		case exists(t.own(messageFile)):
-			return messageRefused{err}
+			return messageRefused{namingHooks(err, t.clone.messageHooks()...)}
+		case t.clone.hasHook("pre-commit"):
+			return mendable{namingHooks(err, "pre-commit")}
 		default:
 			return mendable{err}
 		}
@@ -135,6 +137,14 @@ func (t *tree) commitWithHooks(ctx context.Context, d draft, message string) (st
 	}
 	head := q.commitOf("HEAD")
 	return head, q.err
+}
+
+// namingHooks says which hook has failed a commit, because Git does not.
+func namingHooks(err error, hooks ...string) error {
+	if len(hooks) == 0 {
+		return err
+	}
+	return fmt.Errorf("the %s hook rejected the commit: %w", strings.Join(hooks, " or "), err)
 }
 
 // messageFile is written once the pre-commit hook has passed.

@@ -47,6 +47,9 @@ type gitError struct {
 }
 
 func (e *gitError) Error() string {
+	if e.said == "" {
+		return fmt.Sprintf("git %s ended with %d and printed nothing", e.command, e.status)
+	}
 	return fmt.Sprintf("git %s ended with %d: %s", e.command, e.status, e.said)
 }
 

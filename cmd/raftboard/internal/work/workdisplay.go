@@ -25,6 +25,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/kept"
 )
 
@@ -120,6 +121,9 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
+	if d.retriesFor && failkind.Of(at.Err) == boardpb.FailureKind_FAILURE_KIND_CRASH { // that is why it gets no extra tries
+		text += " crashed"
+	}
 	if d.retriesFor && at.Outcome == client.AttemptFailed && at.RetryAfter > 0 {
 		text += ", again in " + at.RetryAfter.String()
 	}
