@@ -29,6 +29,8 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/worker/steps":    true,
 		"raftboard/internal/testing/planted": true} // of the fault tests: empty without their build tag
 	own["raftboard/internal/network/samecluster"] = true
+	own["raftboard/internal/fsm/counts"] = true
+	own["raftboard/internal/worker/failkind"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {

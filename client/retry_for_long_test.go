@@ -14,6 +14,14 @@ func TestRetryForParksExactlyTheBadItemsOfManyRuns(t *testing.T) {
 	playDrawnRuns(t, 3, 100)
 }
 
+func TestRetryForParksNothingThatMeetsADeadSlotBetweenTwoOutages(t *testing.T) {
+	t.Parallel()
+	const s = time.Second
+	for _, gap := range []time.Duration{300 * s, 560 * s, 860 * s, 1160 * s} {
+		retriedRun{items: 2, workers: []int{2}, deadSlots: 1, outages: []period{{0, gap}, {gap + 480*s, 1980 * s}}}.play(t)
+	}
+}
+
 func TestRetryForMakesAtMost1000FailedCallsInAnOutageOf20Minutes(t *testing.T) {
 	t.Parallel()
 	for name, run := range map[string]retriedRun{

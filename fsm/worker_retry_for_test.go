@@ -109,6 +109,26 @@ func TestTheLastTryWaitsForASecondSlot(t *testing.T) {
 	}
 }
 
+func TestASlotThatHasNeverSucceededHandsAnItemOverBeforeALongPause(t *testing.T) {
+	for proven, want := range map[int][]int64{
+		0: {1, 2, 4, 8, 16, 32, 64, 128, 1, 300, 1, 300, 1, 300, 1, 300, 1, 300, 1, 39, 1, 0},
+		2: {1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300, 300, 300, 89, 1, 0},
+	} {
+		r := queueOfItems(t, proven+1)
+		slots, key := r.retryingSlots("1", 2, halfAnHourMs), fmt.Sprint("claims/", proven)
+		for _, slot := range slots[:proven] {
+			slot.ends("complete", slot.claimForADay())
+		}
+		var seconds []int64
+		for i := range want {
+			seconds = append(seconds, slots[i%2].failsAndWaits(slots[i%2].gets(key), "")/1000)
+		}
+		if !slices.Equal(seconds, want) {
+			t.Errorf("with %d proven slots, the pauses are %v", proven, seconds)
+		}
+	}
+}
+
 func TestTheLastTryWaitsForAnotherWorkerUntilThatLeaves(t *testing.T) {
 	r := queueOfItems(t, 1)
 	broken, other := r.retryingSlots("1", 2, 3000), r.retryingSlots("2", 1, 3000)[0]

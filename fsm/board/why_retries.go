@@ -17,6 +17,8 @@ func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
 	}
 	if r.NeedsSecondSlot {
 		rows = append(rows, WhyRow{What: "retries", About: "its pauses are used up, and it waits for a last try on another slot or worker"})
+	} else if r.HandedOver {
+		rows = append(rows, WhyRow{What: "retries", About: "it failed on a slot that has never succeeded, so it waits up to 5 minutes for another"})
 	} else if r.Failures > 0 {
 		row := WhyRow{What: "retries", About: fmt.Sprintf("its pauses add up to %s, and it is retried for %s", span(r.PausedMs), span(r.RetryForMs))}
 		if l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED {

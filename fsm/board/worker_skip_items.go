@@ -36,7 +36,7 @@ func explainPassedOver(r *boardpb.Result) {
 		r.Message = "the last job of this slot has failed, so the ready items of " + r.Key + " wait for another slot"
 	case boardpb.FieldSlotPaused:
 		r.Message = "several new items have failed in a row, so this slot takes the next of them in " + span((r.RetryAfterMs+999)/1000*1000) +
-			"; its pauses grow to at most 2 minutes, and end when one succeeds or you restart the worker"
+			"; its pauses end when one succeeds or you restart the worker"
 	case boardpb.FieldRidingOut:
 		r.Message = "this may be an outage, so failed items wait until a job succeeds or the ride-out ends; the dashboard says when that is; " +
 			"to end the wait, restart the workers with a ride-out of 0, or with retry-for in its place"

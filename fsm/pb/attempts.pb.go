@@ -275,6 +275,7 @@ type Retries struct {
 	Slot            uint32 `protobuf:"varint,6,opt,name=slot,proto3" json:"slot,omitempty"`
 	NeedsSecondSlot bool   `protobuf:"varint,7,opt,name=needs_second_slot,json=needsSecondSlot,proto3" json:"needs_second_slot,omitempty"` // its attempts and pauses are used up, and a failure on another slot parks it
 	PauseMs         int64  `protobuf:"varint,8,opt,name=pause_ms,json=pauseMs,proto3" json:"pause_ms,omitempty"`                           // after its last failure
+	HandedOver      bool   `protobuf:"varint,9,opt,name=handed_over,json=handedOver,proto3" json:"handed_over,omitempty"`                  // that was on a slot which has never succeeded, so another tries it before a long pause
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -363,6 +364,13 @@ func (x *Retries) GetPauseMs() int64 {
 		return x.PauseMs
 	}
 	return 0
+}
+
+func (x *Retries) GetHandedOver() bool {
+	if x != nil {
+		return x.HandedOver
+	}
+	return false
 }
 
 // Output is a piece of what an attempt printed. A piece without data only says how far its stream has got.
@@ -1547,7 +1555,8 @@ type WorkerHistory struct {
 	OutageRev       uint64                 `protobuf:"varint,5,opt,name=outage_rev,json=outageRev,proto3" json:"outage_rev,omitempty"`                       // its failures up to this rev prove nothing about their items
 	RestEndTMs      int64                  `protobuf:"varint,6,opt,name=rest_end_t_ms,json=restEndTMs,proto3" json:"rest_end_t_ms,omitempty"`                // see Release.pause_worker_ms
 	Draining        bool                   `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
-	HasFailed       bool                   `protobuf:"varint,8,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"` // without it, no slot has a streak, which spares each claim a lookup
+	HasFailed       bool                   `protobuf:"varint,8,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"`      // without it, no slot has a streak, which spares each claim a lookup
+	ProvenSlots     []byte                 `protobuf:"bytes,9,opt,name=proven_slots,json=provenSlots,proto3" json:"proven_slots,omitempty"` // with retry_for_ms: one bit for each slot that has completed an item (feature level 6)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1638,6 +1647,13 @@ func (x *WorkerHistory) GetHasFailed() bool {
 	return false
 }
 
+func (x *WorkerHistory) GetProvenSlots() []byte {
+	if x != nil {
+		return x.ProvenSlots
+	}
+	return nil
+}
+
 var File_fsm_pb_attempts_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_attempts_proto_rawDesc = "" +
@@ -1661,7 +1677,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\fretry_for_ms\x18\x05 \x01(\x03R\n" +
 	"retryForMs\x12#\n" +
 	"\rfinishes_work\x18\x06 \x01(\bR\ffinishesWorkB\x0e\n" +
-	"\f_ride_out_ms\"\xfa\x01\n" +
+	"\f_ride_out_ms\"\x9b\x02\n" +
 	"\aRetries\x12\x18\n" +
 	"\acrashed\x18\x01 \x01(\bR\acrashed\x12\x1a\n" +
 	"\bfailures\x18\x02 \x01(\rR\bfailures\x12\x1b\n" +
@@ -1672,7 +1688,9 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"workerHash\x12\x12\n" +
 	"\x04slot\x18\x06 \x01(\rR\x04slot\x12*\n" +
 	"\x11needs_second_slot\x18\a \x01(\bR\x0fneedsSecondSlot\x12\x19\n" +
-	"\bpause_ms\x18\b \x01(\x03R\apauseMs\"L\n" +
+	"\bpause_ms\x18\b \x01(\x03R\apauseMs\x12\x1f\n" +
+	"\vhanded_over\x18\t \x01(\bR\n" +
+	"handedOver\"L\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06stdout\x18\x01 \x01(\bR\x06stdout\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x12\n" +
@@ -1792,7 +1810,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x06groups\x18\x14 \x03(\v2 .raftboard.board.v1.GroupStrikesR\x06groups\"@\n" +
 	"\fGroupStrikes\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n" +
-	"\astrikes\x18\x02 \x01(\rR\astrikes\"\xa8\x02\n" +
+	"\astrikes\x18\x02 \x01(\rR\astrikes\"\xcb\x02\n" +
 	"\rWorkerHistory\x12+\n" +
 	"\x12first_success_t_ms\x18\x01 \x01(\x03R\x0ffirstSuccessTMs\x12)\n" +
 	"\x11last_success_t_ms\x18\x02 \x01(\x03R\x0elastSuccessTMs\x12%\n" +
@@ -1804,7 +1822,8 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"restEndTMs\x12\x1a\n" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12\x1d\n" +
 	"\n" +
-	"has_failed\x18\b \x01(\bR\thasFailed*x\n" +
+	"has_failed\x18\b \x01(\bR\thasFailed\x12!\n" +
+	"\fproven_slots\x18\t \x01(\fR\vprovenSlots*x\n" +
 	"\vFailureKind\x12\x1c\n" +
 	"\x18FAILURE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12FAILURE_KIND_CRASH\x10\x01\x12\x16\n" +

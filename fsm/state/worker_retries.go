@@ -28,6 +28,7 @@ func (e *encoder) writeRetries(r *boardpb.Retries) {
 	e.u64(uint64(r.Slot))
 	e.flag(r.NeedsSecondSlot)
 	e.i64(r.PauseMs)
+	e.flag(r.HandedOver)
 }
 
 func (r *reader) retries() *boardpb.Retries {
@@ -35,7 +36,7 @@ func (r *reader) retries() *boardpb.Retries {
 		return nil
 	}
 	return &boardpb.Retries{Crashed: r.flag(), Failures: r.u32(), PausedMs: r.i64(), RetryForMs: r.i64(),
-		WorkerHash: r.u64(), Slot: r.u32(), NeedsSecondSlot: r.flag(), PauseMs: r.i64()}
+		WorkerHash: r.u64(), Slot: r.u32(), NeedsSecondSlot: r.flag(), PauseMs: r.i64(), HandedOver: r.flag()}
 }
 
 func isSoundRetries(r *boardpb.Retries) bool {

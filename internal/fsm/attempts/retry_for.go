@@ -89,6 +89,11 @@ func endWithRetryFor(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Endin
 	switch e.Cause {
 	case boardpb.EndedBy_ENDED_BY_COMPLETED:
 		retryfor.NoteSuccess(x, loop, l.Key)
+		if !retryfor.IsProven(x, loop) {
+			worker := changedWorker(x, loop)
+			retryfor.MarkProven(worker.History, loop)
+			x.PutFailureStreak(worker)
+		}
 		recordSuccess(x, l, loop) // for the workers with a ride-out that share its queue
 	case boardpb.EndedBy_ENDED_BY_FAILED, boardpb.EndedBy_ENDED_BY_TIME_LIMIT:
 		if e.Failed {

@@ -7,8 +7,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// handOverMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
-const handOverMs = 2000
+// preferenceMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
+const preferenceMs = 2000
 
 // Board is a Txn or a View, so that a read explains a decision by the rule that makes it.
 type Board interface {
@@ -86,15 +86,15 @@ const (
 	otherSlot
 	sameSlot
 	slowSlot
-	sameSlotAtTheEnd
+	sameSlotWhenAnotherIsDue
 )
 
 func (f *Fleet) rank(l *boardpb.Lease, w worker, slot uint32) int {
 	isSameWorker := w.hash == l.Retries.WorkerHash
 	isSameSlot := isSameWorker && (slot == l.Retries.Slot || Slots(w.loop) == 1)
 	switch {
-	case isSameSlot && l.Retries.NeedsSecondSlot:
-		return sameSlotAtTheEnd
+	case isSameSlot && (l.Retries.NeedsSecondSlot || l.Retries.HandedOver):
+		return sameSlotWhenAnotherIsDue
 	case SlotOf(f.board, w.loop, slot).isSlowFor(l.Key):
 		return slowSlot
 	case isSameSlot:
@@ -121,8 +121,10 @@ func (f *Fleet) LeavesTo(l *boardpb.Lease, last bool) *boardpb.Loop {
 func (f *Fleet) isWorthWaiting(l *boardpb.Lease, last bool) bool {
 	waitedMs := f.board.T() - l.EndedTMs - l.Retries.PauseMs // below 0 if somebody has ended the pause
 	switch {
+	case !last && l.Retries.HandedOver:
+		return 0 <= waitedMs && waitedMs < longestPauseMs
 	case !last:
-		return 0 <= waitedMs && waitedMs < handOverMs
+		return 0 <= waitedMs && waitedMs < preferenceMs
 	case l.GetLineage().GetParentPoster() != "": // the job that has posted it may be waiting for it in the better slot
 		return 0 <= waitedMs && waitedMs < l.Retries.RetryForMs
 	}

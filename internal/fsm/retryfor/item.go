@@ -28,6 +28,8 @@ func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries,
 	r.Failures++
 
 	switch {
+	case leftMs > 0 && handsOver(b, l, pauseMs):
+		r.HandedOver, pauseMs = true, firstPauseMs
 	case leftMs > 0:
 		pauseMs = min(pauseMs, leftMs)
 	case !usedAttempts:
@@ -39,6 +41,16 @@ func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries,
 	r.PauseMs = max(pauseMs, askedMs)
 	r.PausedMs += r.PauseMs
 	return r, false
+}
+
+// handsOver tells that a second slot tries an item before a pause. A slot that has never succeeded may be dead, and the
+// item would then sleep through two long pauses, which may be all the time between two outages.
+func handsOver(b Board, l *boardpb.Lease, pauseMs int64) bool {
+	if isLong := 2*pauseMs > longestPauseMs; !isLong || l.Retries.GetHandedOver() {
+		return false
+	}
+	loop := b.Loop(l.Loop)
+	return !IsProven(b, loop) && NewFleet(b, loop).hasSecondSlot(l)
 }
 
 // AfterCrashOrCheck is for a failure that gets no extra tries. Waiting mends neither, so only the limit on attempts applies.
