@@ -206,6 +206,7 @@ type worker struct {
 	backsOff  atomic.Bool      // OnError has heard so since the last completion
 	noRideOut sync.Once        // warns
 
+	pausedSlots     pausedSlots
 	knowsNamespaces bool // slot 0 has compared their limits with RetryFor
 
 	retryAfter func(*Lease) time.Duration   // of a failed item
@@ -346,7 +347,7 @@ func (w *worker) series(loop *Loop, current *atomic.Pointer[Lease]) (worked bool
 		current.Store(lease)
 		ended, lease = w.attempt(holding, lease)
 		current.Store(nil)
-		w.attemptEnded(ended)
+		w.attemptEnded(loop.slot, ended)
 	}
 	return true, nil
 }

@@ -58,7 +58,7 @@ func (w *worker) attemptBatch(leases []*Lease) {
 func (w *worker) attemptTogether(leases []*Lease) {
 	leases, unfit := split(leases, w.mayBegin)
 	w.attemptsBegan(len(unfit))
-	w.attemptsEnded(w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
+	w.attemptsEnded(unfit, w.endAll(unfit, func(i int) Attempt { return w.giveBack(unfit[i], nil) }))
 	if len(leases) == 0 {
 		return
 	}
@@ -80,7 +80,7 @@ func (w *worker) attemptTogether(leases []*Lease) {
 	results = w.resultsFor(leases, results, err)
 	shareRefusedCount(leases)
 	w.logBatchCauses(leases, results)
-	w.attemptsEnded(w.endAll(leases, func(i int) Attempt {
+	w.attemptsEnded(leases, w.endAll(leases, func(i int) Attempt {
 		ended, _ := w.finish(w.working, leases[i], results[i].Done, results[i].Err)
 		return ended
 	}))
@@ -155,8 +155,8 @@ func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
 	})
 }
 
-func (w *worker) attemptsEnded(attempts []Attempt) {
-	for _, ended := range attempts {
-		w.attemptEnded(ended)
+func (w *worker) attemptsEnded(leases []*Lease, attempts []Attempt) {
+	for i, ended := range attempts {
+		w.attemptEnded(leases[i].Slot(), ended)
 	}
 }

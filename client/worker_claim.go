@@ -107,7 +107,13 @@ func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Durat
 		return leases, pause, err
 	}
 	slotPaused := res.Field == boardpb.FieldSlotPaused
-	slowedDown := slotPaused || res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut
+	if slotPaused {
+		if warning := w.pausedSlots.notePause(loop.slot, res.Message); warning != "" {
+			res.Message = warning
+			w.report(explained{warning, &Error{Result: res}})
+		}
+	}
+	slowedDown := res.Field == boardpb.FieldBackingOff || res.Field == boardpb.FieldRidingOut
 	if slowedDown && !w.backsOff.Swap(true) {
 		w.report(explained{res.Message, &Error{Result: res}})
 	}

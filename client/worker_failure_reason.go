@@ -166,7 +166,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 		}
 		return w.fail(leases[i], failkind.Crash(cause))
 	}
-	w.attemptsEnded(w.endAll(leases, end))
+	w.attemptsEnded(leases, w.endAll(leases, end))
 	if w.flushLogs(); panicked != nil {
 		panic(panicked)
 	}

@@ -39,7 +39,7 @@ func (w *worker) attemptsBegan(n int) {
 	w.progress.Running += uint64(n)
 }
 
-func (w *worker) attemptEnded(a Attempt) {
+func (w *worker) attemptEnded(slot int, a Attempt) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.progress.Running--
@@ -48,6 +48,7 @@ func (w *worker) attemptEnded(a Attempt) {
 	case AttemptDone:
 		w.progress.Done++
 		w.backsOff.Store(false)
+		w.pausedSlots.noteSuccess(slot)
 	case AttemptFailed, AttemptParked:
 		w.progress.Failed++
 	case AttemptGivenBack:

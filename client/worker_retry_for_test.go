@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -141,30 +142,43 @@ func TestUnderRetryForABadItemTakesNoOtherOfItsBatchWithIt(t *testing.T) {
 	}
 }
 
-func TestUnderRetryForAWorkerSaysOnceThatItsSlotsPause(t *testing.T) {
+func TestUnderRetryForAPausingSlotIsNamedOnceUntilItSucceeds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newJobBoard(t, 1, 6, jobSettings(0, 0))
-		for i := range 30 {
-			b.enqueue(&boardpb.Item{Key: fmt.Sprint("jobs/", i)})
-		}
-		var heard []string
-		opts, back := retryingFor(5*time.Minute), time.Now().Add(time.Minute)
-		opts.Concurrency, opts.OnError = 2, func(err error) {
-			if refused, is := errors.AsType[*client.Error](err); is && time.Now().Before(back) {
-				heard = append(heard, refused.Result.Field)
+	for name, c := range map[string]struct {
+		slots int
+		fails func(slot, second int) bool
+		want  string
+	}{
+		"a dead slot":        {2, func(slot, _ int) bool { return slot == 1 }, `^slot 1: .*$`},
+		"two dead slots":     {3, func(slot, _ int) bool { return slot > 0 }, `^slot [12]: .*\nslot [12]: .*$`},
+		"two outages":        {1, func(_, second int) bool { return second < 10 || second/20 == 2 }, `^slot 0: .*\nslot 0: .*$`},
+		"many slots at once": {6, func(_, second int) bool { return second < 90 }, `^(slot \d: .*\n){2}slot \d: .*further slots.*$`},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newJobBoard(t, 1, 6, jobSettings(0, 0))
+			for i := range 60 {
+				b.enqueue(&boardpb.Item{Key: fmt.Sprint("jobs/", i)})
 			}
-		}
-		b.wantError(b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
-			if time.Now().Before(back) {
-				return alwaysFails(ctx, l)
+			var heard []string
+			opts, began := retryingFor(5*time.Minute), time.Now()
+			opts.Concurrency, opts.OnError = c.slots, func(err error) {
+				if refused, is := errors.AsType[*client.Error](err); is && refused.Result.Field == boardpb.FieldSlotPaused {
+					heard = append(heard, refused.Result.Message)
+				}
 			}
-			return succeeds(ctx, l)
-		}), nil)
-		if !slices.Equal(heard, []string{boardpb.FieldSlotPaused}) {
-			t.Errorf("OnError heard %q", heard)
-		}
-	})
+			b.wantError(b.Work(t.Context(), opts, func(ctx context.Context, l *client.Lease) (client.Done, error) {
+				if c.fails(l.Slot(), int(time.Since(began).Seconds())) {
+					time.Sleep(10 * time.Millisecond)
+					return alwaysFails(ctx, l)
+				}
+				time.Sleep(time.Second)
+				return succeeds(ctx, l)
+			}), nil)
+			if !regexp.MustCompile(c.want).MatchString(strings.Join(heard, "\n")) {
+				t.Errorf("with %s, OnError heard %q", name, heard)
+			}
+		})
+	}
 }
 
 func TestUnderRetryForTheLastTryReachesAnIdleSlot(t *testing.T) {

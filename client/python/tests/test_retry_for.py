@@ -91,16 +91,16 @@ def test_a_job_at_its_time_limit_says_when_it_is_tried_again(board, caplog):
     assert "claims/0 ran out of time, and is tried again after at most 1 s" in caplog.text
 
 
-def test_a_paused_slot_says_so_and_leaves_the_queue_to_the_other(board, caplog):
+def test_three_paused_slots_say_so_and_all_leave_the_queue_to_the_healthy_one(board, caplog):
     def notices():
-        return sum(message.startswith("slot 0: ") for message in caplog.messages)
+        return re.findall(r"slot (\d): ", caplog.text)
 
     def job(lease):
-        return eventually(notices) if lease.slot else down(lease)
+        return down(lease) if lease.slot else eventually(lambda: "further slots" in caplog.text)
 
-    post(board, 12)
-    assert board.work("claims/*", job, concurrency=2, until_empty=True, retry_for=60).done == 12
-    assert notices() == 1
+    post(board, 40)
+    assert board.work("claims/*", job, concurrency=5, until_empty=True, retry_for=60).done == 40
+    assert len(notices()) == len(set(notices())) == 3
 
 
 def test_a_ride_out_says_how_long_it_lasts_and_how_to_end_it(board, caplog):

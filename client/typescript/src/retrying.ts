@@ -1,5 +1,6 @@
 // Checks a worker's retryForMs, and says what waits and until when. The board runs the retries.
 import { PARTING, type Session } from "./session.js";
+import { now } from "./time.js";
 import type { Answer, WorkOptions } from "./types.js";
 
 const DAY_MS = 86_400_000;
@@ -42,6 +43,33 @@ export async function warnOfRideOut(session: Session, pattern: string): Promise<
   for (const wait of waits.filter((wait: Answer) => wait.rides_out)) {
     const what = `the ride-out holds back ${wait.pattern} (${wait.items} in all)`;
     session.warn(`${what}, and ends ${after(Math.ceil(wait.ends_in_ms / 1000) * 1000)}; to end it now, start a worker with rideOutMs: 0`);
+  }
+}
+
+const SLOT_WARNINGS_PER_MINUTE = 3; // In an outage every slot pauses.
+
+/** Decides which pauses of a worker's slots get a warning: the first of each slot since its last success. */
+export class PausedSlots {
+  readonly #paused = new Set<number>();
+  #minuteEnds = now();
+  #inMinute = 0; // So many slots have begun to pause.
+
+  notePause(session: Session, slot: number, message: string): void {
+    if (this.#paused.has(slot)) return;
+    this.#paused.add(slot);
+    if (now() >= this.#minuteEnds) {
+      this.#minuteEnds = now() + 60_000;
+      this.#inMinute = 0;
+    }
+    this.#inMinute++;
+    if (this.#inMinute > SLOT_WARNINGS_PER_MINUTE) return;
+    const isLast = this.#inMinute === SLOT_WARNINGS_PER_MINUTE;
+    const others = isLast ? "; further slots that pause in this minute get no warning, but the dashboard shows them" : "";
+    session.warn(`slot ${slot}: ${message}${others}`);
+  }
+
+  noteSuccess(slot: number): void {
+    this.#paused.delete(slot);
   }
 }
 

@@ -10,7 +10,7 @@ import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
 import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
 import { countQueue } from "./queue.js";
-import { checkRetryFor, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
+import { checkRetryFor, PausedSlots, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
 import { type Call, PARTING, randomName, type Session } from "./session.js";
 import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
@@ -32,7 +32,8 @@ export class Worker {
   readonly #draining = this.#drain.signal;
   readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
   readonly #waiting = new Turns(1); // A board allows only so many waits, so one idle slot waits for all.
-  readonly #toldOf = new Map<string, Slot>(); // The reasons for waiting that were logged, and who has heard each.
+  readonly #toldOf = new Set<string>(); // The reasons for waiting that were logged since the last success.
+  readonly #pausedSlots = new PausedSlots();
   readonly #reporter: Reporter;
   readonly #keeper: Keeper;
   #claim: Answer = {};
@@ -206,16 +207,16 @@ export class Worker {
   }
 
   async #explainPause({ field, message }: Answer, slot: Slot): Promise<void> {
-    if (!["backing_off", "riding_out", "slot_paused"].includes(field) || this.#toldOf.has(field)) return;
-    this.#toldOf.set(field, slot);
-    if (field === "slot_paused") return this.session.warn(`slot ${slot.number}: ${message}`);
+    if (field === "slot_paused") this.#pausedSlots.notePause(this.session, slot.number, message);
+    if (!["backing_off", "riding_out"].includes(field) || this.#toldOf.has(field)) return;
+    this.#toldOf.add(field);
     this.session.warn(`${message}: check this machine and the services that its jobs call`);
     if (field === "riding_out") await warnOfRideOut(this.session, this.pattern).catch(() => {}); // The claims report an outage.
   }
 
-  /** A broken slot stays paused while the others succeed, which is no news. */
   #noteSuccess(slot: Slot): void {
-    for (const [why, hearer] of this.#toldOf) if (why !== "slot_paused" || hearer === slot) this.#toldOf.delete(why);
+    this.#toldOf.clear();
+    this.#pausedSlots.noteSuccess(slot.number);
   }
 
   async #openLoop(nonce: string, call: Call, slot?: number): Promise<string> {

@@ -51,10 +51,12 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     assert.match(warnings.join(), /time limit.*tried again after at most 1 s/);
   });
 
-  test("under retryForMs a paused slot says so, and leaves the queue to the other", async () => {
-    const { board, warnings } = await withItems(12);
-    const job = (job: Job) => (job.slot ? until(() => /slot 0: /.test(warnings.join())) : down());
-    assert.equal((await board.work("claims/*", job, { ...twice, concurrency: 2, retryForMs: 60_000 })).done, 12);
+  test("under retryForMs three paused slots say so, and all leave the queue to the healthy one", async () => {
+    const { board, warnings } = await withItems(40);
+    const job = (job: Job) => (job.slot ? down() : until(() => /further slots/.test(warnings.join())));
+    assert.equal((await board.work("claims/*", job, { ...twice, concurrency: 5, retryForMs: 60_000 })).done, 40);
+    const named = warnings.join().match(/slot \d: /g) ?? [];
+    assert.deepEqual([named.length, new Set(named).size], [3, 3]);
   });
 
   test("a ride-out says how long it lasts and how to end it", async (t) => {

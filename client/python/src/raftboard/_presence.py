@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 
 from ._engine import PARTING_TIME, log, now
 from ._errors import Error, is_unknown_to_node
+from ._paused_slots import PausedSlots
 from ._records import Object, given
 from ._retrying import warn_of_ride_out
 from ._session import Request, Session, get, post
@@ -32,7 +33,8 @@ class Presence:
             "pattern": pattern,
             "backs_off_alone": back_off_alone,
         }
-        self._told_of: dict[str, int] = {}  # The reasons for waiting that were logged, and which slot has heard each.
+        self._told_of: set[str] = set()  # The reasons for waiting that were logged since the last success.
+        self._paused_slots = PausedSlots()
         self.spares: dict[int, tuple[str, str]] = {}  # Ids and nonces, by slot. They are empty and unused.
         self.retired: deque[str] = deque(maxlen=MAX_RETIRED)  # They may still hold a lease, such as a detached one.
         self._standing = ""
@@ -84,21 +86,20 @@ class Presence:
 
     async def hear(self, answer: Object, slot: int) -> None:
         why = answer.get("field", "")
-        if why not in ("backing_off", "riding_out", "slot_paused") or why in self._told_of:
-            return
-        self._told_of[why] = slot
         if why == "slot_paused":
-            return log.warning("slot %d: %s", slot, answer["message"])
+            self._paused_slots.note_pause(slot, answer["message"])
+        if why not in ("backing_off", "riding_out") or why in self._told_of:
+            return
+        self._told_of.add(why)
         log.warning("%s: check this machine and the services that its jobs call", answer["message"])
         if why == "riding_out":
             with suppress(Error):  # The claims report an outage.
                 warn_of_ride_out(await self._session.send(get("workers", pattern=self._process["pattern"])))
 
     def note_success(self, slot: int | None) -> None:
-        """A broken slot stays paused while the others succeed, which is no news."""
-        for why, hearer in self._told_of.copy().items():
-            if why != "slot_paused" or hearer == slot:
-                self._told_of.pop(why, None)
+        self._told_of.clear()
+        if slot is not None:
+            self._paused_slots.note_success(slot)
 
     async def close(self) -> None:
         """Other workers would leave their retries to this one for as long as one of its loops lives."""
