@@ -2,6 +2,7 @@ package attempttext
 
 import (
 	"fmt"
+	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
@@ -28,7 +29,7 @@ func Waiting(w *wirepb.RetryWait) string {
 		text += "; retries go on for at least " + span(max(w.EndsInMs, 1000))
 	}
 	if w.NeedSecondSlot > 0 {
-		text += "; a last try waits until another slot is free"
+		text += "; a last try waits until another worker or slot is free"
 	}
 	return text
 }
@@ -47,4 +48,28 @@ func HowToEnd(w *wirepb.RetryWait) *boardpb.Wording {
 		return hint.New("to try again now: {retry-pausing $pattern $failure}", w.Pattern, w.Failure)
 	}
 	return hint.New("a free worker takes the next try; to see what holds that up: {why $key}", w.LastErrorKey)
+}
+
+// PausingSlots is for somebody who has ended the pauses of items, and expects them to run now. It is "" if no slot pauses.
+func PausingSlots(workers *wirepb.WorkersAnswer) string {
+	var pausesMs []int64
+	for _, row := range workers.GetWorkers() {
+		for _, p := range row.Processes {
+			isSlow := p.BackingOff || len(p.FailingSlots) > 0
+			if isSlow && p.Process.GetPolicy().GetRetryForMs() > 0 {
+				pausesMs = append(pausesMs, p.ProbeInMs)
+			}
+		}
+	}
+	if len(pausesMs) == 0 {
+		return ""
+	}
+	text := "a worker has slots that pause after a series of failures"
+	if len(pausesMs) > 1 {
+		text = fmt.Sprintf("%d workers have slots that pause after a series of failures", len(pausesMs))
+	}
+	if nextMs := slices.Min(pausesMs); nextMs > 0 {
+		text += "; the next pause ends in " + span(max(nextMs, 1000))
+	}
+	return text + "; a retry does not end these pauses, but restarting the worker does"
 }

@@ -77,12 +77,11 @@ type waitFinder struct {
 // examine also counts a retried item while it runs or stands in line, or its group would come and go every few seconds.
 func (f *waitFinder) examine(l *boardpb.Lease) {
 	rideOutMs := f.rideOuts.leftMs(l)
-	if rideOutMs == 0 && l.Retries.GetFailures() == 0 {
+	if rideOutMs == 0 && !f.isBeingRetried(l) {
 		return
 	}
 	id := waitID{f.b.Schema().Find(l.Key), insight.GroupOf(l), rideOutMs > 0}
-	failedLast := id.failure != "" && leaseinfo.FailureBeforeReleases(l) == nil
-	if !failedLast && !id.ridesOut { // its job has postponed it since, so its delay is no pause between retries
+	if id.failure == "" && !id.ridesOut { // no failure is left to show
 		return
 	}
 	w := f.groups[id]
@@ -98,12 +97,21 @@ func (f *waitFinder) examine(l *boardpb.Lease) {
 	}
 }
 
+func (f *waitFinder) isBeingRetried(l *boardpb.Lease) bool {
+	isPostponed := l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED && !leaseinfo.IsFailure(l.EndedBy)
+	if l.Retries.GetFailures() == 0 || isPostponed {
+		return false
+	}
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD || f.rideOuts.crew.Serves(l.Key)
+}
+
 func (w *RetryWait) add(l *boardpb.Lease) {
 	w.Items++
 	for !strings.HasPrefix(l.Key, w.prefix) {
 		w.prefix = w.prefix[:len(w.prefix)-1]
 	}
-	if last := l.Previous[0]; w.Items == 1 || last.EndedTMs > w.lastErrorTMs {
+	last := cmp.Or(leaseinfo.FailureBeforeReleases(l), l.Previous[0])
+	if w.Items == 1 || last.EndedTMs > w.lastErrorTMs {
 		w.LastErrorKey, w.LastError, w.lastErrorTMs = l.Key, leaseinfo.ReasonOf(last), last.EndedTMs
 	}
 }

@@ -129,6 +129,9 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 		return nil, err
 	}
 	out := append(lines{did}, a.describeSteering(ctx, in, n)...)
+	if in.Action == "retry" && in.Status == "delayed" {
+		out = append(out, a.describePausingSlots(ctx, in.Keys[0])...)
+	}
 	if n.Changed+n.Dependents+n.Withdrawn == 0 && n.Forbidden > 0 {
 		return &client.Observation{Outcome: "forbidden", Text: "forbidden: " + out.String()}, nil
 	}

@@ -88,6 +88,15 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 	return out
 }
 
+// describePausingSlots follows a retry that has succeeded, so a failed read costs only the note.
+func (a *Agent) describePausingSlots(ctx context.Context, pattern string) (out lines) {
+	workers, _, _ := a.board().Workers(ctx, &wirepb.WorkersQuery{Pattern: pattern, WindowMs: 1000, Limit: 1000}, client.ReadOptions{})
+	if text := attempttext.PausingSlots(workers); text != "" {
+		out.add("Note that %s. Wait, or ask a person for that restart.", text)
+	}
+	return out
+}
+
 // fencedRows shows as many rows as fit into teamBytes. more says that the rows are not all.
 func fencedRows(rows lines, more bool) string {
 	shown := 0

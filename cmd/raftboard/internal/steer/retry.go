@@ -12,6 +12,8 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
+	wirepb "raftboard/transport/pb"
 )
 
 func (a *app) retryCommand() *cobra.Command {
@@ -41,7 +43,7 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 				}
 				return b.Retry(ctx, items, opts)
 			},
-			remarks: stoppedItems, afterwards: a.noteOutdated,
+			remarks: stoppedItems, afterwards: a.afterRetry,
 			belowLevel3: func(s selection) string {
 				if opts.Dependents || opts.ForgetSteps || failure != "" {
 					return ""
@@ -66,8 +68,20 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 	return c
 }
 
+func (a *app) afterRetry(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+	a.noteOutdated(s, total)
+	if !slices.Contains(s.Statuses, delayed) {
+		return
+	}
+	// The retry has succeeded, so a failed read costs only the note.
+	workers, _, _ := b.Workers(ctx, &wirepb.WorkersQuery{Pattern: s.Pattern, WindowMs: 1000, Limit: 1000}, client.ReadOptions{})
+	if text := attempttext.PausingSlots(workers); text != "" {
+		a.console.Suggest("note: $text\nhint: {who} shows where they run", text)
+	}
+}
+
 // noteOutdated names the items that keep a result which the retry has sent back.
-func (a *app) noteOutdated(_ context.Context, _ *client.Board, s selection, total client.Steered) {
+func (a *app) noteOutdated(s selection, total client.Steered) {
 	if total.Outdated == 0 {
 		return
 	}

@@ -18,7 +18,7 @@ function outlook({ rides_out, items, ends_in_ms, next_in_ms, need_second_slot },
   return [
     next_in_ms ? `The next pause ends in ${timeLeft(next_in_ms)}. ` : "A free worker takes the next try. ",
     ends_in_ms > 0 && `Retries go on at least until ${end}. `,
-    need_second_slot && "A last try waits until another slot is free.",
+    need_second_slot && "A last try waits until another worker or slot is free.",
   ];
 }
 
@@ -53,5 +53,5 @@ export function retriesText(claim) {
   const { failures, paused_ms, retry_for_ms, needs_second_slot } = claim.retries;
   const used = `${plural(failures, "failure")}, with pauses of ${duration(paused_ms)} out of ${exactDuration(retry_for_ms)}`;
   const waits = claim.status === "ready" || claim.status === "delayed";
-  return needs_second_slot && waits ? `${used}. Its last try waits for another slot.` : used;
+  return needs_second_slot && waits ? `${used}. Its last try waits for another worker or slot.` : used;
 }
