@@ -7,7 +7,7 @@ import (
 	"raftboard/internal/fsm/attemptreads"
 )
 
-func TestLateCountsOfSixteenAttemptsReachTheSumsOnce(t *testing.T) {
+func TestLateCountsOfSixteenLostAttemptsReachTheSumsOnce(t *testing.T) {
 	const (
 		sum    = `op report {attempts {key: %q generation: %d counts {name: "usd" value: %d rising: true}}}`
 		amount = `op add_counts {key: %q generation: %d counts {name: "usd" value: %d}}`
@@ -19,7 +19,7 @@ func TestLateCountsOfSixteenAttemptsReachTheSumsOnce(t *testing.T) {
 			grants = append(grants, grant)
 			r.must(sum, grant.Key, grant.Generation, 1)
 			r.must(amount, grant.Key, grant.Generation, 10)
-			r.must("fail %s gen=%d", grant.Key, grant.Generation)
+			r.must("op force_release {key: %q}", grant.Key)
 		}
 		r.twin = r.restored()
 		for _, grant := range grants {

@@ -32,7 +32,7 @@ func (x *Txn) keepUnlisted(old, l *boardpb.Lease, all bool) {
 	item := x.ItemCounts(old.Key)
 	for _, p := range slices.Concat(old.Previous, l.GetPrevious()) {
 		leaves := all || !listsAttempt(l, p.Generation)
-		mayReport := budgeted || item != nil || !endedByHolder(p) // a queue that counts nothing pays nothing for its retries
+		mayReport := budgeted || !endedByHolder(p) // a holder sends its counts with its ending
 		if !leaves || !mayReport || x.UnlistedAttempt(old.Key, p.Generation) != nil {
 			continue
 		}

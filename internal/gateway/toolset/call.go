@@ -37,7 +37,7 @@ func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte)
 			Text: fmt.Sprintf("bad_request: no tool is called %.64q; there are %s. Call one of them", name, strings.Join(known, ", "))}, nil
 	}
 	var seen *client.Observation
-	ctx, err := a.underItem(ctx, name)
+	ctx, err := a.underItem(ctx, name, input)
 	if err == nil {
 		seen, err = c.tools[i].run(ctx, a, input)
 	}

@@ -2,6 +2,7 @@ package toolset
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"sync/atomic"
 
@@ -36,7 +37,7 @@ func (d *Depths) note(depth uint32) {
 }
 
 // underItem returns the context for the writes of a tool.
-func (a *Agent) underItem(ctx context.Context, tool string) (_ context.Context, err error) {
+func (a *Agent) underItem(ctx context.Context, tool string, input json.RawMessage) (_ context.Context, err error) {
 	if a.Item != nil {
 		ctx = client.InJob(ctx, a.Item.Key)
 	}
@@ -45,7 +46,7 @@ func (a *Agent) underItem(ctx context.Context, tool string) (_ context.Context, 
 	switch outsideLoop := tool == "bb_post" || tool == "bb_steer"; {
 	case a.Item != nil && (outsideLoop || slices.Contains([]string{"bb_write", "bb_append", "bb_send", "msg_post"}, tool)):
 		key, err = a.ownItemIfDeep(inprocess.Patient(ctx))
-	case outsideLoop && mayBeDeep, outsideLoop && a.Depths.claimed.Load():
+	case outsideLoop && mayBeDeep, namesItsJob(tool, input) && a.Depths.claimed.Load():
 		var items []*boardpb.Lease
 		if items, err = a.heldItems(inprocess.Patient(ctx)); len(items) == 1 {
 			ctx = client.InJob(ctx, items[0].Key)
@@ -58,6 +59,18 @@ func (a *Agent) underItem(ctx context.Context, tool string) (_ context.Context, 
 		return ctx, err
 	}
 	return client.UnderItem(ctx, key), nil
+}
+
+// namesItsJob tells whether the board needs to know which item a call comes from. Finding that out costs a round trip.
+func namesItsJob(tool string, input json.RawMessage) bool {
+	if tool != "bb_steer" {
+		return tool == "bb_post"
+	}
+	var in struct {
+		Action string `json:"action"`
+	}
+	_ = json.Unmarshal(input, &in) // the tool explains bad input
+	return in.Action == "retry"
 }
 
 func (a *Agent) ownItemIfDeep(ctx context.Context) (string, error) {

@@ -65,13 +65,9 @@ func fail(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (res *b
 // applyAttemptLimit gives the failure of a held item its delay, and makes it park after the last attempt. If the item's
 // worker retries for a time, the board decides both.
 func (a *Agent) applyAttemptLimit(ctx context.Context, l *boardpb.Lease, op *boardpb.Fail) error {
-	holder, _, err := a.board().LoopStatus(ctx, l.Loop, client.ReadOptions{})
-	notOurs := errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrLoopEnded)
-	if err != nil && !notOurs { // the write explains those better
+	byBoard, err := a.retriesForATime(ctx, l)
+	if err != nil || byBoard {
 		return err
-	}
-	if holder.GetLoop().GetProcess().GetPolicy().GetRetryForMs() > 0 {
-		return nil
 	}
 	limit := l.MaxAttempts
 	if limit == 0 && a.Item == nil { // a worker sets its own limit, or none
@@ -82,6 +78,18 @@ func (a *Agent) applyAttemptLimit(ctx context.Context, l *boardpb.Lease, op *boa
 	op.Park = op.Park || limit > 0 && attemptOf(l) >= limit
 	op.RetryAfterMs = cmp.Or(op.RetryAfterMs, client.RetryAfterAttempts(l.Attempts).Milliseconds())
 	return nil
+}
+
+// retriesForATime spares an agent without a worker the read. At an item's first failure, both rules do the same.
+func (a *Agent) retriesForATime(ctx context.Context, l *boardpb.Lease) (bool, error) {
+	if a.Item == nil && l.Retries == nil {
+		return false, nil
+	}
+	holder, _, err := a.board().LoopStatus(ctx, l.Loop, client.ReadOptions{})
+	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrLoopEnded) {
+		return false, nil // the write explains those better
+	}
+	return holder.GetLoop().GetProcess().GetPolicy().GetRetryForMs() > 0, err
 }
 
 // attemptOf counts from when an item was posted or retried.
