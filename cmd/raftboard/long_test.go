@@ -126,6 +126,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/keys.md":            `set draft +version 4 .*posted claims/intro.*created board apollo`,
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
 		"docs/budgets.md":         `to usd=1`,
+		"docs/outages.md":         `done 3 `,
 		"docs/search.md":          `append findings/db.*invalidated findings/api@1`,
 		"docs/findings.md":        `appended 2 rows`,
 		"docs/triggers.md":        `done 1 `,
