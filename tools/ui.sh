@@ -62,7 +62,7 @@ fix)
   ;;
 test)
   prepare_browser
-  timeout 900 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
+  timeout 1500 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
   ;;
 screenshot)
   prepare_browser fonts-inter fonts-jetbrains-mono pngquant

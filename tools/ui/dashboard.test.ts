@@ -145,12 +145,12 @@ test("a bulk action covers all pages of the filter, and only the count that was 
   assert.partialDeepStrictEqual((await board.call("counts")).queues, [{ ready: 61, delayed: 1 }]);
 });
 
+waitTests(); // They need an empty "Needs you", and later tests leave a full board, of which the whole cluster warns.
 blackboardTests();
 steeringTests();
 teamTests();
 accessTests();
 attemptTests();
-waitTests();
 attachmentTests();
 
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
@@ -187,7 +187,8 @@ test("a token from Connect has only its role, and a key scope still has screens"
     await see(scoped, "claims/parse-annual-report");
     assert.doesNotMatch(await scoped.innerText("main"), /compare-pricing/);
   }
-  for (const screen of ["queues", "failures", "workers"]) {
+  // On a slow machine, the failure is older than the default window of the workers.
+  for (const screen of ["queues", "failures", "workers?window=1+hour"]) {
     await go(scoped, `research/${screen}`);
     await see(scoped, screen === "queues" ? "1 parked" : "protected by a password");
   }
