@@ -12,7 +12,7 @@ import (
 )
 
 // WithLock runs fn while no other caller, in this process or any other, has the lock of a name such as "deploy".
-// It waits in line until ctx ends, or returns client.ErrTimeout after ten minutes. After 10 s it logs for whom it waits.
+// It waits in line until ctx ends. After 10 s it logs for whom it waits.
 // With the context of fn, a call for the same name, or for a path above or below it, returns client.ErrNotReady at once.
 //
 // If the lock is lost, as in a long outage, the context of fn ends and WithLock returns client.ErrLost.
@@ -38,6 +38,9 @@ func WithLock(ctx context.Context, b *Board, name string, fn func(context.Contex
 	stopExplaining := b.explainWait(ctx, func() time.Duration { return time.Since(began) },
 		func(ctx context.Context) string { return b.describeLockHolder(ctx, name, loop.ID()) })
 	lock, _, err := loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})
+	for errors.Is(err, client.ErrTimeout) && holding.Err() == nil { // the board ends each wait after MaxWait
+		lock, _, err = loop.Lock(holding, []string{name}, client.LockOptions{Wait: client.MaxWait})
+	}
 	stopExplaining()
 	if !keep() {
 		err = ctx.Err()

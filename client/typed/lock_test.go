@@ -3,12 +3,15 @@ package typed_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"raftboard/client"
 	"raftboard/client/typed"
 	"raftboard/client/typed/boardtest"
+	"raftboard/transport/clustertest"
 )
 
 func TestWithLockKeepsGoroutinesApart(t *testing.T) {
@@ -40,4 +43,24 @@ func TestWithLockReportsALockThatWasLost(t *testing.T) {
 		<-ctx.Done()
 		return nil
 	}), client.ErrLost)
+}
+
+func TestWithLockWaitsLongerThanOneRequestMay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		board, err := typed.Dial(client.Config{Endpoints: c.Addrs(), Dialer: c.Dial, As: "ann"}, "default")
+		wantError(t, err, nil)
+		defer func() { _ = board.Close() }()
+		var callers errgroup.Group
+		for range 2 {
+			callers.Go(func() error {
+				return typed.WithLock(t.Context(), board, "leader", func(context.Context) error {
+					time.Sleep(client.MaxWait + time.Minute)
+					return nil
+				})
+			})
+		}
+		wantError(t, callers.Wait(), nil)
+	})
 }

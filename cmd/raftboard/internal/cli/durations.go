@@ -26,9 +26,13 @@ func roundUpDurations(flags *pflag.FlagSet) (err error) {
 }
 
 // AllowDays lets every duration flag of a command, and of those below it, start with days, as in 1d12h.
+// It also lets every --wait be forever.
 func AllowDays(cmd *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		if _, wrapped := f.Value.(withDays); !wrapped && f.Value.Type() == "duration" {
+			if f.Name == "wait" {
+				f.Value = orForever{f.Value}
+			}
 			f.Value = withDays{f.Value}
 		}
 	}

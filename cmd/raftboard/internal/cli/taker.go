@@ -45,14 +45,18 @@ type Request func(ctx context.Context, loop *client.Loop, wait time.Duration) (*
 
 // CheckWait refuses a --wait that the board would not take.
 func CheckWait(wait time.Duration) error {
-	if wait < 0 || wait > client.MaxWait {
-		return exitcode.Usagef("--wait 5m", "--wait %v is not between 0 and %v", wait, client.MaxWait)
+	tooLong := wait > client.MaxWait && wait != Forever
+	if wait < 0 || tooLong {
+		return exitcode.Usagef("--wait 5m, or --wait forever", "--wait %v is not between 0 and %v", wait, client.MaxWait)
 	}
 	return nil
 }
 
 // Take makes the request. Whether or not it succeeds, t.Loop is then the loop that it used, or nil.
 func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (*boardpb.Result, error) {
+	if wait == Forever {
+		return t.takeEventually(ctx, request)
+	}
 	for deadline := time.Now().Add(wait); ; {
 		if err := t.open(ctx, wait); err != nil {
 			return nil, err

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,7 +82,7 @@ raftboard unlock docs`,
 			return a.lockAndRun(ctx, paths, f, argv)
 		}})
 	c.Flags().DurationVar(&f.ttl, "ttl", 0, "how long the lock lasts unless it is renewed (default: 15m, or 30s with CMD)")
-	c.Flags().DurationVar(&f.wait, "wait", 0, "wait in line this long, at most 10m, for the paths (default: do not wait)")
+	c.Flags().DurationVar(&f.wait, "wait", 0, "wait in line for the paths, up to 10m or forever (default: do not wait)")
 	literalFlag(c, &f.literal)
 	return c
 }
@@ -142,11 +143,13 @@ func (a *app) take(ctx context.Context, taker *cli.Taker, paths []string, opts c
 	// Ending this context only makes the client forget the grant. It would otherwise report an expiry that others have put off.
 	asking, forget := context.WithCancel(ctx)
 	defer forget()
+	waiting := cli.Waiting(opts.Wait)
+	var notice sync.Once
 	r, err := taker.Take(ctx, opts.Wait, func(_ context.Context, loop *client.Loop, wait time.Duration) (*boardpb.Result, error) {
 		opts.Wait, opts.Literal = 0, true // boardPaths has followed the links
 		_, r, err := loop.Lock(asking, paths, opts)
 		if wait > 0 && err == nil && r.GetOutcome() == boardpb.Outcome_OUTCOME_HELD {
-			a.console.Warn("%s; waiting up to %v", inTheWay(r.GetLocks()), wait)
+			notice.Do(func() { a.console.Warn("%s; %s", inTheWay(r.GetLocks()), waiting) })
 			opts.Wait = wait
 			_, r, err = loop.Lock(asking, paths, opts)
 		}

@@ -102,7 +102,7 @@ func (a *app) send(ctx context.Context, letter client.Letter, wait time.Duration
 			Text: fmt.Sprintf("sent message %d  rev %d", number, r.GetRev())})
 	}
 
-	a.console.Warn("sent message %d; waiting up to %v for an answer", number, wait)
+	a.console.Warn("sent message %d; %s for an answer", number, cli.Waiting(wait))
 	answers, _, err := b.Inbox(ctx, client.InboxOptions{AnswersTo: number, Wait: wait, Limit: inboxPage})
 	sent.Add("messages", jsonform.Each(answers.GetRows(), jsonform.Letter))
 	view := messagesView(sent, answers.GetRows(), "", nil)

@@ -20,7 +20,7 @@ func (a *app) take(ctx context.Context, taker *cli.Taker, keys []string, f claim
 		return nil, cli.RefusedByNode(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "duration_ms",
 			Message: fmt.Sprintf("duration_ms: %d ms; 1 to %d", f.ttl.Milliseconds(), state.MaxLeaseMs)})
 	}
-	ctx = client.WithOnWait(ctx, func(r *boardpb.Result) { a.console.Warn("%s; waiting up to %v", r.GetMessage(), f.wait) })
+	ctx = client.WithOnWait(ctx, func(r *boardpb.Result) { a.console.Warn("%s; %s", r.GetMessage(), cli.Waiting(f.wait)) })
 	return taker.Take(ctx, f.wait, func(ctx context.Context, loop *client.Loop, wait time.Duration) (r *boardpb.Result, err error) {
 		opts := client.ClaimOptions{Duration: f.ttl, Takeover: f.takeover, After: f.after, Wait: wait, MaxAttempts: f.maxAttempts,
 			TimeLimit: f.timeLimit}

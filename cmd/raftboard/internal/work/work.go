@@ -51,7 +51,7 @@ type claimFlags struct {
 }
 
 func (f *claimFlags) declareWait(flags *pflag.FlagSet) {
-	flags.DurationVar(&f.wait, "wait", 0, "wait in line this long, at most 10m, for the key or an item (default: do not wait)")
+	flags.DurationVar(&f.wait, "wait", 0, "wait in line for the key or an item, up to 10m or forever (default: do not wait)")
 }
 
 func (f *claimFlags) declareLimits(flags *pflag.FlagSet) {
