@@ -77,6 +77,7 @@ func (s *Server) assembleAPI() (err error) {
 	s.service = service.New(s.member, s.forward, cfg.Hooks.forService(), inFlight, s.metrics, logger)
 	s.watches = &watch.Hub{Member: s.member, Service: s.service, Metrics: s.metrics, Watchers: watchers, Together: together, Shared: shared}
 	s.service.Bells, s.service.Indexes = s.watches, s.monitor.Indexes
+	s.service.AnyKey, s.watches.AnyKey = cfg.AnyKey, cfg.AnyKey != nil
 	s.service.Indexes.Survives = s.service.Survives
 	if err := s.assembleAttachments(); err != nil {
 		return err

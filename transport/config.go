@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"raftboard/fsm"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/network/inprocess"
 	"raftboard/node"
 	"raftboard/transport/certs"
@@ -82,6 +83,10 @@ type Config struct {
 	Memory uint64
 
 	Hooks Hooks // the operator's own rules; its zero value is none
+
+	// AnyKey, unless nil, lets the first write under an unused first segment declare its namespace, and is told
+	// of each. It is for trying things out, on a lone node with AuthOff and without a BeforeWrite hook.
+	AnyKey func(board string, declared *boardpb.Namespace)
 
 	Backups Backups // that this node takes by itself
 
@@ -162,6 +167,8 @@ func (c *Config) Validate() error {
 		return wrong("auth", "tokens are checked, and without TLS everybody on the way could read and use them",
 			"join a cluster with --join STRING (raftboard invite --node prints it), found a new one with --init, "+
 				"give --tls-cert, --tls-key and --tls-ca (raftboard cert makes them), or say --auth off to let every caller state its name, on loopback only")
+	case c.AnyKey != nil && !c.allowsAnyKey():
+		return wrong("any-key", "only a lone node without tokens or hooks declares namespaces by itself", "run raftboard dev --any-key")
 	case c.Name == "":
 		return wrong("node-name", "the node has no name", "give it one; it stays with the data directory")
 	case c.DataDir == "":
@@ -199,6 +206,10 @@ func (c *Config) Validate() error {
 		return err
 	}
 	return c.validateAdvertised()
+}
+
+func (c *Config) allowsAnyKey() bool {
+	return c.Auth == AuthOff && c.BootstrapExpect == 1 && c.Hooks.BeforeWrite == nil
 }
 
 func (c *Config) validateTiming() error {

@@ -28,6 +28,9 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 		service.WaitOf(cmd) > 0 || cmd.MayRunAsJob() || board.AboutFiles(cmd) {
 		return false
 	}
+	if s.MayDeclare(n, cmd) {
+		return false
+	}
 	here := n.IsLeader()
 	leader, term := "", uint64(0)
 	if !here {

@@ -84,7 +84,12 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 	}
 	if refused == nil {
 		answer.Rev = b.Rev()
-		if refused = query.Answer(ctx, b, actor, request, answer); b.Lack() > 0 {
+		if s.AnyKey != nil {
+			refused = query.AnswerAnyKey(ctx, b, actor, request, answer)
+		} else {
+			refused = query.Answer(ctx, b, actor, request, answer)
+		}
+		if b.Lack() > 0 {
 			refused, answer.Answer = board.Reached(b), nil
 		}
 	}

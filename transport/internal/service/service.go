@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -46,6 +47,9 @@ type Service struct {
 	logger   hclog.Logger
 	receipts *receipts
 	held     *heldCalls
+
+	AnyKey    func(board string, declared *boardpb.Namespace) // as in transport.Config
+	declaring sync.RWMutex                                    // locked while the schema may hold namespaces that will be taken back
 
 	inFlight, exports, heldGate, searches *limits.Gate
 	searchTurns                           searchTurns
@@ -118,6 +122,9 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 	}
 	if c = s.screenReports(ctx, c); hooked {
 		return s.proposeHooked(ctx, c)
+	}
+	if s.AnyKey != nil {
+		return s.proposeAnyKey(ctx, c)
 	}
 	return s.Propose(ctx, c)
 }

@@ -11,6 +11,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/testing/planted"
 	"raftboard/node"
+	"raftboard/transport/internal/anykey"
 	"raftboard/transport/internal/limits"
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/query"
@@ -42,6 +43,7 @@ type Hub struct {
 	Watchers *limits.Gate // watches with a stream of their own
 	Together *limits.Gate // watches on shared streams
 	Shared   *limits.Gate // those streams
+	AnyKey   bool         // a first write declares its namespace
 
 	bells    bells
 	tellings tellings
@@ -219,6 +221,9 @@ func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.Watch
 func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.hub.Member.Self.Id,
 		Unmatched: w.query.Unmatched()}
+	if w.hub.AnyKey {
+		opened.Unmatched = anykey.NeverMatched(view.Board(w.name).Schema(), opened.Unmatched)
+	}
 	if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Opened{Opened: opened}, Members: w.roster.List}); cut != nil {
 		return cut
 	}

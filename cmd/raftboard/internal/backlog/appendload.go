@@ -74,7 +74,7 @@ func (l *load) prepare(ctx context.Context) (err error) {
 	sizes, pattern := make([]uint64, l.file.Len()), keyPattern{}
 	for i := range sizes {
 		row, err := l.row(i)
-		if err = cmp.Or(err, ctx.Err(), check.entry(row)); err != nil {
+		if err = cmp.Or(err, ctx.Err(), check.expectNamespace(ctx, row.Key, boardpb.Mode_MODE_APPEND), check.entry(row)); err != nil {
 			return refusedAt(row, err)
 		}
 		l.versions[row.Key], sizes[i] = 0, state.EntryBytes(&boardpb.Entry{Key: row.Key, Value: row.Value, Source: row.Source})

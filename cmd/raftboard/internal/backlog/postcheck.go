@@ -48,7 +48,7 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 func (c *backlogCheck) items(list *postList) error {
 	list.patterns, list.growth = map[string]bool{}, make([]uint16, list.Len())
 	for i, item := range list.all() {
-		if err := c.item(item); err != nil {
+		if err := cmp.Or(c.expectNamespace(list.ctx, item.Key, boardpb.Mode_MODE_LEASED), c.item(item)); err != nil {
 			return &client.ItemError{Index: i, Err: err}
 		}
 		list.keys.add(item.Key)

@@ -280,6 +280,8 @@ func (a *app) printTools(settings *boardpb.BoardSettings) error {
 
 func (a *app) boardSettingsCommand() *cobra.Command {
 	var schema string
+	var remove []string
+	var confirm cli.ConfirmFlags
 	c := cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change a board's limits and namespaces",
 		Long: `Changes need the operator role. Sizes and durations take units, such as 1MiB or 7d, and 0 restores a
 default. The board's limits are ` + settingNames() + `.
@@ -298,37 +300,33 @@ default. The board's limits are ` + settingNames() + `.
 Without a PATTERN, those five change every leased namespace.`,
 		Example: `raftboard board settings
 raftboard board settings 'config/*:mode=shared' max_value_bytes=1MiB
-raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**:keep_done_ms=7d'`,
+raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**:keep_done_ms=7d'
+raftboard board settings --remove 'jobs/**'`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
 			if schema != "" && len(args) > 0 {
 				return exitcode.Usagef("leave out one of them", "--schema and NAME=VALUE exclude each other")
+			}
+			changes := schema != "" || len(args) > 0
+			switch {
+			case len(remove) > 1 || len(remove) == 1 && changes:
+				return exitcode.Usagef("make one change after the other", "--remove takes one namespace, and no other change")
+			case len(remove) == 1:
+				return a.removeNamespace(ctx, remove[0], confirm)
+			case schema != "":
+				return a.replaceSettings(ctx, schema)
+			case changes:
+				return a.changeSettings(ctx, args)
 			}
 			answer, err := a.remote.Describe(ctx)
 			if err != nil {
 				return err
 			}
 			settings := jsonform.EffectiveSettings(answer.GetHead().GetSettings())
-			if schema == "" && len(args) == 0 {
-				return a.console.Out.Print(render.View{Object: render.From(jsonform.Settings(settings, nil)), Text: settingsText(settings)})
-			}
-			if schema != "" {
-				if settings, err = a.readSchema(schema); err != nil {
-					return err
-				}
-			}
-			if err := ChangeSettings(a.console, settings, args); err != nil {
-				return err
-			}
-			a.noteUnchangedTwins(settings, args)
-			return a.admin(ctx, "changed the settings of board "+a.g.Board, func(c *client.Client) (*boardpb.Result, error) {
-				r, err := c.SetBoard(ctx, a.g.Board, settings, answer.GetHead().GetSettingsVersion())
-				if r.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
-					a.warnOfRemovedNamespaces(ctx, settings)
-				}
-				return r, err
-			})
+			return a.console.Out.Print(render.View{Object: render.From(jsonform.Settings(settings, nil)), Text: settingsText(settings)})
 		}})
+	c.Flags().StringArrayVar(&remove, "remove", nil, "remove the namespace with this pattern; if it has keys or items, ask and delete them")
+	c.Flags().BoolVar(&confirm.Yes, "yes", false, "let --remove delete keys without asking; required when there is no terminal")
 	c.Flags().StringVar(&schema, "schema", "", "replace all namespaces and limits with this JSON or YAML file, or - for standard input")
 	return c
 }

@@ -12,6 +12,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/login/profile"
 	"raftboard/internal/system/concurrent"
@@ -22,15 +23,23 @@ func (a *app) devCommand() *cobra.Command {
 	cfg := transport.DefaultConfig()
 	cfg.AdminAddr, cfg.RaftAddr = "", "127.0.0.1:0"
 	var level string
+	var anyKey bool
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "dev", Short: "Run one local node for trying things out",
 		Long: `It listens on loopback, asks for no credentials, and runs until Ctrl-C. Other commands find it
-without flags, unless you have logged in to a cluster; then they need --profile none.`,
-		Example: `raftboard dev --data-dir ./board`,
+without flags, unless you have logged in to a cluster; then they need --profile none.
+
+A key must lie in a namespace of its board. With --any-key, the first write under an unused first
+segment declares one: shared for set, append for append, and leased for post, claim and work. The
+node prints the command that does the same on a cluster, and how to undo it.`,
+		Example: `raftboard dev --any-key --data-dir ./board`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if cfg.HTTPAddr == "" && !c.Flags().Changed("http-addr") {
 				cfg.HTTPAddr = a.devHTTPAddr(cfg)
+			}
+			if anyKey {
+				cfg.AnyKey = func(board string, ns *boardpb.Namespace) { a.sayDeclared(board, ns, cfg.RolesByName) }
 			}
 			return a.dev(ctx, cfg, level)
 		}})
@@ -38,12 +47,13 @@ without flags, unless you have logged in to a cluster; then they need --profile 
 	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "serve /livez, /readyz, /metrics and /debug/pprof on this address (default: off)")
 	c.Flags().StringVar(&cfg.DataDir, "data-dir", "", "keep the data in this directory (default: delete it on exit)")
 	c.Flags().StringVar(&level, "log-level", "error", "log from this level up: trace, debug, info, warn or error")
+	c.Flags().BoolVar(&anyKey, "any-key", false, "declare a namespace for each new first segment of a key, at its first write")
 	c.Flags().BoolVar(&cfg.RolesByName, "roles", false, rolesUsage)
 	declareHTTP(c.Flags(), &cfg, defaultHTTPAddr+", or a free port if --grpc-addr is changed")
 	declareMaxFeatureLevel(c.Flags(), &cfg)
 	declareMemory(c.Flags(), &cfg)
 	c.Flags().StringVar(&cfg.Attachments, "attachments", "", attachmentsUsage)
-	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "roles", "max-feature-level", "memory", "attachments")
+	cli.FromEnv(c.Flags(), "grpc-addr", "admin-addr", "http-addr", "http-host", "data-dir", "log-level", "any-key", "roles", "max-feature-level", "memory", "attachments")
 	return c
 }
 
@@ -75,6 +85,11 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 			a.console.Warn("Roles go by name: orchestrator, supervisor-2 or operator-1 has that role, and everybody else is a worker.")
 		} else {
 			a.console.Warn("Everybody has every role. To try the rules, call with --as scout:worker, or start with --roles.")
+		}
+		if cfg.AnyKey != nil {
+			a.console.Warn("Any key works: its first write declares a namespace for it.")
+		} else {
+			a.console.Warn("Keys must lie in a namespace, such as facts/* or claims/*. To use names of your own, start with --any-key.")
 		}
 		if err := AwaitReady(ctx, s); err != nil {
 			return // a signal, or the node failed: serve says which

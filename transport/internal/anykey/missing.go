@@ -1,0 +1,148 @@
+package anykey
+
+import (
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// Missing holds the namespaces that a command needs and its board lacks.
+type Missing struct {
+	// Written have the mode that the command implies, and stay if the board accepts it.
+	Written []*boardpb.Namespace
+	// Mentioned are only looked at, as by a guard. That implies no mode, so they go again after the command.
+	Mentioned []*boardpb.Namespace
+
+	schema     *state.Schema
+	bareQueues []string
+}
+
+// MissingFor looks at a command, which need not be valid. The board may be nil.
+func MissingFor(b *state.Board, c *boardpb.Command) Missing {
+	if b == nil {
+		return Missing{}
+	}
+	m := Missing{schema: b.Schema()}
+	m.addWrite(c)
+	m.addTxn(c.GetTxn())
+	m.addTrigger(c.GetTriggerAdd())
+	m.addQueue(c.GetClaimNext().GetPattern())
+	m.addQueue(c.GetComplete().GetNext().GetPattern())
+	m.addQueue(c.GetQueueSet().GetPattern())
+	for _, step := range c.GetWorkBatch().GetSteps() {
+		m.addQueue(step.GetClaimNext().GetPattern())
+		m.addQueue(step.GetComplete().GetNext().GetPattern())
+	}
+	for _, item := range c.GetEnqueue().GetItems() {
+		m.addQueue(item.GetKey())
+		for _, earlier := range item.GetAfter() {
+			m.addQueue(earlier)
+		}
+	}
+	return m
+}
+
+// All lists what must be declared before the command runs.
+func (m *Missing) All() []*boardpb.Namespace { return slices.Concat(m.Written, m.Mentioned) }
+
+// Kept lists what stays declared after the command got this answer.
+func (m *Missing) Kept(r *boardpb.Result) []*boardpb.Namespace {
+	accepted := r.Code == boardpb.Code_CODE_UNSPECIFIED && r.Outcome != boardpb.Outcome_OUTCOME_CONFLICT
+	switch {
+	case r.Replayed, r.FailedOp != nil && accepted: // the second is a txn that met a held or finished item
+		return nil
+	case accepted, r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN:
+		return m.Written
+	case r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE && slices.Contains(m.bareQueues, r.Key):
+		// With the queue in the schema, the hint need not tell anybody to declare it.
+		return slices.DeleteFunc(slices.Clone(m.Written), func(ns *boardpb.Namespace) bool { return ns.Pattern != r.Key+"/**" })
+	}
+	return nil
+}
+
+// write is a command, or an operation of a txn.
+type write interface {
+	GetSet() *boardpb.Set
+	GetAppend() *boardpb.Append
+	GetClaim() *boardpb.Claim
+}
+
+func (m *Missing) addWrite(w write) {
+	m.add(&m.Written, w.GetSet().GetKey(), boardpb.Mode_MODE_SHARED)
+	m.add(&m.Written, w.GetAppend().GetKey(), boardpb.Mode_MODE_APPEND)
+	m.add(&m.Written, w.GetClaim().GetKey(), boardpb.Mode_MODE_LEASED)
+	for _, key := range w.GetClaim().GetKeys() {
+		m.add(&m.Written, key, boardpb.Mode_MODE_LEASED)
+	}
+}
+
+func (m *Missing) addTxn(txn *boardpb.Txn) {
+	for _, op := range txn.GetOps() {
+		m.addWrite(op)
+	}
+	for _, op := range txn.GetOps() {
+		m.mention(op.GetDelete().GetKey())
+	}
+	for _, guard := range txn.GetGuards() {
+		m.mention(guard.GetAbsent())
+		m.mention(guard.GetExists())
+		m.mention(guard.GetVersion().GetKey())
+	}
+}
+
+func (m *Missing) addTrigger(t *boardpb.TriggerAdd) {
+	if t == nil {
+		return
+	}
+	m.addQueue(board.ItemPrefix(t.Post) + "*")
+	switch t.Event {
+	case boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION: // its pattern matches names of agents
+	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, boardpb.TriggerEvent_TRIGGER_EVENT_STALLED:
+		m.addQueue(t.On)
+	default:
+		m.mention(t.On)
+	}
+}
+
+// addQueue never declares a bare key, which would be a queue of one item. The board refuses that key.
+func (m *Missing) addQueue(key string) {
+	if !strings.Contains(key, "/") && PatternFor(m.schema, key) != "" {
+		m.bareQueues = append(m.bareQueues, key)
+		key += "/**"
+	}
+	m.add(&m.Written, key, boardpb.Mode_MODE_LEASED)
+}
+
+func (m *Missing) mention(key string) { m.add(&m.Mentioned, key, boardpb.Mode_MODE_SHARED) }
+
+func (m *Missing) add(to *[]*boardpb.Namespace, key string, mode boardpb.Mode) {
+	pattern := PatternFor(m.schema, key)
+	if pattern == "" || len(*to) > state.MaxNamespaces { // that is too many already
+		return
+	}
+	if !slices.ContainsFunc(m.All(), func(ns *boardpb.Namespace) bool { return ns.Pattern == pattern }) {
+		*to = append(*to, &boardpb.Namespace{Pattern: pattern, Mode: mode})
+	}
+}
+
+// PatternFor is the namespace that a first write declares for a key or a pattern: a/** for a/b, and a for a.
+// It is "" if that would overlap a namespace of the board, or if the first segment is not a plain name.
+func PatternFor(schema *state.Schema, key string) string {
+	if key == "" || schema.Find(key) != nil {
+		return ""
+	}
+	text, _, nested := strings.Cut(key, "/")
+	if state.CheckKey(text) != "" {
+		return ""
+	}
+	if nested {
+		text += "/**"
+	}
+	if pattern, why := state.ParsePattern(text); why != "" || len(schema.Meets(pattern)) > 0 {
+		return ""
+	}
+	return text
+}

@@ -1,0 +1,91 @@
+package query
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/transport/internal/anykey"
+	wirepb "raftboard/transport/pb"
+)
+
+// AnswerAnyKey is Answer for a node that declares namespaces at their first write. Until then, they read as empty.
+func AnswerAnyKey(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, answer *wirepb.ReadResponse) *boardpb.Result {
+	refused := Answer(ctx, b, actor, request, answer)
+	if refused.GetCode() != boardpb.Code_CODE_UNDECLARED_NAMESPACE {
+		return refused
+	}
+	ns := unwrittenNamespace(b.Schema(), request, refused.Key)
+	switch {
+	case ns == nil:
+		return refused
+	case request.GetDiff() != nil:
+		return emptyDiff(b, request.GetDiff(), answer)
+	case request.GetView() != nil: // its other patterns may have keys
+		if rest := viewWithout(request, refused.Key); len(rest.GetView().Subscribe) > 0 || len(request.GetView().Subscribe) == 0 {
+			return AnswerAnyKey(ctx, b, actor, rest, answer)
+		}
+	}
+	empty, refused := anykey.EmptyBoard(b, ns)
+	if refused != nil {
+		return refused
+	}
+	withoutIndex := context.WithValue(ctx, heldIndexKey{}, nil) // the index is that of the real board
+	refused = Answer(withoutIndex, empty, actor, request, answer)
+	if got := answer.GetGet(); got != nil {
+		got.Mode = boardpb.Mode_MODE_UNSPECIFIED // the first write decides it
+	}
+	if refused != nil {
+		refused.Rev = b.Rev()
+	}
+	return refused
+}
+
+// unwrittenNamespace is the namespace that a read of an undeclared key or pattern sees, or nil if it stays refused.
+// Whoever lists emails instead of emails/* must not be told that there is nothing.
+func unwrittenNamespace(schema *state.Schema, request *wirepb.ReadRequest, key string) *boardpb.Namespace {
+	ns := &boardpb.Namespace{Pattern: anykey.PatternFor(schema, key), Mode: boardpb.Mode_MODE_SHARED}
+	ofQueue := surfaceOf(request) == boardpb.Surface_SURFACE_LEASE
+	if ofQueue {
+		ns.Mode = boardpb.Mode_MODE_LEASED
+	}
+	bareAsPattern := !strings.Contains(key, "/") && !readsOneKey(request)
+	meansKeysBelow := bareAsPattern && (ofQueue || anykey.PatternFor(schema, key+"/**") == "")
+	if ns.Pattern == "" || meansKeysBelow {
+		return nil
+	}
+	return ns
+}
+
+func readsOneKey(request *wirepb.ReadRequest) bool {
+	switch request.Query.(type) {
+	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_Content, *wirepb.ReadRequest_Why,
+		*wirepb.ReadRequest_Trace, *wirepb.ReadRequest_WhoRead, *wirepb.ReadRequest_Attachments:
+		return true
+	}
+	return false
+}
+
+// viewWithout takes a pattern out of a view. If it was the last subscription, the pins take its place.
+func viewWithout(request *wirepb.ReadRequest, pattern string) *wirepb.ReadRequest {
+	rest := proto.CloneOf(request)
+	q, same := rest.GetView(), func(other string) bool { return other == pattern }
+	q.Subscribe, q.Pinned = slices.DeleteFunc(q.Subscribe, same), slices.DeleteFunc(q.Pinned, same)
+	if len(q.Subscribe) == 0 && len(request.GetView().Subscribe) > 0 {
+		q.Subscribe = q.Pinned
+	}
+	return rest
+}
+
+// emptyDiff asks the real board, because an empty one would refuse the revs.
+func emptyDiff(b *state.Board, q *wirepb.DiffQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	if refused := diff(b, &wirepb.DiffQuery{FromRev: q.FromRev, ToRev: q.ToRev, Limit: 1}, answer); refused != nil {
+		return refused
+	}
+	answer.GetDiff().Items, answer.GetDiff().Next = nil, ""
+	return nil
+}
