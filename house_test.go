@@ -334,6 +334,7 @@ func checkGlobals(t *testing.T, s *source, d *ast.GenDecl) {
 			case name.Name == "_", embeds, strings.Contains(said, "//go:embed"), strings.Contains(said, "constant: "):
 			case strings.HasPrefix(name.Name, "err") || strings.HasPrefix(name.Name, "Err"):
 			case s.dir == "client" && name.Name == "mutateLines": // all clients of a process take turns, and no result depends on it
+			case s.dir == "internal/keys/itemname" && name.Name == "process": // like a clock, it orders the posts of all clients of a process
 			case i < len(v.Values) && isSentinel(v.Values[i]):
 			default:
 				t.Errorf("%s: %s is a global variable", s.fset.Position(name.Pos()), name.Name)

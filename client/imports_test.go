@@ -31,6 +31,8 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 	own["raftboard/internal/network/samecluster"] = true
 	own["raftboard/internal/fsm/counts"] = true
 	own["raftboard/internal/worker/failkind"] = true
+	own["raftboard/internal/worker/posts"] = true
+	own["raftboard/internal/keys/itemname"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {

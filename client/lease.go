@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/joblog"
+	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 )
 
@@ -46,6 +47,8 @@ type Lease struct {
 
 	steps      atomic.Pointer[steps.Memory] // nil until it is needed
 	repeatTold atomic.Bool                  // the board has heard of a step's name that was used again
+
+	posts posts.Counter
 
 	stepsInPlay atomic.Int64 // the steps that run now, and those that were skipped
 	inLock      atomic.Bool  // it has been a part of a Lock

@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/counts"
+	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
@@ -147,8 +148,9 @@ func (s jobStep) compute(ctx context.Context, fn stepFunc) ([]byte, error) {
 	if s.lease != nil {
 		s.lease.stepsInPlay.Add(1)
 		defer s.lease.stepsInPlay.Add(-1)
+		defer s.lease.posts.EnterStep(s.name)()
 	}
-	result, err := fn(ctx)
+	result, err := fn(posts.InStep(ctx, s.name))
 	unfit, isUnfit := errors.AsType[*steps.ValueError](err)
 	switch {
 	case isUnfit && s.Strict:

@@ -17,6 +17,9 @@ type PostAllOptions struct {
 	// Afresh ignores how far an interrupted run got, so items that were purged since are posted
 	// again. The board does not record the progress of this run either.
 	Afresh bool
+	// ID, of at most 64 bytes, is the name under which the board records how far the list has got, and [Board.Describe]
+	// shows that. It must differ between lists. The default is a hash of the keys and values.
+	ID string
 	// DryRun stops after the checks.
 	DryRun bool
 	// WaitForRoom is how long each batch may wait for room on a full board. Without it, a list
@@ -74,9 +77,11 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	if err != nil {
 		return total, err
 	}
-	id, err := list.id()
-	if err != nil {
-		return total, err
+	id := opts.ID
+	if id == "" {
+		if id, err = list.id(); err != nil {
+			return total, err
+		}
 	}
 	if err := b.checkBacklog(ctx, list, id, opts); err != nil || opts.DryRun {
 		return total, err

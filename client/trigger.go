@@ -58,6 +58,7 @@ type (
 type underItem struct {
 	key   string
 	board *Board
+	lease *Lease // if this process holds it
 }
 
 // UnderItem says that the writes made with ctx belong to the work on an item, so that a circle of triggers ends. The
@@ -100,12 +101,14 @@ func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 		}
 	}
 	if len(leases) == 1 && first.claimed.GetVersion() > 0 { // a key without a value is a lock
-		ctx = context.WithValue(ctx, jobKey{}, underItem{first.Key(), first.loop.b})
+		ctx = context.WithValue(ctx, jobKey{}, underItem{first.Key(), first.loop.b, first})
+	} else if len(leases) > 1 {
+		ctx = context.WithValue(ctx, batchKey{}, true)
 	}
 	if first.Depth() == 0 {
 		return ctx
 	}
-	return context.WithValue(ctx, underItemKey{}, underItem{first.Key(), first.loop.b})
+	return context.WithValue(ctx, underItemKey{}, underItem{key: first.Key(), board: first.loop.b})
 }
 
 // itemBehind is the item that ctx names, for a command that can fire a trigger or make an item run without naming a lease.

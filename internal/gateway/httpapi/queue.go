@@ -21,7 +21,7 @@ func queueRoutes() group {
 		" repeated_step? result_warnings?:[string]"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
-			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int"},
+			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/reopen", id: "reopenItems", summary: "Make done items claimable again",
@@ -73,6 +73,7 @@ type newItem struct {
 
 func postItems(q *request, in *struct {
 	newItem
+	toQueue
 	Lease        *string   `query:"lease" doc:"The handle of a claim. The items are posted only while you hold that lease."`
 	Items        []newItem `json:"items" doc:"Several items instead of one, posted all or none."`
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
@@ -84,8 +85,11 @@ func postItems(q *request, in *struct {
 	} `json:"backlog" doc:"The items are a part of a longer list. The board skips the parts that it has had."`
 }) (jsonform.Object, error) {
 	single := !reflect.ValueOf(in.newItem).IsZero()
+	if in.To != nil && in.Value == nil && len(in.Items) == 0 {
+		return nil, badRequest("value", `send {"to":…,"value":…}`, "the item has no value")
+	}
 	if single == (len(in.Items) > 0) {
-		return nil, badRequest("items", `send {"key":…,"value":…}, or {"items":[…]} with such objects`, "the body must be either one item or a list of items")
+		return nil, badRequest("items", `send {"key":…,"value":…}, or {"items":[…]} with such objects; {"to":"QUEUE","value":…} needs no key`, "the body must be either one item or a list of items")
 	}
 	if single {
 		in.Items = []newItem{in.newItem}
@@ -106,6 +110,9 @@ func postItems(q *request, in *struct {
 	if err != nil {
 		return nil, err
 	}
+	if in.To != nil || in.Call != "" {
+		return in.post(q, op, held, single)
+	}
 	send := func(cmd *boardpb.Command) (*boardpb.Result, error) { return q.board.Do(q.ctx, cmd) }
 	if held != nil {
 		op.Fence = held.Ref()
@@ -119,6 +126,9 @@ func postItems(q *request, in *struct {
 		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
 		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})
 		tally = &boardpb.Tally{Posted: 1}
+	}
+	if refusal, is := errors.AsType[*client.Error](err); is && errors.Is(err, client.ErrBadKey) && in.Items[0].Key == "" {
+		refusal.Result.Hint, refusal.Result.HintWording = `add "to":"QUEUE" to the body, and the key is generated; or give each item a "key"`, nil
 	}
 	o, err := written(res, err)
 	posted := client.Posted{New: int(tally.GetPosted()), Existing: int(tally.GetExisting()), Different: int(tally.GetDifferent()), Restored: int(tally.GetRestored())}

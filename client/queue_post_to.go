@@ -1,0 +1,144 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/keys/itemname"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/worker/posts"
+)
+
+// PostToOptions are the options of PostTo.
+type PostToOptions struct {
+	// RepostRemoved is for a job that needs the items' results. If an earlier attempt has posted an item that was
+	// removed since, the item is posted again under the same key.
+	RepostRemoved bool
+}
+
+// PostTo posts up to 256 items without keys to a queue such as "emails", all or none, and returns their keys. A key is the
+// queue, a slash and a name of 18 characters that sorts by time. Each call posts new items, even if it equals another call.
+// A call that is sent again, after a failover or under [WithIdempotencyKey], posts once and returns the same keys.
+//
+// A job that runs again does not repeat the posts of its earlier attempts: it gets their keys, and the Result's tally counts
+// them as existing. The board remembers them for as long as the job's steps, which need feature level 5; see [Lease.Step].
+// The job is that of ctx, or else the one that a worker has started this process for. In a batch, pass the [Lease.Context] of one item.
+func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item, opts PostToOptions) ([]string, *boardpb.Result, error) {
+	if len(items) == 0 || len(items) > maxEnqueueItems {
+		return nil, nil, refusePostTo("items", fmt.Sprintf("a post has 1 to %d items, not %d", maxEnqueueItems, len(items)), "post a longer list in parts")
+	}
+	if slices.ContainsFunc(items, func(item *boardpb.Item) bool { return item == nil || item.Key != "" }) {
+		return nil, nil, refusePostTo("key", "an item that is posted to a queue has a value and no key", "give either the key or the queue")
+	}
+	post, err := b.beginPost(ctx, queue, len(items), func() string { return posts.Digest(slices.All(items)) })
+	if err != nil {
+		return nil, nil, err
+	}
+	res := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: b.Rev(), Tally: &boardpb.Tally{Existing: uint64(len(items))}}
+	if !post.posted || opts.RepostRemoved {
+		res, err = post.enqueue(ctx, items)
+	}
+	if errors.Is(err, ErrRequestIDReused) {
+		res, err = post.replay(inprocess.Patient(ctx), items, err)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	post.finish(ctx)
+	keys := make([]string, len(items))
+	for i := range keys {
+		keys[i] = post.key(i)
+	}
+	res.Key = keys[len(keys)-1]
+	return keys, res, nil
+}
+
+// PostToFunc is [Board.PostTo] for a list of any length, which send posts with [Board.PostFunc]. Send gets the key for each
+// index below count, and so does the caller. The digest stands for the list's content. A job that runs again with the
+// same digest gets the same keys, and send is not called once it has succeeded.
+func (b *Board) PostToFunc(ctx context.Context, queue string, count int, digest string, send func(key func(index int) string) error) (func(index int) string, error) {
+	post, err := b.beginPost(ctx, queue, count, func() string { return digest })
+	if err == nil && !post.posted {
+		err = send(post.key)
+	}
+	if err != nil {
+		return nil, err
+	}
+	post.finish(ctx)
+	return post.key, nil
+}
+
+func refusePostTo(field, message, hint string) error {
+	return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: field, Message: message, Hint: hint}}
+}
+
+// namedPost is a post whose items get generated names.
+type namedPost struct {
+	b     *Board
+	queue string
+	first itemname.Name
+
+	loop   *Loop // that holds the lease; nil outside a job
+	lease  *boardpb.LeaseRef
+	step   string // that records the post, or ""
+	posted bool   // the step says that the board has taken the items
+}
+
+func (b *Board) beginPost(ctx context.Context, to string, count int, digest func() string) (*namedPost, error) {
+	queue, ok := itemname.Queue(to)
+	if !ok {
+		return nil, refusePostTo("to", fmt.Sprintf("%.256q is not the name of a queue", to),
+			"give what its keys have before the last slash, such as emails or claims/emails")
+	}
+	post := &namedPost{b: b, queue: queue, first: itemname.Reserve(count)}
+	return post, post.joinJob(ctx, digest)
+}
+
+func (p *namedPost) key(index int) string { return p.first.Keys(p.queue)(index) }
+
+func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardpb.Result, error) {
+	op := &boardpb.Enqueue{SkipExisting: p.step != ""}
+	for i, item := range items {
+		named := proto.CloneOf(item)
+		named.Key = p.key(i)
+		op.Items = append(op.Items, named)
+	}
+	if p.step != "" { // the step has used the caller's key
+		ctx = WithIdempotencyKey(inprocess.Patient(ctx), "")
+	}
+	if onBoardOfJob := p.loop != nil && p.loop.b.c == p.b.c && p.loop.b.name == p.b.name; onBoardOfJob {
+		op.Fence = p.lease
+		return requireOK(p.loop.Enqueue(ctx, op))
+	}
+	return requireOK(p.b.Enqueue(ctx, op))
+}
+
+// replay is for an idempotency key that the board knows with other names. It finds those and sends the items under them.
+// The board then gives its first answer again, or still refuses the key if more than the names differ.
+func (p *namedPost) replay(ctx context.Context, items []*boardpb.Item, reused error) (*boardpb.Result, error) {
+	// Cancelling a command that does not wait changes nothing, and returns what the board remembers of its answer.
+	recall := &boardpb.WaitCancel{IdempotencyKey: stringFrom(ctx, identityKey)}
+	var earlier *boardpb.Result
+	err := p.b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error {
+		ans, err := loop.submit(ctx, ctx, &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: recall}})
+		earlier = ans.result
+		return err
+	})
+	if err != nil {
+		return nil, unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, err, "this post was sent before, and its key could not be looked up: %v", err)
+	}
+	named, ok := itemname.Parse(earlier.GetKey())
+	if !ok {
+		return nil, reused
+	}
+	p.first = named
+	if earlier.Outcome == boardpb.Outcome_OUTCOME_OK { // a success names the last item, and most refusals the first
+		p.first = named.Plus(1 - len(items))
+	}
+	return p.enqueue(ctx, items)
+}

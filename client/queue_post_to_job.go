@@ -1,0 +1,133 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/keys/itemname"
+	"raftboard/internal/network/inprocess"
+	"raftboard/internal/worker/posts"
+	wirepb "raftboard/transport/pb"
+)
+
+// postRecord is the value of a post's step. It is stored before the post, so that a crash cannot lose the name,
+// and again afterwards, so that an item which was done and removed is not taken for one that never arrived.
+type postRecord struct {
+	First  string `json:"first"`
+	Posted bool   `json:"posted"`
+}
+
+// batchKey marks the context of a job that has several items.
+type batchKey struct{}
+
+// findJob returns the job that posts, or nil. The loop is nil if another process holds the lease.
+func (p *namedPost) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
+	// The next attempt may group the items differently, so no guess would be right.
+	const inBatch = "a job that works on a batch must say which of its items a post belongs to"
+	if job := posts.JobIn(ctx); job != nil || p.b.c.node != nil { // a node's environment is not that of its callers
+		return job, nil, nil
+	}
+	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
+		return &posts.Job{Lease: item.lease.For(), Call: item.lease.posts.Call}, item.lease.loop, nil
+	}
+	if ctx.Value(batchKey{}) != nil {
+		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")
+	}
+	job, isBatch := posts.Inherited()
+	if isBatch {
+		return nil, nil, refusePostTo("lease", inBatch,
+			`put RAFTBOARD_LEASE="$lease" before the command, with the field lease of that item's line; or give the new item a key`)
+	}
+	return job, nil, nil
+}
+
+// joinJob gives a job's post the name that it had in an earlier attempt, or records the new name.
+func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
+	job, loop, err := p.findJob(ctx)
+	if job == nil {
+		return err
+	}
+	home := p.b
+	if loop != nil {
+		home = loop.b
+	} else if job.Board != "" && job.Board != home.name {
+		home = p.b.c.Board(job.Board)
+	}
+	got, _, err := home.Get(ctx, job.Lease.Key, ReadOptions{})
+	parent := got.GetLease()
+	isUnknown := errors.Is(err, ErrNotFound) || errors.Is(err, ErrUndeclaredNamespace)
+	isOwn := parent.GetGeneration() == job.Lease.Generation
+	switch {
+	case err != nil && !isUnknown:
+		return err
+	case job.Incarnation != "" && job.Incarnation != home.Incarnation(): // the job belongs to another cluster
+		return nil
+	case isOwn && parent.GetState() == boardpb.LeaseState_LEASE_STATE_DONE: // no attempt will follow
+		return nil
+	}
+	if loop == nil && isOwn { // a command around this one may have put another loop into the environment
+		loop = home.AttachLoop(cmp.Or(parent.GetLoop(), job.Loop))
+	} else if loop == nil {
+		loop = home.AttachLoop(job.Loop)
+	}
+	p.loop, p.lease = loop, job.Lease
+	if job.Call == nil || !parent.GetPosted() { // the next holder of a lock does not continue this one's work
+		return nil
+	}
+	what := posts.Hash(p.b.name, p.queue, digest())
+	call, err := job.Call(ctx, what)
+	if err != nil {
+		return err
+	}
+	p.step = posts.StepPrefix + posts.Hash(what, call)
+	return p.loadOrStore(inprocess.Patient(ctx))
+}
+
+func (p *namedPost) loadOrStore(ctx context.Context) error {
+	if found, err := p.load(ctx); found || err != nil {
+		return err
+	}
+	refused := p.store(ctx)
+	if errors.Is(refused, ErrRequestIDReused) { // a copy of the request was quicker on another node
+		if found, err := p.load(ctx); found || err != nil {
+			return err
+		}
+	}
+	return refused
+}
+
+// load also finds out whether the lease still stands.
+func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
+	stored, _, err := p.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: p.lease.Key, Generation: p.lease.Generation, Names: []string{p.step}}, ReadOptions{})
+	if len(stored.GetSteps()) == 0 {
+		return false, err
+	}
+	var record postRecord
+	err = json.Unmarshal(stored.Steps[0].GetStep().GetValue(), &record)
+	first, ok := itemname.Parse(record.First)
+	if err != nil || !ok {
+		return false, refusePostTo("lease", fmt.Sprintf("the step %s of %s is not the record of a post", p.step, p.lease.Key),
+			"give your own steps other names")
+	}
+	p.first, p.posted = first, record.Posted
+	return true, nil
+}
+
+func (p *namedPost) store(ctx context.Context) error {
+	value, _ := json.Marshal(postRecord{First: p.first.String(), Posted: p.posted}) // a string and a bool cannot fail
+	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}
+	_, err := requireOK(p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}}))
+	return err
+}
+
+// finish notes that the board has the items. If that fails, the post has still succeeded, and the next attempt finds them by their keys.
+func (p *namedPost) finish(ctx context.Context) {
+	if p.step != "" && !p.posted {
+		p.posted = true
+		_ = p.store(WithIdempotencyKey(inprocess.Patient(ctx), ""))
+	}
+}

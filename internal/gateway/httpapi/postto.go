@@ -1,0 +1,47 @@
+package httpapi
+
+import (
+	"context"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/worker/posts"
+)
+
+// toQueue has the members of a post whose keys the node generates.
+type toQueue struct {
+	To            *string `json:"to" doc:"Instead of key: a queue, such as emails. Each item gets a new key below it, which sorts by time."`
+	Call          string  `json:"call" doc:"With to and lease: a text that tells this post from the job's equal ones, such as its number. A later attempt that sends it with the same items gets the same keys, and posts nothing."`
+	RepostRemoved bool    `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
+}
+
+func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, single bool) (jsonform.Object, error) {
+	ctx := q.ctx
+	switch {
+	case in.To == nil:
+		return nil, badRequest("call", `leave out call, and send "accept_identical":true`, "call is for a post with to")
+	case op.SkipExisting, op.AcceptIdentical, op.Backlog != nil:
+		return nil, badRequest("to", "leave them out; to repeat the request safely, send the header Idempotency-Key",
+			"with to, every key is new, so skip_existing, accept_identical and backlog do not apply")
+	case held != nil:
+		job := &posts.Job{Lease: held.Ref(), Loop: held.Loop}
+		if in.Call != "" {
+			job.Call = func(context.Context, string) (string, error) { return in.Call, nil }
+		}
+		ctx = posts.WithJob(ctx, job)
+	case in.Call != "":
+		return nil, badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
+	}
+	keys, res, err := q.board.PostTo(ctx, *in.To, op.Items, client.PostToOptions{RepostRemoved: in.RepostRemoved})
+	if err != nil {
+		return nil, err
+	}
+	posted := client.Posted{New: int(res.Tally.GetPosted()), Existing: int(res.Tally.GetExisting())}
+	answer := append(jsonform.Result(res), jsonform.Posted(len(keys), posted)...)
+	if !single {
+		answer.Add("keys", keys)
+	}
+	return answer, nil
+}

@@ -1,0 +1,84 @@
+package httpapi_test
+
+import (
+	"fmt"
+	"testing"
+
+	"raftboard/transport/clustertest"
+)
+
+func TestEachPostToAQueueGetsALaterKey(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		previous := "claims/"
+		for _, queue := range []string{"claims", "claims/", "claims/*", "claims/**"} {
+			key := c.call(200, "POST /items", `{"to":"`+queue+`","value":1}`).want(`{"posted":1}`).text("key")
+			if key <= previous || len(key) != len("claims/")+18 {
+				t.Errorf("%s follows %s", key, previous)
+			}
+			previous = key
+		}
+		for _, members := range []string{`"to":""`, `"to":"claims/a*"`, `"to":"claims","key":"claims/a"`, `"to":"claims","call":"1"`,
+			`"to":"claims","skip_existing":true`, `"key":"claims/a","call":"1"`} {
+			c.call(400, "POST /items", `{"value":1,`+members+`}`)
+		}
+		c.call(400, "POST /items", `{"to":"claims"}`).want(`{"field":"value"}`)
+		c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"ready":4}}`)
+	})
+}
+
+func TestAPostToAQueueThatIsSentAgainToAnotherNodeGetsTheSameKeys(t *testing.T) {
+	t.Parallel()
+	runCluster(t, clustertest.Options{Nodes: 3}, func(_ *testing.T, c *session) {
+		for key, body := range map[string]string{
+			"mine": `{"to":"claims","items":[{"value":1},{"value":1}]}`,
+			"lane:0123456789abcdef01234567:000000000001": `{"to":"claims","value":1}`,
+		} {
+			first := c.at(0).call(200, "POST /items", body, "Idempotency-Key: "+key).text("key")
+			c.call(200, "POST /items/cancel", `{"pattern":"claims/*"}`)
+			c.call(200, "POST /purge", `{"pattern":"claims/*","cancelled":true}`)
+			c.at(1).call(200, "POST /items", body, "Idempotency-Key: "+key).want(`{"replayed":true,"key":"` + first + `"}`)
+			c.at(2).call(400, "POST /items", `{"to":"claims","value":2}`, "Idempotency-Key: "+key).want(`{"code":"request_id_reused"}`)
+			c.call(200, "GET /queue?pattern=claims/*", "").want(`{"counts":{"ready":0}}`)
+		}
+	})
+}
+
+func TestALaterAttemptGetsTheKeysOfItsEarlierPosts(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		var lease string
+		claim := func(key string) { lease = c.call(200, "POST /claims", `{"key":"`+key+`"}`).text("lease") }
+		post := func(status int, members string) *reply {
+			return c.call(status, "POST /items?lease="+lease, `{"to":"claims/kids",`+members+`}`)
+		}
+		const child = `"call":"1","value":{"a":1,"b":2}`
+		c.post("parent")
+		claim("claims/parent")
+		key := post(200, child).text("key")
+		c.call(200, "POST /items/release", `{"key":"claims/parent"}`)
+		post(409, child).want(`{"code":"stale_lease"}`)
+		post(409, `"value":1`).want(`{"code":"stale_lease"}`)
+		c.cancelItem(key)
+		c.call(200, "POST /purge", `{"pattern":"claims/**","cancelled":true}`).want(`{"purged":1}`)
+
+		claim("claims/parent")
+		post(200, `"call":"1","value":{"b":2, "a":1},"delay_ms":5`).want(fmt.Sprintf(`{"existing":1,"key":%q}`, key))
+		c.call(404, "GET /keys/"+key, "")
+		post(200, child+`,"repost_removed":true`).want(fmt.Sprintf(`{"posted":1,"key":%q}`, key))
+		post(200, `"call":"1","value":"another"`).want(`{"posted":1}`)
+		post(200, child+`,"for":"ann"`).want(`{"posted":1}`)
+		c.call(200, "POST /claims/"+lease+"/complete", `{}`)
+		post(200, child).want(`{"posted":1}`)
+
+		// Neither a new item under the same key nor the next holder of a lock continues earlier work.
+		c.call(200, "POST /purge", `{"pattern":"claims/parent"}`)
+		c.post("parent")
+		for _, held := range []string{"claims/parent", "claims/lock", "claims/lock"} {
+			claim(held)
+			post(200, child).want(`{"posted":1}`)
+			c.call(200, "POST /items/release", `{"key":"`+held+`"}`)
+			post(409, child)
+		}
+	})
+}

@@ -1,0 +1,2 @@
+// Package itemname makes the names of items that are posted to a queue without a key.
+package itemname

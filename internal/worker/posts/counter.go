@@ -1,0 +1,72 @@
+package posts
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+)
+
+// Counter numbers the equal posts of an attempt that runs in this process. The zero value is ready.
+type Counter struct {
+	mu    sync.Mutex
+	calls map[string]int
+	steps map[string]string // the step that each goroutine is running
+}
+
+type stepKey struct{}
+
+// InStep says that the posts made with ctx belong to a step.
+func InStep(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, stepKey{}, name)
+}
+
+func stepIn(ctx context.Context) string {
+	name, _ := ctx.Value(stepKey{}).(string)
+	return name
+}
+
+// EnterStep says that the posts of the calling goroutine belong to a step. InStep is not enough,
+// because the function of typed.Step gets no context of its own.
+func (c *Counter) EnterStep(name string) (leave func()) {
+	id := goroutineID()
+	outer := c.swapStep(id, name)
+	return func() { c.swapStep(id, outer) }
+}
+
+func (c *Counter) swapStep(id, name string) (outer string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.steps == nil {
+		c.steps = map[string]string{}
+	}
+	outer, c.steps[id] = c.steps[id], name
+	if name == "" {
+		delete(c.steps, id)
+	}
+	return outer
+}
+
+// goroutineID takes the number from a stack trace, which begins with "goroutine 7 [running]".
+func goroutineID() string {
+	head := make([]byte, 40)
+	return strings.Fields(string(head[:runtime.Stack(head, false)]))[1]
+}
+
+// Call is for [Job.Call].
+func (c *Counter) Call(ctx context.Context, digest string) (string, error) {
+	id := goroutineID()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.calls == nil {
+		c.calls = map[string]int{}
+	}
+	step, found := c.steps[id]
+	if !found {
+		step = stepIn(ctx)
+	}
+	equal := Hash(step, digest)
+	c.calls[equal]++
+	return fmt.Sprint(equal, "-", c.calls[equal]), nil
+}

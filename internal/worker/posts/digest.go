@@ -1,0 +1,49 @@
+package posts
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// StepPrefix begins the names of the steps that record posts.
+const StepPrefix = "__post__/"
+
+// Hash returns 32 characters that stand for some texts.
+func Hash(texts ...string) string {
+	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q", texts)))
+}
+
+// Digest is equal for lists that ask for the same work. It leaves out what a second attempt may well change:
+// the order of an object's members, the ticket of a file, and a delay, which is often computed from the clock.
+func Digest(items iter.Seq2[int, *boardpb.Item]) string {
+	sum := sha256.New()
+	var record []byte
+	for _, item := range items {
+		record = fmt.Appendf(record[:0], "\n%s %q %q %q %t %d", canonical(item.Value), slices.Sorted(slices.Values(item.Needs)),
+			slices.Sorted(slices.Values(item.After)), item.Assignee, item.Priority != nil, item.GetPriority())
+		record = fmt.Appendf(record, " %q %q %q", item.Source, item.Summary, item.Cites)
+		for _, file := range item.Attachments {
+			record = fmt.Appendf(record, " %q %d %s", file.GetName(), file.GetSize(), file.GetSha256())
+		}
+		sum.Write(record)
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+func canonical(value []byte) []byte {
+	decoder := json.NewDecoder(bytes.NewReader(value))
+	decoder.UseNumber()
+	var decoded any
+	if decoder.Decode(&decoded) != nil {
+		return value // the board refuses it
+	}
+	sorted, _ := json.Marshal(decoded) // what was decoded can be encoded
+	return sorted
+}

@@ -1,0 +1,93 @@
+package posts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// StepVariable tells the command of a step the name of that step.
+const StepVariable = "RAFTBOARD_STEP"
+
+// Job is the attempt from which a post comes.
+type Job struct {
+	Board       string
+	Incarnation string // of that board, if the post may be going to another cluster
+	Lease       *boardpb.LeaseRef
+	Loop        string // that got the lease
+	// Call tells the next post with a digest from the attempt's other ones. Without it, posts are not recorded.
+	Call func(ctx context.Context, digest string) (string, error)
+}
+
+type jobKey struct{}
+
+// WithJob names the job of a caller in another process.
+func WithJob(ctx context.Context, job *Job) context.Context {
+	return context.WithValue(ctx, jobKey{}, job)
+}
+
+// JobIn returns what WithJob was given, or nil.
+func JobIn(ctx context.Context) *Job {
+	job, _ := ctx.Value(jobKey{}).(*Job)
+	return job
+}
+
+// handleParts is a constant: the key and the generation in a lease's handle. The package of handles imports the client.
+var handleParts = regexp.MustCompile(`^(.+)\.(\d+)\.\w+$`)
+
+// Inherited returns the job that a worker has started this process for, or nil. A batch has none until it names one.
+func Inherited() (job *Job, inBatch bool) {
+	handle := os.Getenv("RAFTBOARD_LEASE")
+	parts := handleParts.FindStringSubmatch(handle)
+	if parts == nil {
+		return nil, os.Getenv("RAFTBOARD_BATCH_ITEM") != ""
+	}
+	generation, _ := strconv.ParseUint(parts[2], 10, 64) // the board refuses one that is too large
+	return &Job{
+		Board:       os.Getenv("RAFTBOARD_BOARD"),
+		Loop:        os.Getenv("RAFTBOARD_LOOP"),
+		Incarnation: os.Getenv("RAFTBOARD_INCARNATION"),
+		Lease:       &boardpb.LeaseRef{Key: strings.ReplaceAll(parts[1], "~", "/"), Generation: generation},
+		Call: func(ctx context.Context, digest string) (string, error) {
+			equal := Hash(cmp.Or(stepIn(ctx), os.Getenv(StepVariable)), digest)
+			number, err := takeNumber(os.Getenv("RAFTBOARD_IN"), "post-"+Hash(handle, equal))
+			if err != nil {
+				return "", fmt.Errorf("a job counts its posts in the directory above $RAFTBOARD_IN: %w; "+
+					"let the job write there, or empty RAFTBOARD_LEASE to post anew in every attempt", err)
+			}
+			return fmt.Sprint(equal, "-", number), nil
+		},
+	}, false
+}
+
+// takeNumber gives 1, 2, 3 … to the processes of a job. Creating a file decides between them, which needs no locks.
+func takeNumber(in, name string) (int, error) {
+	if in == "" {
+		return 0, errors.New("that variable is empty")
+	}
+	path := func(number int) string { return filepath.Join(filepath.Dir(in), fmt.Sprint(name, "-", number)) }
+	taken := 0
+	for stride := 1 << 20; stride > 0; stride /= 2 { // the numbers have no gaps, and there may be thousands
+		if _, err := os.Stat(path(taken + stride)); err == nil {
+			taken += stride
+		}
+	}
+	for number := taken + 1; ; number++ {
+		file, err := os.OpenFile(path(number), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+		if err == nil {
+			return number, file.Close()
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return 0, err
+		}
+	}
+}
