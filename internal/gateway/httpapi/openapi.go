@@ -135,7 +135,7 @@ func (r *route) parameters() []object {
 	if strings.Contains(r.answer, "Grant") || slices.Contains([]string{"completeClaim", "runTxn", "getQueue"}, r.id) {
 		list = append(list, reference("parameters", inprocess.AttachmentsHeader))
 	}
-	if slices.Contains([]string{"postItems", "getQueue", "listResults"}, r.id) {
+	if slices.Contains([]string{"postItems", "getQueue", "listResults", "getResult"}, r.id) {
 		list = append(list, reference("parameters", headerJob))
 	}
 	add := func(in string, fields []field) {

@@ -21,7 +21,7 @@ func queueRoutes() group {
 		" repeated_step? result_warnings?:[string]"
 	return group{name: "queue", about: "Posting work, and looking after it.", routes: []route{
 		{method: "POST", path: onBoard + "/items", id: "postItems", summary: "Post one item, or up to 256 at once",
-			handler: handle(postItems), answer: "...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
+			handler: handle(postAndAwait), answer: "...AwaitedResult ...Result rows:int posted:int existing:int different:int restored?:int keys?:[string]"},
 		{method: "POST", path: onBoard + "/items/release", id: "releaseItems", summary: "Take items from their holders",
 			handler: handle(releaseItems), answer: requeued},
 		{method: "POST", path: onBoard + "/items/reopen", id: "reopenItems", summary: "Make done items claimable again",
@@ -43,6 +43,8 @@ func queueRoutes() group {
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
 				" all_done?:bool counts?:Counts feeders?:Feeders"},
+		{method: "GET", path: onBoard + "/results/{key...}", id: "getResult", summary: "Wait for the result of one item",
+			handler: handle(getResult), answer: "...ItemResult warnings?:[string]"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
 			handler: handle(purgeItems), answer: "dry_run:bool purged:int purged_results:int purged_bytes:int needed:int replayed?:bool"},
 	}, shapes: map[string]string{
@@ -51,6 +53,7 @@ func queueRoutes() group {
 		"QueueBudget":    "text name limit:number per_ms?:int spent:number reserved:number stops:bool unreported:int by_operator:bool since:time per_job?:number reported?:number estimated?:number unreported_lost?:int",
 		"Feeders":        "awaited:int later:int paused:int parked:int stuck:int posted_before:int patterns?:[string] note?",
 		"Rate":           "count:int per_ms:int",
+		"AwaitedResult":  "input?:any result?:any worker? done_at?:time work_ms?:int input_gone?:bool landing?:Landing sums?:{number} warnings?:[string]" + files + marks,
 		"UnfinishedItem": "key input:any result:any worker attempts:int input_gone?:bool status reason? blocked_by?:[string] posted_pos:int landing?:Landing sums?:{number}" + files + marks,
 		"ItemResult":     "key input:any result:any worker attempts:int done_at:time work_ms:int result_ref? input_gone?:bool result_gone?:bool result_withheld?:bool posted_pos?:int landing?:Landing sums?:{number}" + files + marks,
 	}}
@@ -71,7 +74,7 @@ type newItem struct {
 	Attachments jsonform.Uploads `json:"attachments" doc:"The files of the input, each as POST /uploads gave it."`
 }
 
-func postItems(q *request, in *struct {
+type itemsToPost struct {
 	newItem
 	toQueue
 	Lease        *string   `query:"lease" doc:"The handle of a claim. The items are posted only while you hold that lease."`
@@ -83,7 +86,9 @@ func postItems(q *request, in *struct {
 		Offset uint64 `json:"offset" doc:"How many items of the list come before these."`
 		Total  uint64 `json:"total" required:"true" doc:"How many items the list has."`
 	} `json:"backlog" doc:"The items are a part of a longer list. The board skips the parts that it has had."`
-}) (jsonform.Object, error) {
+}
+
+func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	single := !reflect.ValueOf(in.newItem).IsZero()
 	if in.To != nil && in.Value == nil && len(in.Items) == 0 {
 		return nil, badRequest("value", `send {"to":…,"value":…}`, "the item has no value")
