@@ -71,7 +71,7 @@ func lines() map[string]string {
 		"attachments check": "attachments check",
 		"snapshot save":     "snapshot save s.snap", "snapshot restore": "snapshot restore s.snap --yes", "board import": "board import x.jsonl --yes",
 		"token create": "token create w1", "token list": "token list", "token revoke": "token revoke abcdefgh", "token whoami": "token whoami",
-		"invite": "invite w1", "logs": "logs claims/a",
+		"mutate": "mutate draft -- echo 1", "invite": "invite w1", "logs": "logs claims/a",
 	}
 }
 

@@ -39,6 +39,7 @@ var Actions = map[string]Action{
 	"get":      {"get", "$1", readsBoard, "GET /keys/$1"},
 	"set":      {"set", "$1 VALUE", inLoop, "PUT /keys/$1"},
 	"append":   {"append", "$1 $2", inLoop, "POST /append/$1"},
+	"mutate":   {"mutate", "$1", inLoop, ""},
 	"delete":   {"delete", "$1", onBoard, ""},
 	"list":     {"list", "", readsBoard, "GET /keys"},
 	"dump":     {"dump", "", onBoard, "GET /keys?values"},

@@ -3,11 +3,13 @@ package data
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlog"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
@@ -24,7 +26,7 @@ type app struct {
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
-	return []*cobra.Command{a.setCommand(), a.appendCommand(), a.deleteCommand(), a.txnCommand(), a.getCommand(),
+	return []*cobra.Command{a.setCommand(), a.mutateCommand(), a.appendCommand(), a.deleteCommand(), a.txnCommand(), a.getCommand(),
 		a.historyCommand(), a.listCommand(), a.watchCommand(), a.dumpCommand(), a.diffCommand(),
 		a.searchCommand(), a.traceCommand(), a.invalidateCommand(), a.whoReadCommand(), a.whyCommand(), a.logsCommand()}
 }
@@ -129,36 +131,22 @@ printf 'host,state\ndb1,slow\ndb2,down\n' | raftboard append 'findings/{host}' -
 	return c
 }
 
-func (a *app) deleteCommand() *cobra.Command {
-	var lease cli.LeaseFlags
-	var version uint64
-	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "delete KEY", Short: "Delete a key",
-		Long: `If the key is written again, its version numbers continue.`,
-		Example: `raftboard set plan/old 1
-raftboard delete plan/old`,
-		Args: cobra.ExactArgs(1),
-		Run: func(ctx context.Context, args []string) error {
-			if c.Flags().Changed("if-version") && version == 0 { // the board would delete any version
-				return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, "--if-version is 0, and a delete cannot demand that the key is absent",
-					"name the version that you read, or leave --if-version out")
-			}
-			return a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: args[0],
-				IfVersion: version, Generation: lease.Of(args[0])}}})
-		}})
-	lease.Declare(c.Flags())
-	c.Flags().Uint64Var(&version, "if-version", 0, "delete only if the key has this version; required in shared namespaces")
-	c.ValidArgsFunction = a.completer.Keys
-	return c
-}
-
-// write sends a change of one key under the leases of --loop, and prints its answer.
+// write sends a change of one key, and prints its answer.
 func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attach ...string) error {
-	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
+	r, err := a.send(ctx, cmd, attach...)
+	if err != nil {
 		return err
 	}
+	return a.console.PrintWrite(did, cmd, r)
+}
+
+// send sends a change of one key under the leases of --loop.
+func (a *app) send(ctx context.Context, cmd *boardpb.Command, attach ...string) (*boardpb.Result, error) {
+	if err := a.remote.FillGenerations(ctx, cmd); err != nil {
+		return nil, err
+	}
 	if err := a.attach(ctx, cmd, attach); err != nil {
-		return err
+		return nil, err
 	}
 	send := a.remote.Apply
 	if cmp.Or(cmd.GetSet().GetGeneration(), cmd.GetAppend().GetGeneration(), cmd.GetDelete().GetGeneration()) != 0 {
@@ -168,8 +156,13 @@ func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attac
 	if cli.Detach(cmd, err) {
 		r, err = send(ctx, cmd)
 	}
-	if err != nil {
-		return err
+	return r, err
+}
+
+// refusalIn returns the board's answer in an error, or nil.
+func refusalIn(err error) *boardpb.Result {
+	if refused, is := errors.AsType[*exitcode.Refused](err); is {
+		return refused.Result
 	}
-	return a.console.PrintWrite(did, cmd, r)
+	return nil
 }

@@ -21,9 +21,9 @@ import (
 )
 
 type getFlags struct {
-	raw, meta, watch bool
-	atRev            uint64
-	download         string
+	raw, text, meta, watch bool
+	atRev                  uint64
+	download               string
 }
 
 func (a *app) getCommand() *cobra.Command {
@@ -36,9 +36,13 @@ still prints the others, and exits with 3.
 If several have one name, the newest keeps it, and the others go to DIR/KEY@VERSION/NAME.`,
 		Example: `raftboard append facts/port 8970
 raftboard get facts/port
+raftboard get facts/port --text
 raftboard get facts/port@1 --raw`,
 		Args: cobra.MinimumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
+			if err := a.checkBesideText(f.text); err != nil {
+				return err
+			}
 			if f.raw && f.meta {
 				return exitcode.Usagef("leave out one of them", "--raw and --meta exclude each other")
 			}
@@ -51,6 +55,7 @@ raftboard get facts/port@1 --raw`,
 			return a.get(ctx, args, f)
 		}})
 	c.Flags().BoolVar(&f.raw, "raw", false, "print only the value, byte for byte")
+	c.Flags().BoolVar(&f.text, "text", false, "print only the value: a string as plain text, and anything else as one line of JSON")
 	c.Flags().BoolVar(&f.meta, "meta", false, "print everything except the value")
 	c.Flags().BoolVarP(&f.watch, "watch", "w", false, "keep printing new versions until interrupted")
 	transfer.DownloadFlag(c.Flags(), &f.download, "write the attached files below this `directory`")
@@ -125,8 +130,8 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		if l := answer.GetLease(); l.GetCancelled() && !a.console.Out.Machine() { // its value could pass for a result
 			a.console.Warn("note: %s has no result: %s", e.GetKey(), render.Safe(l.GetReason()))
 		}
-		if f.raw {
-			if err := a.console.Raw(e.GetValue(), f.watch || hasPattern); err != nil {
+		if f.raw || f.text {
+			if err := a.printValue(e.GetValue(), f, f.watch || hasPattern); err != nil {
 				return err
 			}
 			continue
@@ -143,6 +148,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	}
 	if len(keys) == 1 && len(view.Lines) == 1 && !hasPattern {
 		view.Object = view.Lines[0]
+		defer a.noteCapturedTable(keys[0], f)
 	}
 	if len(view.Lines) > 0 {
 		if err := a.console.Out.Print(view); err != nil {
@@ -156,7 +162,15 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		a.console.SayRev(shown)
 		return files.Finish(first)
 	}
-	return a.follow(ctx, b, keys, shown+1, f.raw)
+	return a.follow(ctx, b, keys, shown+1, f)
+}
+
+// printValue serves --text and --raw.
+func (a *app) printValue(value []byte, f getFlags, stream bool) error {
+	if f.text {
+		return a.printText(value)
+	}
+	return a.console.Raw(value, stream)
 }
 
 // mentionMark says what is wrong with a version, where the output has no place for it.
@@ -169,12 +183,15 @@ func (a *app) mentionMark(e *boardpb.Entry, word string) {
 func (a *app) historyCommand() *cobra.Command {
 	var limit uint32
 	var since, atRev uint64
-	var diff bool
+	var diff, text bool
 	c := cli.Leaf(cli.Verb{Use: "history KEY", Short: "List the versions of a key, newest first",
 		Example: `raftboard append facts/port 8970
 raftboard history facts/port --limit 5`,
 		Args: cobra.ExactArgs(1),
 		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			if err := a.checkBesideText(text); err != nil {
+				return err
+			}
 			if diff {
 				limit, since = 2, 0
 			}
@@ -189,11 +206,12 @@ raftboard history facts/port --limit 5`,
 				return a.printDiff(answer.GetEntries())
 			}
 			defer a.console.SayRev(rev)
-			return a.printHistory(answer, rev, since)
+			return a.printHistory(answer, rev, since, text)
 		})})
 	c.Flags().Uint32Var(&limit, "limit", 50, "list at most this many versions")
 	c.Flags().Uint64Var(&since, "since", 0, "list only versions written after this rev")
 	a.g.AtRevFlag(c, &atRev)
+	c.Flags().BoolVar(&text, "text", false, "print only the values: strings as plain text, and anything else as one line of JSON")
 	c.Flags().BoolVar(&diff, "diff", false, "show what the newest version changed, line by line")
 	c.ValidArgsFunction = a.completer.Keys
 	return c
@@ -218,7 +236,7 @@ func historyPages(ctx context.Context, b *client.Board, key string, limit uint32
 	return all, read.Rev, nil
 }
 
-func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) error {
+func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64, text bool) error {
 	view := render.View{Table: &render.Table{Columns: render.Cols("VERSION", "REV", "TIME", "AUTHOR", "+BYTES", "+LOOP", "+SOURCE", "+STATE", "VALUE")}}
 	marks := jsonform.MarksByRef(answer.GetMarks())
 	for _, e := range answer.GetEntries() {
@@ -230,8 +248,13 @@ func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) erro
 			value = "(deleted)"
 		}
 		mark := jsonform.MarkWord(jsonform.MarkOf(marks, e))
-		if a.console.Out.Form == render.FormTable {
+		if a.console.Out.Form == render.FormTable || text {
 			a.mentionMark(e, mark)
+		}
+		if text && !e.GetDeleted() {
+			if err := a.printText(e.GetValue()); err != nil {
+				return err
+			}
 		}
 		view.Names = append(view.Names, fmt.Sprintf("%s@%d", e.GetKey(), e.GetVersion()))
 		view.Table.Row(cli.Num(e.GetVersion()), cli.Num(e.GetRev()), render.Time(e.GetWallMs()), e.GetAuthor(),
@@ -241,6 +264,9 @@ func (a *app) printHistory(answer *wirepb.HistoryAnswer, rev, since uint64) erro
 	view.SetList(jsonform.History(rev, answer, since), "versions")
 	if answer.GetHasMore() && len(view.Lines) == len(answer.GetEntries()) {
 		a.console.Warn("there are older versions: a larger --limit shows them")
+	}
+	if text {
+		return nil
 	}
 	return a.console.Out.Print(view)
 }
@@ -395,14 +421,14 @@ func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f 
 }
 
 // follow prints versions of keys from a rev on, until interrupted.
-func (a *app) follow(ctx context.Context, b *client.Board, keys []string, from uint64, raw bool) error {
+func (a *app) follow(ctx context.Context, b *client.Board, keys []string, from uint64, f getFlags) error {
 	return a.watchLoop(ctx, b, watchFlags{values: true, from: cli.Num(from)}, keys, func(m client.Message) error {
 		entry := m.Entry
 		if entry == nil {
 			return nil
 		}
-		if raw {
-			return a.console.Raw(entry.GetValue(), true)
+		if f.raw || f.text {
+			return a.printValue(entry.GetValue(), f, true)
 		}
 		return a.console.Out.Stream(render.From(jsonform.MarkedEntry(entry, m.Mark)), entry.GetKey(), render.Cols("KEY", "VERSION", "REV", "TIME",
 			"AUTHOR", "VALUE"),

@@ -1,0 +1,134 @@
+package data
+
+import (
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/errors/hint"
+)
+
+// line returns the command line of this mutation, for a hint.
+func (m *mutation) line() string {
+	words := []string{m.console.Hint("{mutate $key}", m.key)}
+	if m.text {
+		words = append(words, "--text")
+	}
+	if m.initial != nil {
+		words = append(words, "--default", hint.Quote(*m.initial))
+	}
+	words = append(words, "--")
+	for _, arg := range m.argv {
+		words = append(words, hint.Quote(m.g.Mask(arg)))
+	}
+	return strings.Join(words, " ")
+}
+
+func (m *mutation) lineWithText(text bool) string {
+	other := *m
+	other.text = text
+	return other.line()
+}
+
+// hintFor guesses from the value that the command was given why it printed no usable one.
+func (m *mutation) hintFor(old []byte) string {
+	switch {
+	case m.text:
+		return "let the command read the text on standard input, and print the new text"
+	case typeOf(old) == stringType:
+		return "the command got a JSON string with its quotes; to work on plain text: " + m.lineWithText(true)
+	case typeOf(old) == nullType && m.initial == nil:
+		counter := *m
+		counter.initial = new("0")
+		return "the key has no value, so the command got null; add --text for plain text, or give a first value: " + counter.line()
+	}
+	return "let the command read the value on standard input, and print the whole new value as JSON"
+}
+
+func isProgram(name string) bool {
+	_, err := exec.LookPath(name)
+	return err == nil
+}
+
+// runnable puts a shell before a command line that was given as one argument. It returns nil if argv names no program.
+func runnable(argv []string) []string {
+	if len(argv) == 0 {
+		return nil
+	}
+	if isProgram(argv[0]) {
+		return argv
+	}
+	first, _, _ := strings.Cut(argv[0], " ")
+	if startsScript := isProgram(first) || first == "read"; startsScript && len(argv) == 1 {
+		return []string{"sh", "-c", argv[0]}
+	}
+	return nil
+}
+
+func (m *mutation) checkProgram() error {
+	if _, err := exec.LookPath(m.argv[0]); err != nil {
+		return exitcode.Usagef(m.correctedLine(), "the command cannot be started: %v", err)
+	}
+	return nil
+}
+
+// correctedLine is the caller's own command if that can run, and otherwise an example.
+func (m *mutation) correctedLine() string {
+	other := *m
+	if other.argv = runnable(m.argv); other.argv != nil {
+		return other.line()
+	}
+	other.argv, other.text, other.initial = []string{"awk", "{print $1 + 1}"}, false, new("0")
+	return "name a program that is installed; this one counts: " + other.line()
+}
+
+// misplacedCommand explains a call that lacks the key, the -- or the command.
+func (m *mutation) misplacedCommand(c *cobra.Command) error {
+	m.console.Command = c // after an unknown flag nobody has set it, and hints would lack the global flags
+	m.key = "KEY"
+	args, dash := c.Flags().Args(), c.ArgsLenAtDash()
+	if len(args) > 0 && dash != 0 {
+		m.key = args[0]
+	}
+	if dash >= 0 {
+		m.argv = args[dash:]
+	} else if len(args) > 1 {
+		// The parser has dropped or refused the flags of the command, so they come from the line as it was typed.
+		afterKey := os.Args[slices.Index(os.Args, m.key)+1:]
+		if start := slices.Index(afterKey, args[1]); start >= 0 {
+			m.argv = takeOwnFlags(c, afterKey[start:])
+		}
+	}
+	if initial := c.Flag("default"); initial.Changed {
+		m.initial = new(initial.Value.String())
+	}
+	return exitcode.Usagef(m.correctedLine(), "mutate needs one key, then --, and then a command")
+}
+
+// takeOwnFlags applies the long flags of c that stand among the words of a command, and returns the other words.
+func takeOwnFlags(c *cobra.Command, words []string) (rest []string) {
+	for i := 0; i < len(words); i++ {
+		long, isLong := strings.CutPrefix(words[i], "--")
+		name, value, hasValue := strings.Cut(long, "=")
+		flag := c.Flag(name)
+		switch {
+		case !isLong || flag == nil:
+			rest = append(rest, words[i])
+			continue
+		case hasValue:
+		case flag.NoOptDefVal != "":
+			value = flag.NoOptDefVal
+		case i+1 < len(words):
+			i++
+			value = words[i]
+		}
+		if !flag.Changed {
+			_ = c.Flags().Set(name, value) // the hint leaves a bad value out
+		}
+	}
+	return rest
+}

@@ -1,0 +1,90 @@
+package data
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"time"
+
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
+)
+
+// A process has its turn on a key while a file that it has created exists. That works on every system, and leaves nothing behind.
+// Turns only spare conflicts: the version of each write keeps the value right, even if two processes take over an abandoned turn at once.
+const (
+	// abandonedAfter is how long a file outlasts the last sign of life of its process.
+	abandonedAfter = 5 * time.Second
+	// longestTurn keeps a command that hangs, or that mutates its own key, from holding up the others.
+	longestTurn = time.Minute
+	// longestTurnWait bounds the wait behind many slow commands.
+	longestTurnWait = 5 * time.Minute
+	// quietWait is how long mutate waits without saying why.
+	quietWait = 3 * time.Second
+)
+
+// turnFile leaves the cluster out of the name, because two processes may know one cluster by different addresses.
+func turnFile(board, key string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %s %s", os.Getuid(), board, key))
+	return filepath.Join(os.TempDir(), fmt.Sprintf("raftboard-turn-%x", sum[:12]))
+}
+
+// takeTurn waits for the caller's turn, and calls isSlow once if that takes a while. The error says why the caller
+// must do without a turn. It may call leave in either case.
+func takeTurn(ctx context.Context, path string, isSlow func()) (leave func(), err error) {
+	defer time.AfterFunc(quietWait, isSlow).Stop()
+	for began := time.Now(); err == nil; {
+		var taken bool
+		if taken, err = tryTurn(path); taken {
+			return holdTurn(path), nil
+		}
+		if waited := time.Since(began); waited > longestTurnWait {
+			err = fmt.Errorf("no turn came within %v", longestTurnWait)
+		} else if err == nil { // a long line asks less often
+			err = concurrent.Sleep(ctx, rand.N(min(10*time.Millisecond+waited/20, 200*time.Millisecond)))
+		}
+	}
+	return func() {}, err
+}
+
+func tryTurn(path string) (taken bool, err error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err == nil {
+		return true, f.Close()
+	} else if !errors.Is(err, fs.ErrExist) {
+		return false, err
+	}
+	info, err := os.Lstat(path)
+	switch {
+	case err != nil:
+	case !platform.IsPrivate(info):
+		err = fmt.Errorf("%s is not yours alone", path)
+	case time.Since(info.ModTime()).Abs() > abandonedAfter:
+		err = os.Remove(path)
+	}
+	if errors.Is(err, fs.ErrNotExist) { // the turn has just ended
+		return false, nil
+	}
+	return false, err
+}
+
+// holdTurn keeps the file fresh until the turn ends. A failure here costs the others a short wait or a retry at most.
+func holdTurn(path string) (leave func()) {
+	ctx, end := context.WithTimeout(context.Background(), longestTurn)
+	wait := concurrent.Start(func() error {
+		for ctx.Err() == nil {
+			_ = os.Chtimes(path, time.Time{}, time.Now())
+			_ = concurrent.Sleep(ctx, abandonedAfter/5)
+		}
+		return os.Remove(path)
+	})
+	return func() {
+		end()
+		_ = wait()
+	}
+}

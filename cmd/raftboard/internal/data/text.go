@@ -1,0 +1,64 @@
+package data
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"os"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/render"
+)
+
+// compact returns a JSON document on one line, with its numbers and escapes as they were written.
+func compact(value []byte) []byte {
+	var line bytes.Buffer
+	_ = json.Compact(&line, value) // the board or the caller has checked it
+	return line.Bytes()
+}
+
+// textOf returns the text of a string, and the JSON of any other value.
+func textOf(value []byte) string {
+	if typeOf(value) == stringType {
+		return render.Raw(value).Text()
+	}
+	return string(compact(value))
+}
+
+// withNewline ends a text with a newline, without which a shell's read fails.
+func withNewline(text string) string { return strings.TrimSuffix(text, "\n") + "\n" }
+
+func (a *app) printText(value []byte) error {
+	return a.console.Raw([]byte(strings.TrimSuffix(textOf(value), "\n")), true)
+}
+
+// checkBesideText refuses the flags that ask for another output than --text does.
+func (a *app) checkBesideText(text bool) error {
+	for _, flag := range []string{"raw", "meta", "diff", "output"} {
+		if text && a.g.Typed(flag) {
+			return exitcode.Usagef("leave out one of them", "--text and --%s exclude each other", flag)
+		}
+	}
+	return nil
+}
+
+// noteCapturedTable speaks up in x=$(raftboard get KEY), whose author expects the value.
+func (a *app) noteCapturedTable(key string, f getFlags) {
+	flags := a.console.Command.Flags()
+	wantsTable := flags.Changed("output") || flags.Changed("no-headers") || f != getFlags{}
+	seesTable := a.console.StdoutTerminal || isSameFile(a.console.Stdout, a.console.Stderr)
+	if !wantsTable && !seesTable {
+		a.console.Suggest("note: this is a table; {get $key --text} prints only the value", key)
+	}
+}
+
+func isSameFile(x, y io.Writer) bool {
+	stat := func(w io.Writer) (info os.FileInfo) {
+		if f, isFile := w.(*os.File); isFile {
+			info, _ = f.Stat() // nil is the same as no other file
+		}
+		return info
+	}
+	return os.SameFile(stat(x), stat(y))
+}
