@@ -1,5 +1,6 @@
 // Runs one job, and tells the board how it has ended.
 import { AsyncLocalStorage } from "node:async_hooks";
+import { mkdtempSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,15 +8,19 @@ import { format, inspect } from "node:util";
 import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter, StopWork, unstorable } from "./errors.js";
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
+import { guidedJob } from "./guesses.js";
+import { forgetCalls } from "./job-posts.js";
 import type { Journal } from "./journal.js";
 import { encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
+import { withHidden } from "./listing.js";
 import { outlook, pauseAfter } from "./retrying.js";
 import { type Call, PARTING } from "./session.js";
 import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
-import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
+import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
 import { PendingSteps } from "./unawaited.js";
+import { uploadOutputs } from "./uploads.js";
 
 const FILES_DELAY_MS = 10_000;
 const RUNNING_STEPS_MS = 60_000; // A lease that has adapted to quick items is shorter than a call of a model.
@@ -49,6 +54,7 @@ export class Attempt {
   #beganRev = 0;
   #newsRev = 0;
   #inputDir: string | undefined;
+  #outputDir: string | undefined;
 
   constructor(
     readonly lease: Lease,
@@ -97,8 +103,9 @@ export class Attempt {
       else if (unawaited) this.#steps.warnOnce(unawaited.message);
       const lostGetters = describeLostGetters(result, "result");
       if (lostGetters) this.#steps.complain(lostGetters);
+      const attachments = this.#outputDir ? await this.#storeOutputs(this.#outputDir) : undefined;
       const askedAt = now();
-      const { claim } = await this.#end("complete", { result: result ?? null, ...nextClaim() }).catch((error) => {
+      const { claim } = await this.#end("complete", { result: result ?? null, attachments, ...nextClaim() }).catch((error) => {
         throw lease.rejected(unstorable("the result", error));
       });
       if (claim?.lease) this.next = { grant: claim, askedAt };
@@ -106,6 +113,23 @@ export class Attempt {
     } catch (error) {
       return await this.#settle(this.#steps.explain(error));
     }
+  }
+
+  async #storeOutputs(directory: string): Promise<Attachment[]> {
+    const { lease } = this;
+    const send = (call: Call) => (this.#pastDeadline ? Promise.reject(this.#interruption) : lease.upload(call));
+    try {
+      return await uploadOutputs(send, directory);
+    } catch (error) {
+      throw lease.rejected(error);
+    }
+  }
+
+  /** Most jobs write no files, so the directory is made when a job asks for it. */
+  #makeOutputDir(): string {
+    if (this.#closed) throw failure("no_lease", `the job of ${this.lease.grant.key} has ended`, "await whatever writes its files");
+    this.#outputDir ??= mkdtempSync(join(tmpdir(), "raftboard-outputs-"));
+    return this.#outputDir;
   }
 
   #interrupt(reason: Error): void {
@@ -146,7 +170,7 @@ export class Attempt {
     const { grant, session, job } = this.lease;
     const { key, attempt, lease, needs = [], input_warnings: inputWarnings = [] } = grant;
     const facts = { key, attempt, lease, needs, inputWarnings, grant, slot: this.slot.number, signal: job.signal };
-    return {
+    const members: Omit<Job<never>, "outputDir"> = {
       ...facts,
       inputDir: this.#inputDir,
       input: grant.input as never,
@@ -164,6 +188,13 @@ export class Attempt {
         return (await session.send("GET", `keys/${ref}`, { signal: job.signal, persists: () => !this.lease.loss })).value;
       },
     };
+    const makeOutputDir = () => this.#makeOutputDir();
+    const whole = withHidden(members, {
+      get outputDir() {
+        return makeOutputDir();
+      },
+    });
+    return guidedJob(whole, session, (message) => this.#steps.complain(message));
   }
 
   /** Ends an attempt that has no result. */
@@ -272,6 +303,9 @@ export class Attempt {
     const mayStillRun = this.#steps.running || this.#interruption;
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));
     this.journal.close();
-    if (this.#inputDir) await rm(this.#inputDir, { recursive: true, force: true }).catch(warn);
+    forgetCalls(grant.lease);
+    for (const directory of [this.#inputDir, this.#outputDir]) {
+      if (directory) await rm(directory, { recursive: true, force: true }).catch(warn);
+    }
   }
 }

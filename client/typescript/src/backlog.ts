@@ -14,7 +14,7 @@ export function matcher(pattern: string): RegExp {
   return new RegExp(`^${pattern.replace(/\*\*|\W/g, (part) => ({ "**": ".+", "*": "[^/]*" })[part] ?? `\\${part}`)}$`);
 }
 
-export function itemJson({ delayMs, assignee, needs, after, ...same }: Item): Answer {
+export function itemJson({ delayMs, assignee, needs, after, ...same }: Partial<Item>): Answer {
   return { ...same, delay_ms: delayMs, for: assignee, needs: needs && [...new Set(needs)], after: after && [...new Set(after)] };
 }
 

@@ -1,17 +1,28 @@
 import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
-import { hasCode, RaftboardError } from "./errors.js";
+import { deleteMatching } from "./deleting.js";
+import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
+import { saveFiles } from "./files.js";
 import { describeLostGetters } from "./getters.js";
-import { rethrowWithMethod, rethrowWithOptions } from "./hints.js";
+import { guidedEntry, guidedHits, guidedRead } from "./guesses.js";
+import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
+import { inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
+import { listing, refusing, resultListing } from "./listing.js";
 import { Lock } from "./lock.js";
-import { checkOptions } from "./options.js";
-import { awaitEnd, warnOfUnfinished } from "./queue.js";
+import { applyChange, type Change } from "./mutation.js";
+import { checkOptions, refuseUnknownOptions } from "./options.js";
+import { refuseOtherWords } from "./other-words.js";
+import { readHistory, readKeys, readNames } from "./pages.js";
+import { readResults } from "./queue.js";
+import { awaitResult, deadlineAfter } from "./result.js";
 import { type Call, randomName, Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
 import type * as api from "./types.js";
+import { uploadPaths } from "./uploads.js";
+import { loopAdvice, watch } from "./watch.js";
 import { Worker } from "./worker.js";
 
 const MUTATE_RETRIES = 3;
@@ -21,23 +32,40 @@ const CONTENDED =
 const LONGEST_WAIT_MS = 3_600_000;
 
 type Abortable = { signal?: AbortSignal };
-type Change<T> = (value: T | undefined) => T | Promise<T>;
-type MutateOptions = Omit<api.WriteOptions, "idempotencyKey">;
-type PostOptions = api.ItemOptions & api.WriteOptions & { acceptIdentical?: boolean };
+type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
+type DeleteOptions = api.CallOptions & { ifVersion?: number; lease?: string };
+type Results<Row> = api.Listing<Row, Row[] & AsyncGenerator<Row>>;
+type PostToOptions = api.ItemOptions & api.WriteOptions;
+type PostOptions = PostToOptions & { acceptIdentical?: boolean };
 
 /** Reads the settings and the login. It sends nothing yet, so a worker can start during an outage. */
-export async function connect(options: api.ConnectOptions = {}): Promise<Board> {
-  return new Board(options);
+export function connect(options: api.ConnectOptions = {}): Promise<Board> {
+  const connecting = new Promise<Board>((resolve) => resolve(new Board(options)));
+  return refusing(
+    connecting,
+    Object.getOwnPropertyNames(Board.prototype),
+    "connect returns a promise: write `const board = await connect()`",
+  );
+}
+
+function checkText(argument: unknown, example: string): void {
+  if (typeof argument !== "string") throw new TypeError(`a string is missing: write the call like \`await board.${example}\``);
 }
 
 /** A client of one board. Every call that does not succeed throws a RaftboardError, also after a conflict. */
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;
+  /** The names of a job's posts by their idempotency keys, because a repeat must be the same request. */
+  readonly #callsInDoubt = new Map<string | undefined, string>();
   #ownAgent: string | undefined;
 
+  static {
+    refuseOtherWords(Board.prototype);
+  }
+
   constructor(options: api.ConnectOptions = {}) {
-    if (typeof options !== "object") throw new TypeError("give the settings as an object, as in connect({ url })");
+    if (typeof options !== "object") throw new TypeError('give the settings as an object, as in connect({ url: "http://127.0.0.1:8972" })');
     this.#session = new Session(options);
     checkOptions(this.#session, "connect", options);
     this.#namedAgent = options.agent;
@@ -53,9 +81,53 @@ export class Board {
   }
 
   /** Reads a key, or "KEY@VERSION". A missing or deleted key gives undefined. */
-  async get<T = unknown>(key: string, options: Abortable = {}): Promise<api.Entry<T> | undefined> {
+  get<T = unknown>(key: string, options: Abortable = {}): Promise<api.Entry<T> | undefined> {
     checkOptions(this.#session, "get", options);
-    return (await this.#read<T>(key, options)).entry;
+    const reading = this.#read<T>(key, options).then(({ entry }) => entry && guidedEntry(this.#session, entry));
+    return guidedRead(this.#session, key, reading);
+  }
+
+  /** Lists entries by key, all at one revision. A name without * means that key and all below it. An append key gives each entry. */
+  list<T = unknown>(pattern = "**", options: Abortable = {}): api.Listing<api.Entry<T>> {
+    checkText(pattern, 'list("facts/**")');
+    checkOptions(this.#session, "list", options);
+    return listing(`board.list("${pattern}")`, readKeys<api.Entry<T>>(this.#session, pattern, true, options.signal));
+  }
+
+  /** Like `list`, but gives only the name of each key. */
+  keys(pattern = "**", options: Abortable = {}): api.Listing<string> {
+    checkText(pattern, 'keys("facts/**")');
+    checkOptions(this.#session, "keys", options);
+    return listing(`board.keys("${pattern}")`, readNames(this.#session, pattern, options.signal));
+  }
+
+  /** Lists the versions that the board keeps of a key, newest first. */
+  history<T = unknown>(key: string, options: Abortable = {}): api.Listing<api.Version<T>> {
+    checkText(key, 'history("draft")');
+    checkOptions(this.#session, "history", options);
+    return listing(`board.history("${key}")`, readHistory<T>(this.#session, key, options.signal));
+  }
+
+  /** Returns what others wrote, as fenced text for a prompt. In a job, the other jobs of your name count as others. */
+  async view(patterns: string | readonly string[], options: api.ViewOptions = {}): Promise<string> {
+    const pattern = [patterns].flat();
+    for (const one of pattern) checkText(one, 'view("findings/**", { about: "deadlock" })');
+    checkOptions(this.#session, "view", options);
+    const { pin, about, limitTokens, mine, signal } = options;
+    const inherited = this.#isInherited() ? { key: setting("KEY") ?? setting("BATCH_ITEM"), generation: setting("GENERATION") } : {};
+    const { key: item, generation } = this.#attempt()?.lease.grant ?? inherited;
+    const whose = item && !mine ? { item, generation } : { mine };
+    const query = { pattern, pin, about: about?.toWellFormed(), limit_tokens: limitTokens, ...whose };
+    return (await this.#send<api.Answer>("GET", "view", { query, signal, waitMs: about ? this.#session.timeoutMs : 0 })).text;
+  }
+
+  /** Follows changes in order, from now on. It outlasts failovers and outages without a gap or a repeat, or throws "compacted". */
+  watch<T = unknown>(patterns: string | readonly string[] = "**", options: api.WatchOptions = {}): api.Watch<T> {
+    // biome-ignore lint/complexity/noArguments: the types must not offer a third parameter.
+    if ([...arguments].some((argument) => typeof argument === "function")) throw new TypeError(loopAdvice(patterns));
+    for (const one of [patterns].flat()) checkText(one, 'watch("facts/**")');
+    checkOptions(this.#session, "watch", options);
+    return watch(this.#session, patterns, options);
   }
 
   async #read<T>(key: string, { signal }: Abortable): Promise<{ entry?: api.Entry<T>; version: number }> {
@@ -80,6 +152,35 @@ export class Board {
     return this.#write("POST", `append/${key}`, value, options, { unique: options.unique });
   }
 
+  /** Deletes a key, and tells whether it existed. A shared key needs the version that you read in `ifVersion`. */
+  async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
+    checkText(key, 'delete("draft", { ifVersion: 1 })');
+    if (!key.includes("*")) refuseUnknownOptions("delete", options); // The refusal of a pattern says more.
+    const { ifVersion, lease, signal, idempotencyKey } = options;
+    try {
+      await this.#send("DELETE", `keys/${key}`, { query: { if_version: ifVersion, lease }, signal, idempotencyKey });
+      return true;
+    } catch (error) {
+      if (hasCode(error, "not_found") && error.details.key === key) return false;
+      const lacksVersion = hasCode(error, "bad_request") && error.details.field === "if_version";
+      if (!lacksVersion && !hasCode(error, "conflict")) throw error;
+      if (!(await this.#read(key, options)).entry) return false;
+      throw withHint(error, `write \`await board.delete("${key}", { ifVersion: (await board.get("${key}"))?.version })\``);
+    }
+  }
+
+  /** Deletes what `keys(pattern)` lists, except keys that change meanwhile. If a key's rules forbid that, it deletes the others and throws. */
+  async deleteAll(pattern: string, options: Abortable = {}): Promise<api.Deleted> {
+    checkText(pattern, 'deleteAll("cache/**")');
+    refuseUnknownOptions("deleteAll", options);
+    if (!pattern.includes("*")) throw new TypeError(`give a pattern, as in \`await board.deleteAll("${pattern.replace(/\/$/, "")}/**")\``);
+    const outcome = await deleteMatching((...request) => this.#send(...request), pattern, options.signal);
+    const { changed } = outcome;
+    if (changed.length)
+      this.#session.warn(`deleteAll has spared ${changed.length} of the keys, such as ${changed[0]}, which changed meanwhile`);
+    return outcome;
+  }
+
   #write(method: string, path: string, value: unknown, options: api.WriteOptions, more: Call["query"]): Promise<api.Written> {
     const { summary, source, cites: cite, lease, signal, idempotencyKey } = options;
     const query = { summary, source, cite, lease, ...more };
@@ -97,19 +198,25 @@ export class Board {
    * Replaces a value by `change(value)`, and keeps its files. The callers of one process take turns on a key.
    * It retries three conflicts with other writers, and reports and throws the fourth.
    */
-  async mutate<T>(key: string, change: Change<T>, options: MutateOptions = {}): Promise<api.Written & { value: T }> {
+  mutate<T>(
+    key: string,
+    change: (value: T) => T | Promise<T>,
+    options: MutateOptions<T> & { default: T },
+  ): Promise<api.Written & { value: T }>;
+  /** Without `default`, `change` gets undefined for a missing key. */
+  mutate<T>(key: string, change: Change<T>, options?: MutateOptions<T>): Promise<api.Written & { value: T }>;
+  async mutate<T>(key: string, change: Change<T>, options: MutateOptions<T> = {}): Promise<api.Written & { value: T }> {
+    if (typeof change !== "function") throw new TypeError("call mutate(key, (old) => next, { default: first })");
     checkOptions(this.#session, "mutate", options);
     return this.#mutate(key, change, options, 1);
   }
 
   /** A retry keeps its turn. If the call has gone ahead without one, the retry lines up again, or those in line would always beat it. */
-  #mutate<T>(key: string, change: Change<T>, options: MutateOptions, attempts: number): Promise<api.Written & { value: T }> {
+  #mutate<T>(key: string, change: Change<T>, options: MutateOptions<T>, attempts: number): Promise<api.Written & { value: T }> {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
       const { entry, version } = await this.#read<T>(key, options);
-      const [value, attachments] = [await change(entry?.value), entry?.attachments];
-      if (Array.isArray(entry?.value) && value === entry.value.length) {
-        this.#session.warn(`mutate replaces the array ${key} by its length, which push returns: write (list) => [...list, item]`);
-      }
+      const value = await applyChange(this.#session, key, change, entry ? entry.value : structuredClone(options.default));
+      const attachments = entry?.attachments;
       try {
         const query = { if_version: version, envelope: attachments && true };
         return { ...(await this.#write("PUT", `keys/${key}`, attachments ? { value, attachments } : value, options, query)), value };
@@ -149,11 +256,17 @@ export class Board {
   async search(text: string, options: Abortable & { pattern?: string; limit?: number; offset?: number } = {}): Promise<api.Hits> {
     checkOptions(this.#session, "search", options);
     const { signal, ...query } = options;
-    return this.#send("GET", "find", { query: { text: text.toWellFormed(), ...query }, signal, waitMs: this.#session.timeoutMs });
+    const call = { query: { text: text.toWellFormed(), ...query }, signal, waitMs: this.#session.timeoutMs };
+    return guidedHits(await this.#send("GET", "find", call));
   }
 
   /** Posts one item. Its key must be new, unless the item is the same and you give `acceptIdentical`. */
   async post(key: string, value: unknown, options: PostOptions = {}): Promise<api.Posted> {
+    if (typeof key !== "string") {
+      throw failure("bad_request", "the key is not a string", 'write `await board.postTo("emails", value)`, or post(key, value)', {
+        field: "key",
+      });
+    }
     checkOptions(this.#session, "post", options);
     const { lease, signal, idempotencyKey, acceptIdentical, ...item } = options;
     const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
@@ -161,8 +274,68 @@ export class Board {
     return this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal, idempotencyKey }).catch(rethrowWithOptions);
   }
 
+  /** Posts an item under a new key in the queue, and returns that key. A job that runs again gets the same key, and posts nothing. */
+  async postTo(queue: string, value: unknown, options: PostToOptions = {}): Promise<string> {
+    refuseUnknownOptions("postTo", options);
+    return (await this.#postTo(queue, value, options)).key;
+  }
+
+  async #postTo(queue: string, value: unknown, options: PostToOptions, more?: api.Answer): Promise<api.Answer> {
+    checkText(queue, 'postTo("emails", value)');
+    encode(value); // The body would leave out an undefined value.
+    const { lease = this.#leaseOfJob(), signal, idempotencyKey, ...rest } = options;
+    const item = { ...itemJson({ ...rest, value }), to: queue };
+    const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
+    this.#warnOfGetters(queue, value);
+    try {
+      return await this.#send("POST", "items", { body: { ...item, ...more, call }, query: { lease }, signal, idempotencyKey });
+    } catch (error) {
+      const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
+      if (call && keyToRepeat) this.#callsInDoubt.set(keyToRepeat, call);
+      if (!hasCode(error, "bad_request") || !isUnsupported(error)) throw error;
+      throw failure("not_active", "generated keys need nodes of 0.6.0", "upgrade them, or choose a key and use post");
+    }
+  }
+
+  /** Does `postTo` and then `result`. */
+  async postAndWait<Result = unknown>(queue: string, value: unknown, options: PostToOptions & api.ResultOptions = {}): Promise<Result> {
+    refuseUnknownOptions("postAndWait", options);
+    const { timeoutMs, ...rest } = options;
+    const deadline = deadlineAfter(timeoutMs);
+    return this.#result(await this.#postTo(queue, value, rest, { repost_removed: true }), deadline, options.signal);
+  }
+
+  /** Waits until the item is done, and returns its result. It throws with the reason if the item is parked, cancelled or removed. */
+  async result<Result = unknown>(key: string, options: api.ResultOptions = {}): Promise<Result> {
+    checkText(key, 'result("emails/1")');
+    checkOptions(this.#session, "result", options);
+    return this.#result({ key }, deadlineAfter(options.timeoutMs), options.signal);
+  }
+
+  #result<Result>(posted: api.Answer, deadline: number, signal = this.#attempt()?.lease.job.signal): Promise<Result> {
+    return awaitResult(this.#session, posted, deadline, { signal, headers: this.#origin() });
+  }
+
+  /** Stores files and directories, for the option `attachments` of a post. */
+  async upload(paths: string | readonly string[], options: Abortable = {}): Promise<api.Attachment[]> {
+    checkOptions(this.#session, "upload", options);
+    return uploadPaths((piece) => this.#send("POST", "uploads", { ...piece, signal: options.signal }), [paths].flat());
+  }
+
+  /** Saves the files of a key or "KEY@VERSION", such as a `result_ref`, and returns their paths. It replaces no file. */
+  async download(ref: string, directory: string, options: Abortable = {}): Promise<string[]> {
+    for (const argument of [ref, directory]) checkText(argument, 'download(key, "out")');
+    checkOptions(this.#session, "download", options);
+    return saveFiles(this.#session, ref, directory, options.signal);
+  }
+
   /** Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`. */
   async postAll(items: Iterable<api.Item>, options: Abortable & { lease?: string; waitMs?: number } = {}): Promise<api.Posted> {
+    if (typeof items === "string") {
+      throw new TypeError(
+        `postAll takes a list of { key, value }; for new keys, write \`await Promise.all(values.map((value) => board.postTo("${items}", value)))\``,
+      );
+    }
     checkOptions(this.#session, "postAll", options);
     const { lease, signal, waitMs = 0 } = options;
     const total = { posted: 0, existing: 0, different: 0 };
@@ -191,28 +364,15 @@ export class Board {
     return total;
   }
 
-  /** Iterates over the done items by key. With `waitMs`, which may be Infinity, it first waits until no item can end by itself. */
-  async *results<Result = unknown, Input = unknown>(
+  /** Lists the done items by key. With `waitMs`, which may be Infinity, it first waits until no item can end by itself. */
+  results<Result = unknown, Input = unknown>(
     pattern: string,
     options: Abortable & { waitMs?: number } = {},
-  ): AsyncGenerator<api.ItemResult<Result, Input>> {
+  ): Results<api.ItemResult<Result, Input>> {
     checkOptions(this.#session, "results", options);
     const { waitMs, signal } = options;
-    const session = this.#session;
-    if (waitMs) await awaitEnd(session, pattern, waitMs, { signal, headers: this.#origin() });
-    else await warnOfUnfinished(session, pattern, { signal });
-    let after: string | undefined;
-    do {
-      const page = await session.send("GET", "results", { query: { pattern, after, limit: 1000 }, signal });
-      if (page.removed || page.removed_at_most || page.removed_incomplete) {
-        session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that a purge or keep_done has removed`);
-      }
-      for (const row of page.results) {
-        for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);
-        yield row;
-      }
-      after = page.next;
-    } while (after);
+    const rows = readResults<api.ItemResult<Result, Input>>(this.#session, pattern, { waitMs, signal, headers: this.#origin() });
+    return resultListing(`board.results("${pattern}")`, rows);
   }
 
   /** Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages. */
@@ -266,6 +426,15 @@ export class Board {
     return board === this.#session.board && (!incarnation || incarnation === (this.#session.incarnation ?? incarnation));
   }
 
+  /** Whether the variables that `raftboard work` sets are about this board. */
+  #isInherited(): boolean {
+    return this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"));
+  }
+
+  #leaseOfJob(): string | undefined {
+    return this.#attempt()?.lease.grant.lease ?? (this.#isInherited() ? inheritedLease() : undefined);
+  }
+
   #attempt(): Attempt | undefined {
     const attempt = currentAttempt.getStore();
     return attempt && this.#isOn(attempt.lease.session.board, attempt.lease.session.incarnation) ? attempt : undefined;
@@ -273,7 +442,7 @@ export class Board {
 
   /** Names the item whose work a call is, here or under `raftboard work`, so that the board can end a circle of triggers. */
   #origin(attempt = this.#attempt()): Record<string, string> {
-    if (!attempt && !this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"))) return {};
+    if (!attempt && !this.#isInherited()) return {};
     const { key = "", depth } = attempt?.lease.grant ?? { key: setting("KEY"), depth: Number(setting("DEPTH")) };
     return { "raftboard-job": key, "raftboard-item": depth ? key || setting("BATCH_ITEM") : "" };
   }

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { gettersOf, hasToJson, isObject, type Member, type Path, restoredMembers, spell } from "./getters.js";
 import { decode, encode, isStream, MAX_DEPTH } from "./json.js";
+import { hasHidden } from "./listing.js";
 import { secretsIn } from "./masking.js";
 import type { Answer } from "./types.js";
 
@@ -61,7 +62,7 @@ export class Capture {
   #addMembers({ object, json, path, depth }: Found): void {
     const earlier = restoredMembers(object);
     const getters = gettersOf(object);
-    const own = ArrayBuffer.isView(object) ? [] : Object.getOwnPropertyNames(object);
+    const own = ArrayBuffer.isView(object) || hasHidden.has(object) ? [] : Object.getOwnPropertyNames(object);
     for (const name of [...own, ...getters]) {
       if (isInJson(json, name) || name === "toJSON" || name === "then") continue;
       const before = earlier.get(name);

@@ -1,7 +1,10 @@
 // One exchange with one node. It uses node:http, because fetch takes no authority of its own and hides whether a request was sent.
 import http from "node:http";
 import https from "node:https";
+import type { Socket } from "node:net";
 import { type Access, certificates, fingerprint } from "./access.js";
+import { Dialer, type DialOptions, isTlsFailure } from "./dialer.js";
+import { proxyFor } from "./proxy.js";
 import { now } from "./time.js";
 
 export interface Exchange {
@@ -35,6 +38,8 @@ export class Endpoint {
   ownOrigin = "";
   /** Of the list of members that it has sent last. */
   membersVersion = "none";
+  /** Is set if a proxy applies to this node. */
+  readonly dialer: Dialer | undefined;
   readonly #transport: typeof http | typeof https;
   readonly #agent: http.Agent;
   #probe: Promise<unknown> | undefined;
@@ -47,8 +52,21 @@ export class Endpoint {
     readonly clusterId?: string,
   ) {
     this.#transport = url.protocol === "https:" ? https : http;
+    const proxy = proxyFor(url);
+    this.dialer = proxy && new Dialer(proxy, this.#transport === https);
     // Idle connections keep no process alive, and end before a node would close them.
-    this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: 30_000 });
+    this.#agent = this.#newAgent({ keepAlive: true, timeout: 30_000 });
+  }
+
+  #newAgent(settings: http.AgentOptions): http.Agent {
+    const { dialer } = this;
+    const agent = new this.#transport.Agent(settings);
+    if (!dialer) return agent;
+    const createConnection = (options: DialOptions, done: (error: Error | null, socket?: Socket) => void) => {
+      const fail = (error: Error) => done(options.dialing.aborted && !isTlsFailure(error) ? new Silence(error.message) : error);
+      dialer.open(options).then((socket) => done(null, socket), fail);
+    };
+    return Object.assign(agent, { createConnection });
   }
 
   get isLearned(): boolean {
@@ -67,7 +85,7 @@ export class Endpoint {
     const asking = { method: "GET", patienceMs, signal };
     if (access.pin && !access.tls.ca) {
       // Nothing vouches for this connection, so it carries no credential, and only the pinned certificate counts.
-      const unverified = { agent: false, rejectUnauthorized: false };
+      const unverified = { agent: this.#newAgent({}), rejectUnauthorized: false };
       const { status, body } = await this.#run({ ...asking, target: "/ca.crt" }, unverified, MAX_UNVERIFIED_BYTES);
       if (status >= 500 || status === 429) throw new Error(`GET /ca.crt got the answer ${status}`);
       access.tls.ca ??= certificates(body.toString()).find((one) => fingerprint(one) === access.pin);
@@ -95,11 +113,17 @@ export class Endpoint {
   #run(exchange: Exchange, options: https.RequestOptions, maxBytes = Infinity): Promise<Reply> {
     const { method, headers, patienceMs, signal } = exchange;
     const path = this.url.pathname.replace(/\/+$/, "") + exchange.target;
-    const request = this.#transport.request(this.url, { ...options, method, path, headers });
+    const dialing = this.dialer && new AbortController();
+    const forDialer = dialing && { dialing: dialing.signal, inBackground: exchange.inBackground };
+    const request = this.#transport.request(this.url, { ...options, ...forDialer, method, path, headers });
     const authorization = headers?.authorization;
     const waitsUntil = now() + (exchange.waitMs ?? 0);
     let [received, over, excuses] = [0, false, MAX_BLOCKED_SPELLS];
-    const abort = (error: unknown) => over || request.destroy(error instanceof Error ? error : undefined);
+    const abort = (error: unknown) => {
+      if (over) return;
+      dialing?.abort();
+      request.destroy(error instanceof Error ? error : undefined);
+    };
     let watchedAt = now();
     const watchdog = setInterval(async () => {
       const before = received;
@@ -125,9 +149,9 @@ export class Endpoint {
 
     return new Promise<Reply>((resolve, reject) => {
       const [ready, connected] = [this.#transport === https ? "secureConnect" : "connect", () => (exchange.sent = true)];
-      request.on("socket", (socket) => (request.reusedSocket ? connected() : socket.once(ready, connected)));
+      request.on("socket", (socket) => (request.reusedSocket || this.dialer ? connected() : socket.once(ready, connected)));
       request.on("error", (error: NodeJS.ErrnoException) => {
-        reject(!exchange.sent && /CERT|SSL|EPROTO|SIGNATURE/.test(error.code ?? "") ? new WrongServer(error.message) : error);
+        reject(!exchange.sent && isTlsFailure(error) ? new WrongServer(error.message) : error);
       });
       request.on("response", (response) => {
         const chunks: Buffer[] = [];

@@ -1,13 +1,14 @@
-// Fetches the files of an item and of its prerequisites' results.
-import { createHash } from "node:crypto";
-import { mkdir, open } from "node:fs/promises";
-import { dirname, resolve, sep } from "node:path";
+// Downloads attached files, for a job or into a directory of the caller.
+import { createHash, randomUUID } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { lstat, mkdir, open, rename, rm } from "node:fs/promises";
+import { dirname, join, resolve, sep } from "node:path";
 import { failure, Permanent } from "./errors.js";
 import type { Session } from "./session.js";
 import type { Attachment } from "./types.js";
 
-const PIECE_BYTES = 4 << 20;
-const STORE_WAIT_MS = 60_000;
+export const PIECE_BYTES = 4 << 20;
+export const STORE_WAIT_MS = 60_000;
 
 export async function fetchInputs(session: Session, item: string, directory: string, signal: AbortSignal): Promise<void> {
   let after: string | undefined;
@@ -23,6 +24,41 @@ export async function fetchInputs(session: Session, item: string, directory: str
   } while (after);
 }
 
+/** Somebody else has chosen the names, so a file replaces nothing and follows no link. It appears only when it is whole. */
+export async function saveFiles(session: Session, ref: string, directory: string, signal?: AbortSignal): Promise<string[]> {
+  const [row] = (await session.send("GET", "attachments", { query: { ref }, signal })).rows;
+  const paths: string[] = [];
+  for (const file of row?.attachments ?? []) {
+    const path = pathIn(directory, file.name);
+    paths.push(path);
+    if (await isSaved(resolve(directory), path, file)) continue;
+    const unfinished = join(dirname(path), `.raftboard-${randomUUID()}`);
+    try {
+      await download(session, row.ref, file, unfinished, signal);
+      await rename(unfinished, path);
+    } finally {
+      await rm(unfinished, { force: true });
+    }
+  }
+  return paths;
+}
+
+/** Throws if something else is in the file's way. */
+async function isSaved(directory: string, path: string, file: Attachment): Promise<boolean> {
+  const look = (place: string) => lstat(place).catch(() => undefined);
+  const inTheWay = (place: string) => failure("exists", `${place} exists with other content`, "remove it, or use another directory");
+  for (let parent = dirname(path); parent !== directory; parent = dirname(parent)) {
+    if ((await look(parent))?.isDirectory() === false) throw inTheWay(parent);
+  }
+  const existing = await look(path);
+  if (!existing) return false;
+  if (!existing.isFile() || existing.size !== file.size) throw inTheWay(path);
+  const hash = createHash("sha256");
+  for await (const chunk of createReadStream(path)) hash.update(chunk);
+  if (hash.digest("hex") !== file.sha256) throw inTheWay(path);
+  return true;
+}
+
 export function pathIn(directory: string, name: string): string {
   const path = resolve(directory, name);
   const special = sep === "\\" && /:|(^|\/)(con|prn|aux|nul|com\d|lpt\d)(\.|\/|$)/i.test(name);
@@ -30,7 +66,7 @@ export function pathIn(directory: string, name: string): string {
   throw new Permanent(`${JSON.stringify(name)} is no safe name for a file: attach it under another`);
 }
 
-async function download(session: Session, ref: string, file: Attachment, path: string, signal: AbortSignal): Promise<void> {
+async function download(session: Session, ref: string, file: Attachment, path: string, signal?: AbortSignal): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
   const opened = await open(path, "wx", file.executable ? 0o700 : 0o600); // Two names may be one on this file system.
   const hash = createHash("sha256");

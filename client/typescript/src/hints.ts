@@ -1,18 +1,24 @@
 // A node's hints speak of routes and headers. These name the fix for a user of this package.
+import { matcher } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
 import type { Answer } from "./types.js";
 
 const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
 
-const withHint = (error: RaftboardError, hint: string) => new RaftboardError({ ...error.details, hint });
+export const exampleWorker = (pattern: string) => `board.work("${pattern}", (job) => job.input, { strict: true })`;
+
+export const withHint = (error: RaftboardError, hint: string) => new RaftboardError({ ...error.details, hint });
 
 /** Throws the error of `set` or `post` again, with a hint that names their options. */
 export function rethrowWithOptions(error: unknown): never {
   if (!(error instanceof RaftboardError)) throw error;
   const { key, field, version, message = "", hint = "" } = error.details;
-  const mutate = "use board.mutate(key, (old) => next)";
+  const mutate = `to replace the value, write \`await board.mutate(${key ? `"${key}"` : "key"}, (old) => value)\``;
   if (hint.includes("accept_identical")) {
-    throw withHint(error, `choose another key, or pass { acceptIdentical: true } if ${key} may exist with the same value and options`);
+    const fresh = key?.includes("/")
+      ? `get a new key with \`await board.postTo("${key.replace(/\/[^/]*$/, "")}", value)\``
+      : "choose another key";
+    throw withHint(error, `${fresh}, or pass { acceptIdentical: true } if ${key} may exist with the same value and options`);
   }
   if (hasCode(error, "conflict") && hint.includes("if_version")) {
     throw withHint(error, `${mutate}, or merge with the current value and pass { ifVersion: ${version ?? 0} }`);
@@ -21,7 +27,10 @@ export function rethrowWithOptions(error: unknown): never {
     if (message.endsWith("is written once")) throw withHint(error, "leave out ifVersion, and choose another key if this one exists");
     throw withHint(error, `${mutate}, or pass the version that board.get returns as ifVersion`);
   }
-  if (hint.includes("POST /append/")) throw withHint(error, "add an entry with board.append(key, value)");
+  if (hint.includes("POST /append/")) throw withHint(error, `add an entry with \`await board.append("${key}", value)\``);
+  if (hasCode(error, "wrong_mode") && ["shared", "single"].includes(field)) {
+    throw withHint(error, `this key holds one value, so choose another for a list or a queue; ${mutate}`);
+  }
   if (hint.includes("?lease=")) throw withHint(error, "add an item with board.post(key, value), or in its job pass { lease: job.lease }");
   throw error;
 }
@@ -33,14 +42,44 @@ export function rethrowWithMethod(error: unknown, path: string): never {
   throw withHint(error, error.details.hint ? `${method}; with request, ${error.details.hint}` : method);
 }
 
-/** Names the command that declares the key of a refused request, in the mode that its route needs. */
+/** Shows the call for a pattern that was given as a key, and the spelling of a key such as Redis's "user:1". */
+export function withValidKey(error: RaftboardError, method: string, path: string, body?: Answer): RaftboardError {
+  const [route, ...segments] = path.split("/");
+  const key = route === "items" ? (body?.key ?? body?.to) : segments.join("/");
+  if (typeof key !== "string") return error;
+  if (key.includes(":")) return withHint(error, `write "${key.replaceAll(":", "/")}", because ${error.details.hint}`);
+  const calls: Answer = {
+    "GET keys": `list("${key}")`,
+    "GET history": `list("${key}")`,
+    "GET results": `results("${key}", { waitMs: Infinity })`,
+    "DELETE keys": `deleteAll("${key}")`,
+    "POST items": body?.key && `postTo("${key}", value)`,
+  };
+  const call = key.includes("*") && calls[`${method} ${route}`];
+  return call ? withHint(error, `for a pattern, write \`await board.${call}\``) : error;
+}
+
+/** Clears every obstacle to a request for an undeclared key: its namespace, and a queue's name in the place of a key or pattern. */
 export function withDeclaration(error: RaftboardError, board: string, path: string, namespaces?: Answer[]): RaftboardError {
-  const mode = MODE_OF_ROUTE[path.split("/")[0] ?? ""] ?? "shared";
-  const pattern = namespaces ? freePattern(error.details.key, namespaces) : error.details.key;
+  const { key, add_namespace: suggested } = error.details;
+  const route = path.split("/")[0] ?? "";
+  const mode = MODE_OF_ROUTE[route] ?? "shared";
+  const namesQueue = mode === "leased" && !/[/*]/.test(key);
+  const meant = namesQueue ? `${key}/*` : key;
+  const calls: Answer = {
+    items: `board.postTo("${key}", value)`,
+    results: `board.results("${meant}")`,
+    queue: `board.results("${meant}")`,
+  };
+  const correction = `the items of a queue lie below its name, so write \`await ${calls[route] ?? exampleWorker(meant)}\``;
+  if (namesQueue && namespaces?.some((space) => matcher(space.pattern).test(meant))) return withHint(error, correction);
+
+  const pattern = (!namesQueue && suggested?.pattern) || (namespaces ? freePattern(meant, namespaces) : meant);
   const setting = pattern.includes("*") ? `'${pattern}:mode=${mode}'` : `${pattern}:mode=${mode}`;
   const flag = board === "default" ? "" : ` -b ${board}`;
-  const declare = `an operator declares it with \`raftboard board settings${flag} ${setting}\``;
-  return withHint(error, `${declare}; \`raftboard schema${flag}\` shows the namespaces, where * is one level and ** is all`);
+  const call = `await board.request("POST", "namespaces", { body: { pattern: "${pattern}", mode: "${mode}" } })`;
+  const declare = `an operator declares it with \`${call}\`, or with \`raftboard board settings${flag} ${setting}\``;
+  return withHint(error, `${declare}; ${namesQueue ? correction : `\`raftboard schema${flag}\` shows the namespaces`}`);
 }
 
 /** Covers the key's siblings too, unless that would overlap a namespace. */

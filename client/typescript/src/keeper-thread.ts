@@ -4,13 +4,33 @@ const { parentPort } = require("node:worker_threads");
 const MAX_IN_FLIGHT = 32;
 const MAX_ANSWER_LENGTH = 1 << 20;
 
+const transportOf = (url) => require(url.startsWith("https:") ? "node:https" : "node:http");
+
+// Returns the options that send one request through the proxy.
+async function throughProxy({ url, tunnel }, trust, signal) {
+  const socket = await new Promise((resolve, reject) => {
+    const onAnswer = (answer, opened) => {
+      opened.on("error", reject);
+      if (answer.statusCode < 300) resolve(opened);
+      else opened.destroy(new Error("the proxy has refused the tunnel"));
+    };
+    transportOf(tunnel.protocol).request({ ...tunnel, signal }).on("connect", onAnswer).on("error", reject).end();
+  });
+  if (!url.startsWith("https:")) return { createConnection: () => socket, defaultPort: 80 };
+  const createConnection = ({ host }) => {
+    const servername = trust.servername ?? (require("node:net").isIP(host) ? "" : host);
+    return require("node:tls").connect({ ...trust, host, servername, socket });
+  };
+  return { createConnection, defaultPort: 443 };
+}
+
 // Returns the answer to a success, and throws any other.
-async function send(url, options, { tls, ttlMs }) {
-  const transport = require(url.startsWith("https:") ? "node:https" : "node:http");
+async function send(node, target, options, { tls, ttlMs }) {
   const trust = { rejectUnauthorized: true, allowPartialTrustChain: true, ...tls };
   const signal = AbortSignal.timeout(Math.ceil(ttlMs / 3));
+  const way = node.tunnel && (await throughProxy(node, trust, signal));
   const response = await new Promise((resolve, reject) => {
-    transport.request(url, { ...trust, ...options, signal }, resolve).on("error", reject).end();
+    transportOf(node.url).request(node.url + target, { ...trust, ...way, ...options, signal }, resolve).on("error", reject).end();
   });
   let text = "";
   for await (const chunk of response.setEncoding("utf8")) {
@@ -25,9 +45,9 @@ async function renew(port, pulse, loop) {
   for (const node of pulse.nodes) {
     try {
       const isLearned = node.clusterId !== undefined;
-      if (isLearned && (await send(node.url + "/v1/cluster/id", {}, pulse)).cluster_id !== node.clusterId) continue;
+      if (isLearned && (await send(node, "/v1/cluster/id", {}, pulse)).cluster_id !== node.clusterId) continue;
       const askedAt = process.hrtime.bigint();
-      await send(node.url + pulse.target + encodeURIComponent(loop), { method: "PUT", headers: pulse.headers }, pulse);
+      await send(node, pulse.target + encodeURIComponent(loop), { method: "PUT", headers: pulse.headers }, pulse);
       pulse.nodes = [node, ...pulse.nodes.filter((other) => other !== node)];
       port.postMessage({ loop, askedAt });
       return;

@@ -114,6 +114,12 @@ export class Lease {
     return this.#turns.take(() => this.#insist(method, `claims/${this.grant.lease}/${route}`, call, now()));
   }
 
+  /** Sends a piece of the job's output, and outlasts an outage of the attachment store too. */
+  async upload(call: Call): Promise<Answer> {
+    if (this.loss) throw this.loss;
+    return this.#insist("POST", "uploads", call, now());
+  }
+
   async #insist(method: string, path: string, call: Call, began: number): Promise<Answer> {
     const persists = () => !this.loss && !this.gaveUp && (!this.draining.aborted || now() < began + this.grant.ttl_ms);
     for (let failures = 0; ; failures++) {
@@ -122,9 +128,11 @@ export class Lease {
       } catch (error) {
         if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
         this.gaveUp ||= !persists();
-        if (!hasCode(error, "limit_board_bytes") || !persists()) throw error;
-        if (!this.waitsForRoom) throw new StopWork(error.details);
-        this.session.warnSeldom("room", `${this.grant.key} waits for room: ${error.message}`);
+        if (!hasCode(error, "limit_board_bytes", "limit_attachments", "store_unavailable") || !persists()) throw error;
+        const storeIsDown = error.code === "store_unavailable" && !["no_store", "full"].includes(error.details.field);
+        if (!this.waitsForRoom && !storeIsDown) throw new StopWork(error.details);
+        const awaited = error.code === "store_unavailable" ? "the attachment store" : "room";
+        this.session.warnSeldom("room", `${this.grant.key} waits for ${awaited}: ${error.message}`);
         await pause(backoff(failures));
       }
     }

@@ -119,13 +119,22 @@ export class Lock {
   async #acquire(): Promise<Answer> {
     const { signal } = this.#stop;
     this.#obstacle = undefined;
-    this.#loop.id ??= (await this.session.send("POST", "loops", { body: { nonce: `lock-${randomName()}`, label: "lock" }, signal })).loop;
     for (let waitMs = 0; ; waitMs = Math.ceil(Math.max(Math.min(this.#deadline - now(), LONGEST_WAIT_MS), 0))) {
+      const call = { signal, persists: waitMs ? () => now() < this.#deadline : undefined }; // Who waits, waits through an outage too.
+      this.#loop.id ??= (
+        await this.session.send("POST", "loops", { body: { nonce: `lock-${randomName()}`, label: "lock" }, ...call })
+      ).loop;
       const body = { paths: this.paths, loop: this.#loop.id, ttl_ms: this.options.ttlMs ?? DEFAULT_TTL_MS, wait_ms: waitMs };
       try {
-        return { ...(await this.session.send("POST", "locks", { body, waitMs, signal })), ttl_ms: body.ttl_ms, key: this.#name };
+        return { ...(await this.session.send("POST", "locks", { ...call, body, waitMs })), ttl_ms: body.ttl_ms, key: this.#name };
       } catch (error) {
         signal.throwIfAborted();
+        const loopExpired = hasCode(error, "loop_ended", "not_found") && error.details.loop;
+        if (loopExpired && !this.#outer.length) {
+          this.#loop.id = undefined; // This process was cut off for a while, and the loop held nothing yet.
+          await pause(backoff(1), signal);
+          continue;
+        }
         if (!hasCode(error, "held", "timeout", "not_ready")) throw error;
         const { field, message, locks: [first] = [] } = error.details;
         if (field === "deadlock") throw failure("held", message, ALL_AT_ONCE, error.details);

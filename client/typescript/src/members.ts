@@ -3,6 +3,7 @@ import { setTimeout } from "node:timers/promises";
 import { type Access, isLoopback } from "./access.js";
 import { Endpoint } from "./endpoint.js";
 import { NodeFiles } from "./nodefiles.js";
+import { proxyFor } from "./proxy.js";
 import { backoff, now } from "./time.js";
 
 /** A program that ends sooner opens no connection for the watch. */
@@ -77,10 +78,15 @@ export class Members {
   }
 
   /** All URLs, with the announced spares. One that has a `clusterId` may get the token only after it has shown that. */
-  known(): { url: string; clusterId?: string }[] {
+  known(): { url: string; clusterId?: string; tunnel?: object }[] {
     const inUse = this.endpoints.map(({ url, clusterId }) => ({ url: url.href.replace(/\/+$/, ""), clusterId }));
     const spares = this.#announced.filter((origin) => inUse.every(({ url }) => url !== origin));
-    return [...inUse, ...spares.map((url) => ({ url, clusterId: this.#clusterId }))];
+    const nodes = [...inUse, ...spares.map((url) => ({ url, clusterId: this.#clusterId }))];
+    const ways = this.endpoints.map(({ dialer }) => dialer?.lastWay);
+    return nodes.map((node, i) => {
+      const way = ways[i] ?? ways.find(Boolean); // A node that was never called is most likely reached as the others are.
+      return { ...node, tunnel: way === "proxy" ? proxyFor(new URL(node.url))?.request() : undefined };
+    });
   }
 
   moveOn(failed: Endpoint): void {

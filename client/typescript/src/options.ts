@@ -4,19 +4,31 @@ import type { Session } from "./session.js";
 const PROVENANCE = ["summary", "source", "cites"];
 const WRITE = [...PROVENANCE, "lease", "signal", "idempotencyKey"];
 const ITEM = ["priority", "delayMs", "needs", "after", "assignee", "attachments"];
-const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as"];
+const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs", "rideOutMs", "backOffAlone"];
 
 const OPTIONS = {
   connect: ["url", "board", ...CREDENTIALS, "agent", "timeoutMs", "warn"],
   request: ["query", "body", "headers", "raw", "signal", "idempotencyKey"],
   get: ["signal"],
+  list: ["signal"],
+  keys: ["signal"],
+  history: ["signal"],
+  view: ["pin", "about", "limitTokens", "mine", "signal"],
+  watch: ["kinds", "to", "afterRev", "cursor", "values", "timeoutMs", "signal"],
+  delete: ["ifVersion", "lease", "signal", "idempotencyKey"],
+  deleteAll: ["signal"],
+  upload: ["signal"],
+  download: ["signal"],
   set: ["ifVersion", ...WRITE],
   append: ["unique", ...WRITE],
-  mutate: [...PROVENANCE, "lease", "signal"],
+  mutate: ["default", ...PROVENANCE, "lease", "signal"],
   lock: ["waitMs", "ttlMs", "signal"],
   search: ["pattern", "limit", "offset", "signal"],
   post: ["acceptIdentical", ...ITEM, ...WRITE],
+  postTo: [...ITEM, ...WRITE],
+  postAndWait: ["timeoutMs", ...ITEM, ...WRITE],
+  result: ["timeoutMs", "signal"],
   postAll: ["waitMs", "lease", "signal"],
   "an item of postAll": ["key", "value", ...ITEM, ...PROVENANCE],
   results: ["waitMs", "signal"],
@@ -24,15 +36,66 @@ const OPTIONS = {
   tools: ["schema", "toolsets"],
 };
 
+/** Other tools' words for our options, by their stems. */
+const SYNONYMS: Record<string, string[]> = {
+  maxAttempts: ["attempts", "retries", "maxretries"],
+  retryAfterMs: ["backoff"],
+  timeLimitMs: ["timeout"],
+  waitMs: ["timeout"],
+  timeoutMs: ["wait"],
+  concurrency: ["j", "jobs", "workers"],
+  ifVersion: ["version"],
+  cites: ["cite"],
+  default: ["initial", "defaultvalue"],
+};
+
+/** What to do instead of an option that belongs elsewhere, or that we lack. */
+const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
+  [
+    /^(set|append|mutate)$/,
+    ["ttl", "ex", "px", "expire", "expires"],
+    "keys do not expire, so store the time in the value, and compare it when you read",
+  ],
+  [/^set$/, ["nx"], "leave it out, because set only creates a key unless you give ifVersion"],
+  [/^set$/, ["overwrite", "force", "upsert"], "write `await board.mutate(key, () => value)`"],
+  [
+    /post/,
+    ["attempts", "maxattempts", "retries", "backoff"],
+    "the worker decides that, as in `board.work(pattern, fn, { maxAttempts: 5, retryAfterMs: 1000 })`",
+  ],
+  [/post/, ["result", "wait"], "write `await board.postAndWait(queue, value)`"],
+  [/post/, ["jobid", "id", "key"], 'name the item yourself, as in `await board.post("emails/welcome-7", value)`'],
+  [/post/, ["attach", "files"], "write `{ attachments: await board.upload(paths) }`"],
+  [/post/, ["repeat", "cron"], "the board has no schedules, so post from a timer or from cron"],
+  [/^connect$/, ["host", "hosts", "port", "endpoints", "connection"], 'write `await connect({ url: "http://127.0.0.1:8972" })`'],
+  [/./, ["as", "name", "author"], 'a client has one name, as in `await connect({ name: "ann" })`'],
+  [/./, ["text"], "leave it out, because a string is stored and read as it is"],
+];
+
 /** The spellings of HTTP, Python and the command line differ only in case, separators and the unit. */
 const stem = (name: string) => name.toLowerCase().replace(/[-_]|ms$/g, "");
 
-export function checkOptions(session: Session, call: keyof typeof OPTIONS, options: object): void {
+const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) => calls.test(call) && stems.includes(stem(name)))?.[2];
+
+/** For a call that deletes or posts, where an option such as dryRun must not be ignored. Released calls only warn. */
+export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
+  const refuse = (_subject: string, message: string) => {
+    throw new TypeError(`nothing was done, because ${message}`);
+  };
+  checkOptions({ warnSeldom: refuse }, call, options);
+}
+
+export function checkOptions(session: Pick<Session, "warnSeldom">, call: keyof typeof OPTIONS, options: unknown): void {
   const known = OPTIONS[call];
+  if (options !== undefined && typeof options !== "object") {
+    const fix = adviceFor(call, String(options)) ?? `its options are an object with any of ${known.join(", ")}`;
+    session.warnSeldom(`options ${call}`, `${call} takes no ${typeof options} in the place of its options: ${fix}`);
+    return;
+  }
   for (const [name, value] of Object.entries(options ?? {})) {
     if (value === undefined || known.includes(name)) continue;
-    const meant = known.find((option) => stem(option) === stem(name));
-    const fix = meant ? `write ${meant}` : `it takes ${known.join(", ")}`;
+    const meant = known.find((option) => stem(option) === stem(name) || SYNONYMS[option]?.includes(stem(name)));
+    const fix = meant ? `write ${meant}` : (adviceFor(call, name) ?? `it takes ${known.join(", ")}`);
     session.warnSeldom(`option ${call} ${name}`, `${call} has no option ${name}: ${fix}`);
   }
 }

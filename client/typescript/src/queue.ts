@@ -1,4 +1,4 @@
-// Tells when a queue has ended.
+// Tells when a queue has ended, and reads its results.
 import { failure, isUnsupported } from "./errors.js";
 import type { Call, Session } from "./session.js";
 import { now, pause } from "./time.js";
@@ -16,7 +16,7 @@ export async function countQueue(session: Session, pattern: string, feeders: num
 }
 
 /** A sum over some of the results looks like one over all. */
-export async function warnOfUnfinished(session: Session, pattern: string, call: Call): Promise<void> {
+async function warnOfUnfinished(session: Session, pattern: string, call: Call): Promise<void> {
   // The read of the results reports an outage or a refusal.
   const queue = await session.send("GET", "queue", { ...call, query: { pattern } }).catch(() => undefined);
   if (!queue) return;
@@ -27,7 +27,7 @@ export async function warnOfUnfinished(session: Session, pattern: string, call: 
   session.warnSeldom(`unfinished ${pattern}`, `${missing}: wait for them with waitMs, and retry those that are parked`);
 }
 
-export async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<void> {
+async function awaitEnd(session: Session, pattern: string, waitMs: number, call: Call): Promise<void> {
   const deadline = now() + waitMs;
   for (let postedBefore = 0; ; ) {
     const began = now();
@@ -44,4 +44,21 @@ export async function awaitEnd(session: Session, pattern: string, waitMs: number
     postedBefore = feeders?.posted_before ?? postedBefore;
     await pause(Math.min(250 + 10 * (now() - began), 3000, deadline - now()), call.signal); // A long queue is costly to count.
   }
+}
+
+export async function* readResults<Row>(session: Session, pattern: string, { waitMs, signal, headers }: Call): AsyncGenerator<Row> {
+  if (waitMs) await awaitEnd(session, pattern, waitMs, { signal, headers });
+  else await warnOfUnfinished(session, pattern, { signal });
+  let after: string | undefined;
+  do {
+    const page = await session.send("GET", "results", { query: { pattern, after, limit: 1000 }, signal });
+    if (page.removed || page.removed_at_most || page.removed_incomplete) {
+      session.warnSeldom(`removed ${pattern}`, `the results of ${pattern} lack items that a purge or keep_done has removed`);
+    }
+    for (const row of page.results) {
+      for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);
+      yield row;
+    }
+    after = page.next;
+  } while (after);
 }

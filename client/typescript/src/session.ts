@@ -4,7 +4,7 @@ import { userInfo } from "node:os";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
 import { failure, hasCode, RaftboardError } from "./errors.js";
-import { withDeclaration } from "./hints.js";
+import { withDeclaration, withValidKey } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Turns } from "./time.js";
@@ -29,6 +29,8 @@ export interface Call extends RequestOptions {
   /** A refusal with a text for the model counts as an answer. */
   forModel?: boolean;
 }
+
+export type Send = (method: string, path: string, call: Call) => Promise<Answer>;
 
 /** A series of idempotency keys that one call at a time uses. The board keeps only the newest, so a client never runs out. */
 interface Lane {
@@ -57,6 +59,7 @@ export class Session {
   readonly #lanes: Lane[] = [];
   readonly #turns = new Turns(MAX_IN_FLIGHT);
   readonly #warnedAt = new Map<string, number>();
+  readonly #startingWatches = new Set<Promise<unknown>>();
   #answeredAt = 0;
   #crowded = false;
   #wentBack: Error | undefined;
@@ -68,7 +71,7 @@ export class Session {
     if (!(this.timeoutMs > 0)) throw new RangeError("give timeoutMs a positive number, or RAFTBOARD_TIMEOUT a duration such as 30s");
     this.warn = options.warn ?? printWarning;
     if (!(options.url || options.board || options.profile || options.login)) this.incarnation = setting("INCARNATION");
-    const stated = options.as ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
+    const stated = options.as ?? options.name ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
     this.#name = stated ?? (this.access.token || this.access.tls.cert ? undefined : systemUser());
     this.#members = new Members(this.access, new WeakRef(this), this.warn);
   }
@@ -87,6 +90,13 @@ export class Session {
     this.warn(message);
   }
 
+  /** A write that the program makes after it has called watch must not overtake the start of that watch. */
+  holdWritesFor(start: Promise<unknown>): void {
+    const release = () => this.#startingWatches.delete(start);
+    this.#startingWatches.add(start);
+    start.then(release, release);
+  }
+
   /** What another thread needs to call a route of the board. */
   directions(path: string) {
     const headers = this.#headers({}, true, FIRST_TRY_MS);
@@ -101,6 +111,8 @@ export class Session {
       throw failure("too_large", `the request has ${body.length} bytes, and the limit is ${MAX_BODY_BYTES}`, "send less at once");
     }
     const began = now();
+    const mayCauseEvents = method !== "GET" && !call.urgentMs;
+    if (mayCauseEvents && this.#startingWatches.size) await Promise.allSettled(this.#startingWatches);
     const run = async () => {
       const needsKey = method !== "GET" && call.idempotencyKey === undefined;
       let lane = needsKey ? (this.#lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
@@ -120,6 +132,7 @@ export class Session {
     try {
       return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#turns.take(run));
     } catch (error) {
+      if (hasCode(error, "bad_key")) throw withValidKey(error, method, path, call.body as Answer);
       if (!hasCode(error, "undeclared_namespace") || !error.details.key || path.startsWith("/")) throw error;
       const schema = await this.send("GET", "schema", { ...PARTING, signal: call.signal }).catch(() => undefined);
       throw withDeclaration(error, this.board, path, schema?.namespaces);

@@ -1,4 +1,5 @@
 // The steps of one attempt: which names are in use, and how their results are looked up and stored.
+import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
@@ -13,6 +14,9 @@ const MAX_NAME_BYTES = 256;
 const NO_STEPS = { code: "not_active", message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" };
 const OWN_NAME = "give each step its own name, for example with the index of its loop";
 const PLAIN_DATA = "return the data that you need from the step as a plain object, and retry the item with --forget-steps";
+
+/** The name of the innermost step whose function makes a call. */
+export const currentStep = new AsyncLocalStorage<string>();
 
 /** What has happened to one name in this attempt. */
 interface Use {
@@ -73,7 +77,7 @@ export class Steps {
       if (use.running > 1) use.forgetting ??= this.#forget(name, use);
       if (use.forgetting) await use.forgetting;
       else if (use.returned) await this.#noteRepeat(name);
-      const { value, members } = await this.#obtain(name, use, () => fn(...args));
+      const { value, members } = await this.#obtain(name, use, () => currentStep.run(name, fn, ...args));
       use.returned = true;
       if (members === "too_large") {
         this.complain(`the getters in the result of the step "${name}" are too large to store as JSON: ${PLAIN_DATA}`);

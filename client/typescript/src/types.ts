@@ -38,6 +38,8 @@ export interface ConnectOptions {
   serverName?: string;
   /** Your name on a cluster without authentication. */
   as?: string;
+  /** The same as `as`, which wins if you give both. */
+  name?: string;
   /** Tool calls under one name are one agent. By default each client and each job is its own. */
   agent?: string;
   /** How long a call keeps trying the nodes. The default is 10 s. */
@@ -102,6 +104,68 @@ export interface Entry<T> extends Written, Marks, Provenance {
   attachments?: Attachment[];
 }
 
+/** A version that deleted its key has no value. */
+export type Version<T> = Entry<T | undefined> & { deleted?: boolean };
+
+/** `await` gives all rows as an array. `for await` reads them page by page, which needs little memory. Use only one of the two. */
+export type Listing<Row, All = Row[]> = AsyncGenerator<Row> & Promise<All>;
+
+export interface Deleted {
+  deleted: number;
+  /** These keys stay, because they were written after they had been listed. */
+  changed: string[];
+}
+
+export interface ViewOptions {
+  /** Patterns whose entries come first. */
+  pin?: readonly string[];
+  /** After the pins, shows only what matches these words, the best first. */
+  about?: string;
+  /** The default is 2,000. */
+  limitTokens?: number;
+  /** Also shows what you wrote. */
+  mine?: boolean;
+  signal?: AbortSignal;
+}
+
+export interface WatchOptions {
+  /** Such as "set", "append", "delete", "post" or "complete". The default is every kind of change. */
+  kinds?: readonly string[];
+  /** Gives only the events that are addressed to this name or role. */
+  to?: string;
+  /** Begins after this revision, instead of now. */
+  afterRev?: number;
+  /** Begins after the event that had this cursor. */
+  cursor?: string;
+  /** With false, the events carry no values. */
+  values?: boolean;
+  /** Ends the loop once this time passes without an event. */
+  timeoutMs?: number;
+  /** Ends the loop without an error. */
+  signal?: AbortSignal;
+}
+
+export interface BoardEvent<T> extends Marks {
+  kind: string;
+  key: string;
+  rev: number;
+  /** Numbers the events of one revision. */
+  sub: number;
+  /** Lets a later watch go on after this event. */
+  cursor: string;
+  time: string;
+  author?: string;
+  version?: number;
+  reason?: string;
+  value?: T;
+  /** The board no longer has the value. */
+  value_gone?: boolean;
+  attachments?: Attachment[];
+}
+
+/** Read it with `for await`. Awaiting the watch itself makes sure that it has begun. */
+export type Watch<T> = AsyncGenerator<BoardEvent<T>> & Promise<AsyncGenerator<BoardEvent<T>>>;
+
 export interface Attachment {
   name: string;
   size: number;
@@ -127,13 +191,20 @@ export interface ItemOptions extends Provenance {
   /** Keys and patterns of the items that must have ended first, in any way. */
   after?: readonly string[];
   assignee?: string;
-  /** What `POST uploads` has returned for each file. */
+  /** What `board.upload` has returned. */
   attachments?: readonly Attachment[];
 }
 
 export interface Item extends ItemOptions {
   key: string;
   value: unknown;
+}
+
+export interface ResultOptions {
+  /** How long to wait before the call throws the code "timeout". The item stays. The default is no limit. */
+  timeoutMs?: number;
+  /** Ends the wait. In a job, the default is `job.signal`. */
+  signal?: AbortSignal;
 }
 
 export interface Posted {
@@ -182,6 +253,8 @@ export interface Job<Input = unknown> {
   readonly lease: string;
   /** Holds the item's files, and those of its prerequisites below needs/KEY/, until the job ends. It is unset without files. */
   readonly inputDir: string | undefined;
+  /** The files that the job leaves in this directory are attached to its result. */
+  readonly outputDir: string;
   /** A sentence for each part of the input that is invalidated, outdated or missing. */
   readonly inputWarnings: readonly string[];
   readonly needs: readonly { key: string; result_ref?: string; purged?: boolean }[];

@@ -71,7 +71,7 @@ describe("a secured cluster", { timeout: 180_000 }, () => {
     assert.match(details.parked[0].reason, /the files of claims\/files\/a are withheld/);
   });
 
-  test("a worker outlives the leader, and each write applies once", async () => {
+  test("a worker outlives the leader, each write applies once, and a watch sees each once", async () => {
     const login = (await invite("dee")).string;
     const urls = [url];
     for (const name of ["n1", "n2"]) {
@@ -84,11 +84,21 @@ describe("a secured cluster", { timeout: 180_000 }, () => {
     );
     const board = await connect({ login, url: urls.join(), timeoutMs: 60_000 });
     await board.postAll(Array.from({ length: 60 }, (_, value) => ({ key: `claims/n${value}`, value })));
+    const watch = await board.watch("facts/runs");
+    const versions: unknown[] = [];
+    const watching = (async () => {
+      for await (const { version } of watch) if (versions.push(version) === 60) break;
+    })();
     const job = (job: Job) => {
       if (job.input === 20) first.process.kill("SIGKILL");
       return board.append("facts/runs", job.key);
     };
     assert.equal((await board.work("claims/*", job, { concurrency: 8, untilEmpty: true })).done, 60);
     assert.deepEqual([(await resultsOf(board)).length, (await board.get("facts/runs"))?.version], [60, 60]);
+    await watching;
+    assert.deepEqual(
+      versions,
+      Array.from({ length: 60 }, (_, i) => i + 1),
+    );
   });
 });

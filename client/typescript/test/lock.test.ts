@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { connect } from "raftboard";
-import { freshBoard, startNode, startProgram, until } from "./nodes.js";
+import { freshBoard, startNode, startProgram, startRelay, until } from "./nodes.js";
 
 const node = await startNode();
 const never = () => assert.fail("this must not get the lock");
@@ -31,6 +31,20 @@ describe("a lock", { concurrency: true }, () => {
     stop.abort();
     await assert.rejects(stopped, { name: "AbortError" });
     await bob.request("POST", `locks/${lock}/release`);
+    assert.equal(await waiting, 7);
+  });
+
+  test("goes on waiting through an outage that is longer than the client's timeout and ends its loop", async (t) => {
+    const { board, options, warnings } = await freshBoard(node);
+    const { lock } = await board.request("POST", "locks", { body: { paths: ["a"] } });
+    let isDown = true;
+    const { url } = await startRelay(t, node, (route, nth) => (isDown && route === "locks" && nth > 1 ? "refuse" : false));
+    const opened = await board.watch("**", { kinds: ["loop_open"], timeoutMs: 0 });
+    const waiting = (await connect({ ...options, url, timeoutMs: 3000 })).lock("a", () => 7);
+    await Promise.race([waiting, until(() => warnings.join().includes("keeps trying"))]);
+    await board.request("DELETE", `loops/${(await opened.next()).value.loop}`);
+    await board.request("POST", `locks/${lock}/release`);
+    isDown = false;
     assert.equal(await waiting, 7);
   });
 

@@ -69,6 +69,8 @@ def describe(package: str) -> Api:
 def exported(api: Api) -> Iterator[tuple[str, str, str]]:
     """Yield the kind, the name and the remaining text of each declaration that the package exports."""
     for line in api["index.d.ts"].splitlines():
+        if line == 'export * as default from "./index.js";':
+            continue  # It only repeats the other names.
         export = re.fullmatch(r'export (?:type )?(?:\*|\{ (.*) \}) from "\./(.*)\.js";', line)
         if export is None:
             sys.exit(f"teach typescript_api.py this form of export: {line}")

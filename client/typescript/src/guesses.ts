@@ -1,0 +1,65 @@
+// Plain JavaScript gives undefined or "[object Object]" to a program that mistakes one of our objects. These work or say why not.
+import { ARRAY_METHODS, withHidden } from "./listing.js";
+import type { Session } from "./session.js";
+import type { Entry, Hits, Job } from "./types.js";
+
+/** BullMQ's and Python's names for the members of a job. */
+const JOB_MEMBERS = new Map<PropertyKey, keyof Job>([
+  ["data", "input"],
+  ["value", "input"],
+  ["payload", "input"],
+  ["id", "key"],
+  ["updateProgress", "progress"],
+  ["input_dir", "inputDir"],
+  ["output_dir", "outputDir"],
+  ["input_warnings", "inputWarnings"],
+  ["result_of", "resultOf"],
+]);
+const JOB_ADVICE = new Map<PropertyKey, string>([
+  ["attemptsMade", "write job.attempt - 1"],
+  ["attempts", "write job.attempt"],
+  ["name", "write job.key"],
+  ["complete", "return the result"],
+  ["ack", "return the result"],
+  ["fail", "throw an error"],
+  ["attach", "write the files into job.outputDir"],
+]);
+
+/** `complain` parks the item of a strict worker, and otherwise warns. */
+export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => void): Job<never> {
+  const get = (_: object, name: string | symbol) => {
+    if (name in job) return Reflect.get(job, name);
+    const meant = JOB_MEMBERS.get(name);
+    if (name === Symbol.toPrimitive) complain("the function gets a job, not its input: write job.input");
+    else if (typeof name === "string" && name in Object(job.input)) complain(`a job has no member ${name}: write job.input.${name}`);
+    else if (JOB_ADVICE.has(name))
+      session.warnSeldom(`job ${String(name)}`, `a job has no member ${String(name)}: ${JOB_ADVICE.get(name)}`);
+    else if (meant) {
+      session.warnSeldom(`job ${String(name)}`, `job.${String(name)} has another name here: write job.${meant}`);
+      return job[meant];
+    }
+    return undefined;
+  };
+  return new Proxy(job, { get });
+}
+
+export function guidedEntry<T>(session: Session, entry: Entry<T>): Entry<T> {
+  const toPrimitive = () => {
+    session.warnSeldom("entry", `get returns an entry with the value and its version: write \`(await board.get("${entry.key}"))?.value\``);
+    return entry.toString();
+  };
+  return withHidden(entry, { [Symbol.toPrimitive]: toPrimitive });
+}
+
+/** Python's `board.get(key).value` lacks an await here. */
+export function guidedRead<T>(session: Session, key: string, reading: Promise<T>): Promise<T> {
+  const get = () => session.warnSeldom("await", `get returns a promise: write \`(await board.get("${key}"))?.value\``);
+  return Object.defineProperty(reading, "value", { get, set: (value) => withHidden(reading, { value }), configurable: true });
+}
+
+/** Lets the answer of a search stand in for the array of its hits. */
+export function guidedHits(answer: Hits): Hits {
+  const { hits } = answer;
+  const methods = [Symbol.iterator, ...ARRAY_METHODS].map((name) => [name, Reflect.get(hits, name).bind(hits)]);
+  return withHidden(answer, { ...hits, length: hits.length, ...Object.fromEntries(methods) });
+}

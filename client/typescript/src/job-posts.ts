@@ -1,0 +1,58 @@
+// Names a job's calls of postTo, so that the board gives a later attempt the same items instead of new ones.
+import { createHash } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { setting } from "./access.js";
+import { isObject } from "./getters.js";
+import { decode, encode } from "./json.js";
+import type { Session } from "./session.js";
+import { currentStep } from "./steps.js";
+import type { Answer, Attachment } from "./types.js";
+
+/** By lease, how often its attempt has made each call. */
+const repeats = new Map<string, Map<string, number>>();
+
+const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
+
+export const forgetCalls = (lease: string) => repeats.delete(lease);
+
+/** The lease of the job that `raftboard work` has started this process for. */
+export function inheritedLease(): string | undefined {
+  if (setting("LEASE") || !setting("BATCH_ITEM")) return setting("LEASE");
+  throw new TypeError(
+    "in a batch, name the item that posts, so that a retry posts nothing twice: postTo(queue, value, { lease: item.lease })",
+  );
+}
+
+export function nameCall(session: Session, lease: string, item: Answer): string {
+  const isInherited = lease === setting("LEASE");
+  const step = currentStep.getStore() ?? (isInherited ? setting("STEP") : undefined) ?? "";
+  // A delay and the tickets of files differ from one attempt to the next.
+  const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]);
+  const hash = sha256(encode(sorted(decode(encode(["ts", step, { ...item, delay_ms: undefined, attachments }])))));
+  const counts = repeats.get(lease) ?? new Map<string, number>();
+  let count = (counts.get(hash) ?? 0) + 1;
+  while (isInherited && !reserve(session, `post-${sha256(lease + hash)}-${count}`)) count++;
+  repeats.set(lease, counts.set(hash, count));
+  return `${hash}-${count}`;
+}
+
+/** The processes of one job count together, with files in its directory. */
+function reserve(session: Session, name: string): boolean {
+  try {
+    const input = setting("IN");
+    if (!input) throw new Error("RAFTBOARD_IN is not set");
+    writeFileSync(join(dirname(input), name), "", { flag: "wx" });
+  } catch (error) {
+    if ((error as Answer).code === "EEXIST") return false;
+    session.warnSeldom("posts", `equal posts from several processes of this job make only one item (${error}): let their values differ`);
+  }
+  return true;
+}
+
+function sorted(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sorted);
+  if (!isObject(value)) return value;
+  const names = Object.keys(value).sort();
+  return Object.fromEntries(names.map((name) => [name, sorted(value[name])]));
+}

@@ -1,0 +1,31 @@
+// Reads long lists page by page.
+import { hasCode, RaftboardError } from "./errors.js";
+import type { Session } from "./session.js";
+import type { Answer, Version } from "./types.js";
+
+/** All pages show one revision. */
+export async function* readKeys<Row>(session: Session, pattern: string, values: boolean, signal?: AbortSignal): AsyncGenerator<Row> {
+  if (pattern === "*") session.warnSeldom("one level", '"*" matches only the keys without a slash: write "**" for all keys');
+  const query: Answer = { [pattern.includes("*") ? "pattern" : "prefix"]: pattern, values, limit: 1000 };
+  do {
+    const page = await session.send("GET", "keys", { query, signal }).catch((error) => {
+      if (!hasCode(error, "compacted")) throw error;
+      throw new RaftboardError({ ...error.details, hint: "begin again, and await the whole list before you work on its rows" });
+    });
+    yield* page.keys;
+    query.cursor = page.cursor;
+  } while (query.cursor);
+}
+
+export async function* readNames(session: Session, pattern: string, signal?: AbortSignal): AsyncGenerator<string> {
+  for await (const { key } of readKeys<Answer>(session, pattern, false, signal)) yield key;
+}
+
+export async function* readHistory<T>(session: Session, key: string, signal?: AbortSignal): AsyncGenerator<Version<T>> {
+  const query: Answer = { limit: 500 };
+  do {
+    const page = await session.send("GET", `history/${key}`, { query, signal });
+    query.before_version = page.has_more ? page.versions.at(-1).version : undefined;
+    yield* page.versions;
+  } while (query.before_version);
+}

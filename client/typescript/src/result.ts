@@ -1,0 +1,54 @@
+// Waits for the result of one item.
+import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
+import { exampleWorker, withHint } from "./hints.js";
+import type { Call, Session } from "./session.js";
+import { now } from "./time.js";
+import type { Answer } from "./types.js";
+
+const QUIET_MS = 3000;
+const POLL_MS = 30_000;
+
+export function deadlineAfter(timeoutMs = Infinity): number {
+  if (typeof timeoutMs === "number" && timeoutMs >= 0) return now() + timeoutMs;
+  throw new RangeError("timeoutMs must be a number of milliseconds, 0 or more");
+}
+
+/** The revision of the post tells the item from a later one under the same key. */
+export async function awaitResult<T>(session: Session, { key, rev }: Answer, deadline: number, call: Call): Promise<T> {
+  const toldOf = new Set(["running"]);
+  const persists = () => now() < deadline;
+  const pattern = key.replace(/\/[^/]*$/, "/*");
+  let since = rev || undefined;
+  for (let longestMs = QUIET_MS; ; longestMs = POLL_MS) {
+    const waitMs = Math.ceil(Math.max(Math.min(deadline - now(), longestMs), 0));
+    try {
+      const row = await session.send("GET", `results/${key}`, { ...call, query: { wait_ms: waitMs, since }, waitMs, persists });
+      for (const warning of row.warnings ?? []) session.warn(`${key}: ${warning}`);
+      return row.result;
+    } catch (error) {
+      if (!hasCode(error, "timeout") || !persists()) throw explained(error, key);
+      const { field, message } = error.details;
+      const advice =
+        field === "unserved" ? `; start one in another process, or before this call without await: \`${exampleWorker(pattern)}\`` : "";
+      // A program may wait for a thousand items of one queue.
+      if (!toldOf.has(field)) session.warnSeldom(`result ${field} ${pattern}`, message + advice);
+      toldOf.add(field);
+      since = error.details.rev || since;
+    }
+  }
+}
+
+function explained(error: unknown, key: string): unknown {
+  if (!(error instanceof RaftboardError)) return error;
+  const { field } = error.details;
+  if (isUnsupported(error))
+    return failure("not_active", "result needs nodes of 0.6.0", "upgrade them, or use results with waitMs", { key });
+  if (["timeout", "unavailable"].includes(error.code)) {
+    return new RaftboardError({ ...error.details, key, hint: `the item stays, and \`await board.result("${key}")\` goes on waiting` });
+  }
+  if (!["parked", "cancelled"].includes(field)) return error;
+  return withHint(
+    error,
+    `to run it again: \`await board.request("POST", "items/retry", { body: { key: "${key}", status: "${field}" } })\``,
+  );
+}

@@ -1,0 +1,117 @@
+// Lines of plain JavaScript that a newcomer may guess. Each works, or its message has code that works when it is pasted.
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { compileFunction } from "node:vm";
+import * as raftboard from "raftboard";
+import { freshBoard, startNode } from "./nodes.js";
+
+const node = await startNode();
+
+const worker = (fn: string) => `await board.post("claims/b", { to: "ann" }); await board.work("claims/b", ${fn}, { untilEmpty: true });`;
+
+const WORKING: [line: string, answer: unknown][] = [
+  ['return (await (await raftboard.default.connect(options)).get("draft")).value', 1],
+  ['return (await (await raftboard.connect({ ...options, name: "ann" })).request("GET", "/v1/whoami")).principal', "ann"],
+  ['return (await board.list("cache/*")).map((row) => row.value)', [1]],
+  ['for await (const { key } of board.list("cache/")) return key', "cache/a"],
+  ['return board.keys("cache")', ["cache/a"]],
+  ['return (await board.history("draft")).length', 1],
+  [`${worker("() => 7")} return (await board.results("claims/*"))[0].result`, 7],
+  [`${worker("() => 7")} return (await (await board.results("claims/*")).next()).value.result`, 7],
+  ['for (const hit of await board.search("tides")) return hit.key', "facts/a"],
+  [
+    'const hits = await board.search("tides"); return [hits.length, hits[0].key, hits.map((hit) => hit.ref)]',
+    [1, "facts/a", ["facts/a@1"]],
+  ],
+  ['return (await board.mutate("cache/n", (n) => n + 1, { default: 0 })).value', 1],
+  ['return board.lock("deploy", () => 7, { waitMs: Infinity })', 7],
+];
+
+/** The last column is true once the code of the message has run. */
+const PASTED: [line: string, proof: string][] = [
+  ['await board.set("greeting", value)', 'await board.set("greeting", value)'],
+  ['await board.postTo("emails", value)', 'await board.postTo("emails", value)'],
+  ['await board.post("emails", value)', '(await board.keys("emails/*")).length === 1'],
+  ['await board.post("claims", value)', '(await board.keys("claims/*")).length === 1'],
+  ['await board.post("claims/*", value)', '(await board.keys("claims/*")).length === 1'],
+  ['await board.add("claims", value)', '(await board.keys("claims/*")).length === 1'],
+  ['await board.post("claims/a", 1); await board.post("claims/a", 2)', '(await board.keys("claims/*")).length === 2'],
+  ['await board.set("draft", value)', '(await board.get("draft")).value === value'],
+  ['await board.put("draft", value)', '(await board.get("draft")).value === value'],
+  ['await board.set("facts/a", value)', '(await board.get("facts/a")).value === value'],
+  ['await board.delete("draft")', '!(await board.get("draft"))'],
+  ['await board.del("cache:a")', '!(await board.get("cache/a"))'],
+  ['await board.delete("cache/*", { yes: true })', '!(await board.get("cache/a"))'],
+  ['await board.mutate("cache/n", (n) => n + 1)', '(await board.get("cache/n")).value === 1'],
+  ['await board.incr("draft")', '(await board.get("draft")).value === 2'],
+  ['await board.get("cache/*")', "pasted.length === 1"],
+  ['await board.results("claims")', "pasted.length === 0"],
+  ["await board.getJobCounts()", "pasted.ready === 0"],
+  ['board.get("draft").value', "pasted === 1"],
+  ['(await board.get("draft")) + 1', "pasted === 1"],
+];
+
+const TOLD: [line: string, message: string][] = [
+  ['raftboard.connect(options).get("draft")', "await connect()"],
+  ['await raftboard.connect({ ...options, host: "localhost" })', "connect({ url:"],
+  ['board.watch("draft", console.log)', 'for await (const event of board.watch("draft"))'],
+  ['board.watch("draft", {}, console.log)', "for await"],
+  ['(await board.watch("draft")).on("put", console.log)', "for await"],
+  ['for (const row of board.list("cache/*"));', 'await board.list("cache/*")'],
+  ['await board.work("emails", () => 1)', 'board.work("emails/*"'],
+  ['await board.work("claims", () => 1, { untilEmpty: true })', 'board.work("claims/*"'],
+  ['await board.set("cache:b", 1)', '"cache/b"'],
+  ['await board.set("cache/b", 1, "EX", 60)', "keys do not expire"],
+  ['await board.set("cache/b", 1, { ttl: 60 })', "keys do not expire"],
+  ['await board.append("facts/b", 1, { as: "ann" })', 'connect({ name: "ann" })'],
+  ['await board.mutate("cache/b", (list) => [...list, 1])', "default:"],
+  ['await board.mutate("cache/b", (text) => text + "!")', "default:"],
+  ['await board.postTo("claims", 1, { attempts: 5 })', "maxAttempts: 5"],
+  ['await board.post_to("claims", 1)', "board.postTo"],
+  ['await board.view("facts/*", { limit_tokens: 100 })', "write limitTokens"],
+  [worker("(job) => job.data.to"), "write job.input"],
+  [worker("({ to }) => to"), "write job.input.to"],
+];
+
+async function newcomer() {
+  const { board, options, warnings } = await freshBoard(node);
+  const settings = await board.request("GET", "settings");
+  settings.namespaces.push({ pattern: "cache/**", mode: "shared" });
+  await board.request("PUT", "settings", { body: settings });
+  await Promise.all([board.set("draft", 1), board.set("cache/a", 1), board.append("facts/a", "tides")]);
+  const run = (code: string, pasted?: unknown) => {
+    const names = { raftboard, board, options, value: "hello", pasted };
+    return compileFunction(`return (async () => { ${code} })()`, Object.keys(names))(...Object.values(names));
+  };
+  const firstMessage = async (line: string) => {
+    await run(line).catch((error: Error) => warnings.push(error.message));
+    return warnings[0] ?? assert.fail("there was no message");
+  };
+  return { run, firstMessage, warnings };
+}
+
+describe("a guess", { concurrency: 8, timeout: 120_000 }, () => {
+  for (const [line, answer] of WORKING) {
+    test(`works: ${line}`, async () => {
+      const { run, warnings } = await newcomer();
+      assert.deepEqual([await run(line), warnings], [answer, []]);
+    });
+  }
+
+  for (const [line, proof] of PASTED) {
+    test(`gets code to paste: ${line}`, async () => {
+      const { run, firstMessage } = await newcomer();
+      const message = await firstMessage(line);
+      let pasted: unknown;
+      for (const [, code] of message.matchAll(/`(\(?await .*?)`/g)) pasted = await run(`return ${code}`);
+      assert.ok(await run(`return ${proof}`, pasted), message);
+    });
+  }
+
+  for (const [line, expected] of TOLD) {
+    test(`is told what to write: ${line}`, async () => {
+      const message = await (await newcomer()).firstMessage(line);
+      assert.ok(message.includes(expected), message);
+    });
+  }
+});
