@@ -292,7 +292,7 @@ export class Board {
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
       if (call && keyToRepeat) this.#callsInDoubt.set(keyToRepeat, call);
-      if (!hasCode(error, "bad_request") || !isUnsupported(error)) throw error;
+      if (!hasCode(error, "bad_request") || !isUnsupported(error)) rethrowWithOptions(error);
       throw failure("not_active", "generated keys need nodes of 0.6.0", "upgrade them, or choose a key and use post");
     }
   }
@@ -379,6 +379,16 @@ export class Board {
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
     checkOptions(this.#session, "work", options);
     return new Worker(this.#session, pattern, fn, options).run();
+  }
+
+  /** Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue. */
+  async addNamespace(pattern: string, mode: "shared" | "append" | "leased" | "owned", options: Abortable = {}): Promise<void> {
+    for (const argument of [pattern, mode]) checkText(argument, 'addNamespace("notes/**", "shared")');
+    refuseUnknownOptions("addNamespace", options);
+    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal }).catch((error) => {
+      if (!hasCode(error, "bad_request") || error.details.field !== "path") throw error;
+      throw failure("not_active", "addNamespace needs nodes of 0.6.0", "upgrade them, or use `raftboard board settings`");
+    });
   }
 
   /** Returns the board's namespaces and rules, for the prompt of a model that has `tools`. */

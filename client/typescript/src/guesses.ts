@@ -40,7 +40,7 @@ export function guidedJob(job: Job<never>, session: Session, complain: (message:
     }
     return undefined;
   };
-  return new Proxy(job, { get });
+  return new Proxy<Job<never>>(job, { get });
 }
 
 export function guidedEntry<T>(session: Session, entry: Entry<T>): Entry<T> {

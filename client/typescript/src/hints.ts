@@ -77,7 +77,7 @@ export function withDeclaration(error: RaftboardError, board: string, path: stri
   const pattern = (!namesQueue && suggested?.pattern) || (namespaces ? freePattern(meant, namespaces) : meant);
   const setting = pattern.includes("*") ? `'${pattern}:mode=${mode}'` : `${pattern}:mode=${mode}`;
   const flag = board === "default" ? "" : ` -b ${board}`;
-  const call = `await board.request("POST", "namespaces", { body: { pattern: "${pattern}", mode: "${mode}" } })`;
+  const call = `await board.addNamespace("${pattern}", "${mode}")`;
   const declare = `an operator declares it with \`${call}\`, or with \`raftboard board settings${flag} ${setting}\``;
   return withHint(error, `${declare}; ${namesQueue ? correction : `\`raftboard schema${flag}\` shows the namespaces`}`);
 }

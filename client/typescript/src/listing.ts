@@ -53,9 +53,9 @@ export function resultListing<T>(call: string, rows: AsyncGenerator<T>): Listing
   const whenRead = plain.then.bind(plain);
   return awaitable(rows, () =>
     whenRead((all) => {
-      const again = generate(all);
+      const again = generate(all.values());
       const steps = { next: again.next.bind(again), return: again.return.bind(again), throw: again.throw.bind(again) };
-      return withHidden(all, { ...steps, [Symbol.asyncIterator]: () => generate(all) } as AsyncGenerator<T>);
+      return withHidden(all, { ...steps, [Symbol.asyncIterator]: () => generate(all.values()) } as AsyncGenerator<T>);
     }),
   );
 }

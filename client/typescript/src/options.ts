@@ -18,6 +18,7 @@ const OPTIONS = {
   watch: ["kinds", "to", "afterRev", "cursor", "values", "timeoutMs", "signal"],
   delete: ["ifVersion", "lease", "signal", "idempotencyKey"],
   deleteAll: ["signal"],
+  addNamespace: ["signal"],
   upload: ["signal"],
   download: ["signal"],
   set: ["ifVersion", ...WRITE],
@@ -77,7 +78,7 @@ const stem = (name: string) => name.toLowerCase().replace(/[-_]|ms$/g, "");
 
 const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) => calls.test(call) && stems.includes(stem(name)))?.[2];
 
-/** For a call that deletes or posts, where an option such as dryRun must not be ignored. Released calls only warn. */
+/** For a call that changes the board, where an option such as dryRun must not be ignored. Released calls only warn. */
 export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
   const refuse = (_subject: string, message: string) => {
     throw new TypeError(`nothing was done, because ${message}`);

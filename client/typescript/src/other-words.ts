@@ -47,6 +47,7 @@ const ADVICE: Record<string, Advice> = {
   post_to: () => "write board.postTo",
   post_all: () => "write board.postAll",
   post_and_wait: () => "write board.postAndWait",
+  add_namespace: () => "write board.addNamespace",
   delete_all: () => "write board.deleteAll",
 };
 

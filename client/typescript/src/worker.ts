@@ -274,10 +274,13 @@ export class Worker {
     }
   }
 
+  #hadJob(): boolean {
+    return this.#running.size > 0 || Object.values(this.#summary).some(Boolean);
+  }
+
   /** A worker that finds nothing at its start may have the wrong pattern. */
   async #noteNearMiss(): Promise<void> {
-    const hadJob = this.#running.size > 0 || Object.values(this.#summary).some(Boolean);
-    if (hadJob || this.#lookedForNested) return;
+    if (this.#hadJob() || this.#lookedForNested) return;
     this.#lookedForNested = true;
     // The board refuses the question if no namespace has such keys, or the token may not read them.
     await warnOfNestedItems(this.session, this.pattern, PARTING).catch(() => {});
@@ -298,6 +301,9 @@ export class Worker {
     const queue = await countQueue(this.session, this.pattern, 0, call).finally(() => (this.#counting = false));
     if (queue.left > (queue.for_others ?? 0) || queue.open) return this.#explainWait(queue.counts.held);
     await this.#noteNearMiss();
+    const matchesNothing = !this.#hadJob() && !Object.values(queue.counts).some(Boolean);
+    if (matchesNothing)
+      this.session.warnSeldom(`empty ${this.pattern}`, `no item matches "${this.pattern}", so the worker has done nothing`);
     if (queue.feeders?.note) this.session.warn(`${this.pattern} is not complete: ${queue.feeders.note}`);
     const message = `${this.pattern} has items that wait until you act: ${queue.counts.parked} parked and ${queue.stuck} blocked`;
     const stuck = failure("stuck", message, `run \`raftboard why ${queue.parked[0]?.key}\``, { ...queue, summary: this.#summary });

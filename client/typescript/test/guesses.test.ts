@@ -60,6 +60,7 @@ const TOLD: [line: string, message: string][] = [
   ['for (const row of board.list("cache/*"));', 'await board.list("cache/*")'],
   ['await board.work("emails", () => 1)', 'board.work("emails/*"'],
   ['await board.work("claims", () => 1, { untilEmpty: true })', 'board.work("claims/*"'],
+  ['await board.work("claims/emials/*", () => 1, { untilEmpty: true })', "no item matches"],
   ['await board.set("cache:b", 1)', '"cache/b"'],
   ['await board.set("cache/b", 1, "EX", 60)', "keys do not expire"],
   ['await board.set("cache/b", 1, { ttl: 60 })', "keys do not expire"],
@@ -75,9 +76,7 @@ const TOLD: [line: string, message: string][] = [
 
 async function newcomer() {
   const { board, options, warnings } = await freshBoard(node);
-  const settings = await board.request("GET", "settings");
-  settings.namespaces.push({ pattern: "cache/**", mode: "shared" });
-  await board.request("PUT", "settings", { body: settings });
+  await board.addNamespace("cache/**", "shared");
   await Promise.all([board.set("draft", 1), board.set("cache/a", 1), board.append("facts/a", "tides")]);
   const run = (code: string, pasted?: unknown) => {
     const names = { raftboard, board, options, value: "hello", pasted };

@@ -21,7 +21,7 @@ type LostIn<Old, New, Path extends string> = [Old] extends [string | number | bo
   ? never
   : [Old, New] extends [Signature<infer OldArgs, infer OldResult>, Signature<infer NewArgs, infer NewResult>]
     ? LostArguments<Required<OldArgs>, Required<NewArgs>, Path> | Lost<OldResult, NewResult, `${Path}.result`>
-    : [Old, New] extends [Container<infer OldPart>, Container<infer NewPart>]
+    : [AsGenerator<Old>, AsGenerator<New>] extends [Container<infer OldPart>, Container<infer NewPart>]
       ? Lost<OldPart, NewPart, Path>
       : [Old] extends [object]
         ? LostMembers<Old, New, keyof Old & string, Path>
@@ -29,6 +29,9 @@ type LostIn<Old, New, Path extends string> = [Old] extends [string | number | bo
 
 type Signature<Args extends unknown[], Result> = ((...args: Args) => Result) | (new (...args: Args) => Result);
 type Container<Part> = Promise<Part> | AsyncGenerator<Part> | readonly Part[];
+
+/** A generator that can also be awaited is compared by its rows. */
+type AsGenerator<Type> = Type extends AsyncGenerator<infer Row> ? AsyncGenerator<Row> : Type;
 
 type LostArguments<Old, New, Path extends string> = LostMembers<Old, New, keyof Old & `${number}`, `${Path}.arguments`>;
 
