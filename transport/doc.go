@@ -8,7 +8,7 @@
 //	enroll, backups                a node's own certificates, and how it joins; its scheduled backups
 //	auth, query                    who a caller is; the answer to a read, from one View
 //	member, wire                   this node's place in the cluster; connections and TLS
-//	limits                         bounds and admission
+//	limits, anykey                 bounds and admission; the namespaces that dev --any-key declares
 //	refusal                        refusals and their gRPC statuses
 //
 // The package promises: without a majority every call is answered within five seconds, and never with old state as if

@@ -51,7 +51,7 @@ func runScripts(t *testing.T, files []string) {
 			return err
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "shutdown": cmdShutdown,
+			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "said": cmdSaid, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "shutdown": cmdShutdown,
 			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape,
 			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript, "workbook": cmdWorkbook,
 			"clones": cmdClones, "lands": cmdLands, "works": cmdWorks, "changed": cmdChanged, "gitserver": cmdGitServer, "settip": cmdSetTip,
@@ -95,8 +95,8 @@ func start(ts *testscript.TestScript, args ...string) *child {
 	return c
 }
 
-// await reads stderr until a line holds text.
-func (c *child) await(ts *testscript.TestScript, text string) {
+// await reads stderr until a line holds text, and returns that line.
+func (c *child) await(ts *testscript.TestScript, text string) string {
 	timeout := time.After(30 * time.Second)
 	for {
 		select {
@@ -106,7 +106,7 @@ func (c *child) await(ts *testscript.TestScript, text string) {
 			}
 			ts.Logf("[server] %s", line)
 			if strings.Contains(line, text) {
-				return
+				return line
 			}
 		case <-timeout:
 			ts.Fatalf("the server did not say %q", text)
@@ -121,6 +121,12 @@ func cmdDev(ts *testscript.TestScript, _ bool, args []string) {
 	c.await(ts, " is ready.")
 	ts.Setenv("RAFTBOARD_ENDPOINTS", addr)
 	ts.Setenv("DEV_PID", strconv.Itoa(c.cmd.Process.Pid))
+}
+
+// cmdSaid waits for the next line with TEXT from the server started last, and keeps it in the file said: said TEXT.
+func cmdSaid(ts *testscript.TestScript, _ bool, args []string) {
+	line := ts.Value(lastServer{}).(*child).await(ts, args[0])
+	ts.Check(os.WriteFile(ts.MkAbs("said"), []byte(line), 0o600))
 }
 
 // cmdServe starts a node with the given flags and waits until it says TEXT: serve TEXT FLAGS….

@@ -54,7 +54,7 @@ func (m *Missing) Kept(r *boardpb.Result) []*boardpb.Namespace {
 	switch {
 	case r.Replayed, r.FailedOp != nil && accepted: // the second is a txn that met a held or finished item
 		return nil
-	case accepted, r.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN:
+	case accepted, r.Code == boardpb.Code_CODE_UNAVAILABLE: // it may have been applied, or else it will be sent again
 		return m.Written
 	case r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE && slices.Contains(m.bareQueues, r.Key):
 		// With the queue in the schema, the hint need not tell anybody to declare it.

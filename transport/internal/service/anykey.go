@@ -23,16 +23,20 @@ import (
 // declareWithin bounds a change of the namespaces, for which a large board rebuilds its indexes.
 const declareWithin = time.Minute
 
+// A command takes one unit of Service.declaring to look at the schema, and wholeSchema to add to it. So none
+// counts on a namespace that is about to be taken back. Unlike a mutex, this lets a caller give up.
+const wholeSchema = 1 << 30
+
 // MayDeclare tells whether a command must go through Apply, because it may name a namespace that nobody
 // has written to. It never waits.
 func (s *Service) MayDeclare(n *node.Node, c *boardpb.Command) bool {
 	if s.AnyKey == nil {
 		return false
 	}
-	if !s.declaring.TryRLock() {
+	if !s.declaring.TryAcquire(1) {
 		return true
 	}
-	defer s.declaring.RUnlock()
+	defer s.declaring.Release(1)
 	b := n.View().Board(c.Board)
 	missing := anykey.MissingFor(b, c)
 	return len(missing.All()) > 0 || deletesUnwritten(b, c)
@@ -52,9 +56,11 @@ func (s *Service) proposeAnyKey(ctx context.Context, c *boardpb.Command) (*board
 	if c.Board == state.ClusterBoard { // such as the declaration itself
 		return s.Propose(ctx, c)
 	}
-	s.declaring.RLock()
+	if s.declaring.Acquire(ctx, 1) != nil {
+		return stillDeclaring(), nil
+	}
 	b := n.View().Board(c.Board)
-	s.declaring.RUnlock()
+	s.declaring.Release(1)
 	missing := anykey.MissingFor(b, c)
 	if len(missing.All()) > 0 && fsm.Check(c) == nil && board.Permit(c) == nil {
 		if r, leader := s.declareAndPropose(ctx, n, c); r != nil {
@@ -73,8 +79,10 @@ func (s *Service) proposeAnyKey(ctx context.Context, c *boardpb.Command) (*board
 // declareAndPropose returns nil if somebody else has declared everything meanwhile. Only the board can tell
 // whether it accepts a command, so a namespace is declared first, and taken back if the command is refused.
 func (s *Service) declareAndPropose(ctx context.Context, n *node.Node, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
-	s.declaring.Lock()
-	defer s.declaring.Unlock()
+	if s.declaring.Acquire(ctx, wholeSchema) != nil {
+		return stillDeclaring(), nil
+	}
+	defer s.declaring.Release(wholeSchema)
 	for {
 		view, refused := s.View(ctx, n, node.Consistency{Kind: node.Linearizable})
 		if refused != nil {
@@ -118,6 +126,10 @@ func (s *Service) addNamespaces(ctx context.Context, b *state.Board, added []*bo
 	operator := &boardpb.Actor{Principal: auth.NodeOperator, Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}
 	change := &boardpb.BoardSet{Name: b.Name(), Settings: settings, IfSettingsVersion: ifVersion}
 	return s.applyJob(ctx, operator, &boardpb.Command{Op: &boardpb.Command_BoardSet{BoardSet: change}}, nil).Result
+}
+
+func stillDeclaring() *boardpb.Result {
+	return refusal.NotDone("the node is still declaring a namespace for another call", "repeat it")
 }
 
 func tooManyNamespaces(b *state.Board, added []*boardpb.Namespace) *boardpb.Result {

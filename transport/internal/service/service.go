@@ -6,10 +6,10 @@ import (
 	"math/rand/v2"
 	"runtime/debug"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/fsm"
@@ -49,7 +49,7 @@ type Service struct {
 	held     *heldCalls
 
 	AnyKey    func(board string, declared *boardpb.Namespace) // as in transport.Config
-	declaring sync.RWMutex                                    // locked while the schema may hold namespaces that will be taken back
+	declaring *semaphore.Weighted                             // see wholeSchema
 
 	inFlight, exports, heldGate, searches *limits.Gate
 	searchTurns                           searchTurns
@@ -60,7 +60,8 @@ type Service struct {
 func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.Gate, m *metrics.Metrics, logger hclog.Logger) *Service {
 	return &Service{member: local, forward: forward, Hooks: hooks, metrics: m, logger: logger, receipts: newReceipts(), held: newHeldCalls(),
 		inFlight: inFlight, exports: limits.NewGate("exports", MaxExports), heldGate: limits.NewGate("claims that wait", MaxHeld),
-		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns(), largeSelections: make(chan struct{}, 1)}
+		searches: limits.NewGate("searches", maxSearches), searchTurns: newSearchTurns(), largeSelections: make(chan struct{}, 1),
+		declaring: semaphore.NewWeighted(wholeSchema)}
 }
 
 // WaitForLeader is the longest pause between two tries to find who leads.

@@ -12,7 +12,10 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
 )
+
+const removalReason = "its namespace is being removed"
 
 // removeNamespace first asks for the removal alone. The board looks for keys last, so nothing is deleted
 // if the removal would be refused anyway, as for a missing role or a trigger.
@@ -90,14 +93,37 @@ func removeItems(ctx context.Context, b *client.Board, pattern string) error {
 	if !strings.Contains(pattern, "*") { // as a pattern, a key that is done would be refused
 		unfinished = client.Selection{Keys: []string{pattern}}
 	}
-	if _, err := b.Cancel(ctx, unfinished, client.CancelOptions{Reason: "its namespace is being removed"}); err != nil {
+	if _, err := b.Cancel(ctx, unfinished, client.CancelOptions{Reason: removalReason}); err != nil {
 		return err
 	}
-	if _, err := b.Purge(ctx, pattern, client.PurgeOptions{Cancelled: true, KeepResults: true}); err != nil {
+	if err := releaseClaims(ctx, b, pattern); err != nil {
 		return err
 	}
-	_, err := b.Purge(ctx, pattern, client.PurgeOptions{KeepResults: true})
-	return err
+	for _, finished := range []client.PurgeOptions{{Cancelled: true}, {Parked: true}, {}} {
+		finished.KeepResults = true
+		if _, err := b.Purge(ctx, pattern, finished); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// releaseClaims ends the claims of keys that were never posted, which cannot be cancelled.
+func releaseClaims(ctx context.Context, b *client.Board, pattern string) error {
+	for after := ""; ; {
+		held, _, err := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: pattern, After: after}, client.ReadOptions{})
+		if err != nil {
+			return err
+		}
+		for _, row := range held.GetLeases() {
+			if _, err := b.ForceRelease(ctx, row.GetLease().GetKey(), removalReason); err != nil {
+				return err
+			}
+		}
+		if after = held.GetNext(); after == "" {
+			return nil
+		}
+	}
 }
 
 // noteRemainingRules speaks up, because a pause or a limit would apply again if the namespace came back.

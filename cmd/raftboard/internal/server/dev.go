@@ -35,13 +35,16 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 		Example: `raftboard dev --any-key --data-dir ./board`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
+			if err := refuseNetwork(c.Flags()); err != nil {
+				return err
+			}
 			if cfg.HTTPAddr == "" && !c.Flags().Changed("http-addr") {
 				cfg.HTTPAddr = a.devHTTPAddr(cfg)
 			}
 			if anyKey {
 				cfg.AnyKey = func(board string, ns *boardpb.Namespace) { a.sayDeclared(board, ns, cfg.RolesByName) }
 			}
-			return a.dev(ctx, cfg, level)
+			return hintForDev(a.dev(ctx, cfg, level), c.Flags(), cfg.DataDir)
 		}})
 	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients on this address")
 	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "serve /livez, /readyz, /metrics and /debug/pprof on this address (default: off)")
@@ -58,7 +61,7 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 }
 
 func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error {
-	cfg.Name, cfg.Auth, cfg.BootstrapExpect, cfg.Version, cfg.ClusterName = "dev", transport.AuthOff, 1, a.version, "dev"
+	cfg.Name, cfg.Auth, cfg.BootstrapExpect, cfg.Version, cfg.ClusterName = devName, transport.AuthOff, 1, a.version, devName
 	logger, err := a.logger(level, "auto")
 	if err != nil {
 		return err
@@ -114,6 +117,9 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 			s.GRPCAddr(), endpoint)
 	})
 }
+
+// devName names both the node and its cluster.
+const devName = "dev"
 
 const rolesUsage = "take roles from names such as supervisor-2, and make all others workers (default: everybody has every role)"
 
