@@ -23,16 +23,24 @@ var (
 	ErrNotText = errors.New("the output is not UTF-8, or contains a NUL; write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64")
 )
 
-// inputOf is what a command reads for an item: a JSON string as plain text, and any other value as
-// one line of JSON. It ends with a newline, without which a shell's read fails.
-func inputOf(value []byte) []byte {
+// TextOf is an item's value as a command gets it: a JSON string as plain text, and any other value as one line of JSON.
+func TextOf(value []byte) (text string, hasValue bool) {
 	var line bytes.Buffer
 	if json.Compact(&line, value) != nil { // the board holds only JSON, so the item has no value
-		return nil
+		return "", false
 	}
-	text := line.String()
+	text = line.String()
 	if text[0] == '"' {
 		_ = json.Unmarshal(value, &text) // Compact has checked it
+	}
+	return text, true
+}
+
+// inputOf is what a command reads for an item. It ends with a newline, without which a shell's read fails.
+func inputOf(value []byte) []byte {
+	text, hasValue := TextOf(value)
+	if !hasValue {
+		return nil
 	}
 	return []byte(strings.TrimSuffix(text, "\n") + "\n")
 }

@@ -50,7 +50,7 @@ If run is interrupted or killed, it stops CMD and releases the item. If the item
 time limit is over, the lease is lost or the token is revoked, run sends SIGTERM to CMD and all that
 it has started, SIGKILL 10s later, and exits with 4.
 
-Unlike work, run neither puts the item on stdin nor stores stdout. CMD reads its item with
+Unlike work, run neither puts the item on stdin nor stores stdout. CMD gets its item with -I {} or
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
 appends is recorded as partial work. "raftboard work --help" lists its other variables.
 The item's files are in $RAFTBOARD_IN, and what CMD leaves in $RAFTBOARD_OUT is attached to the
@@ -71,12 +71,14 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if err := checkTimeLimit(c.Flags(), f.timeLimit); err != nil {
 				return err
 			}
-			path, err := exec.LookPath(args[0])
+			line := a.commandLineOf(c, "", args)
+			path, err := line.check()
 			if err != nil {
-				return exitcode.Usagef("", "%v", err)
+				return err
 			}
-			return a.run(ctx, &f, append([]string{path}, args[1:]...))
+			return a.run(ctx, &f, line, path)
 		}})
+	declareReplace(c.Flags())
 	c.Flags().StringVar(&f.claim, "claim", "", "claim this key by name")
 	c.Flags().StringVar(&f.next, "next", "", "claim the next ready item of this pattern: by priority, then in queue order")
 	c.Flags().DurationVar(&f.ttl, "ttl", 0, "how long the lease outlasts its last renewal (default: the namespace's lease time)")
@@ -93,7 +95,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 	return c
 }
 
-func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
+func (a *app) run(ctx context.Context, f *runFlags, line commandLine, path string) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
@@ -132,6 +134,17 @@ func (a *app) run(ctx context.Context, f *runFlags, argv []string) error {
 		a.console.Warn("%s", strings.TrimSpace(before))
 	}
 	a.mentionUnposted(r)
+	var input []byte
+	if line.command.Placeholder != "" {
+		if input, err = lease.Input(ctx); err != nil {
+			return errors.Join(cli.Refused(err), a.finish(f, lease, client.ErrStopWork))
+		}
+	}
+	argv, err := line.filler(path)(input)
+	if err != nil {
+		parked := &exitcode.Error{Status: exitcode.State, Msg: fmt.Sprintf("%s is parked: %v", lease.Key(), err), Hint: line.adviceOnInput(err)}
+		return cmp.Or[error](a.finish(f, lease, client.Permanent(err)), parked)
+	}
 	return a.child(ctx, f, lease, guard, argv)
 }
 

@@ -8,18 +8,40 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/keys/keyset"
 )
 
+// listCauses has a line for each item that keeps a queue from finishing. On a terminal, items with one reason share a line.
+func (d *workDisplay) listCauses(e *client.StuckError, parkedShown bool) string {
+	var reasons []repeats.Text
+	var keys []string // of each reason
+	for _, item := range e.Causes {
+		if parkedShown && item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED && keyset.Match(e.Pattern, item.GetKey()) {
+			continue
+		}
+		reason := repeats.Text{Words: cli.StuckReason(item), Names: repeats.NamesOf(item.GetKey(), nil)}
+		same := slices.IndexFunc(reasons, func(listed repeats.Text) bool { return repeats.SameReason(listed, reason) })
+		if same >= 0 && d.folder != nil {
+			keys[same] += ", " + item.GetKey()
+		} else {
+			reasons, keys = append(reasons, reason), append(keys, item.GetKey())
+		}
+	}
+	var list strings.Builder
+	for i, reason := range reasons {
+		fmt.Fprintf(&list, "\n  %s: %s", keys[i], render.Safe(reason.Words))
+	}
+	return list.String()
+}
+
 // explainStuck names the items that keep a queue from finishing, and the next step for each kind of them.
-func (a *app) explainStuck(e *client.StuckError) error {
-	var causes strings.Builder
+func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	keys := map[boardpb.ItemStatus][]string{}
 	for _, item := range e.Causes {
 		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
-		fmt.Fprintf(&causes, "\n  %s: %s", item.GetKey(), render.Safe(cli.StuckReason(item)))
 	}
 	var steps []string
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
@@ -49,5 +71,5 @@ func (a *app) explainStuck(e *client.StuckError) error {
 		stuck = "stuck"
 	}
 	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(steps, "; "),
-		Msg: fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, &causes)}
+		Msg: fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, causes)}
 }

@@ -116,7 +116,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	env := append(w.batchEnv(running, leases), dirs.Env()...)
 	env = append(env, strictEnv(w.strict))
 	stopCounts := job.ForwardCounts(dirs.In(), leases...)
-	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.linesOf(prefix)))
+	answers, failure := w.runnerFor(dirs.In()).RunBatch(running, keys, lines.Bytes(), env, w.logOf(leases[0], w.display.outputOf(given[0].Lease, prefix)))
 	stopCounts()
 	for _, answer := range answers {
 		if answer.Err == nil {
@@ -200,6 +200,7 @@ func (w *workRun) writeItem(ctx context.Context, to *bytes.Buffer, dirs *job.Dir
 	if err != nil {
 		return err
 	}
+	w.display.begin(lease, input)
 	w.filesOf(dirs, lease).warnOfInputs()
 	line := itemLine{Key: lease.Key(), Attempt: lease.Attempt(), Lease: handleOf(lease).String(),
 		InputWarnings: inputWarnings(lease), InputGaps: lease.InputNotes().GetGaps(),

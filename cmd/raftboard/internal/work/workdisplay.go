@@ -21,6 +21,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
+	"raftboard/cmd/raftboard/internal/work/internal/repeats"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/budgettext"
@@ -41,6 +42,9 @@ type workDisplay struct {
 	retriesFor bool          // only then is the pause after a failure all that an item waits for
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
 	postponed  *rate.Limiter // of the lines about postponements, which may go on all night
+
+	folder *repeats.Folder // nil if every attempt is shown; it prints, so it is called without mu
+	jobs   sync.Map        // the folder's jobs by attemptID
 
 	mu        sync.Mutex
 	latest    client.WorkProgress
@@ -112,9 +116,12 @@ func (d *workDisplay) attempt(at client.Attempt) {
 	stored, _ := d.endings.LoadAndDelete(attemptID{at.Key, at.Number})
 	ending, _ := stored.(error)
 	if at.Outcome == client.AttemptDone {
-		if at.Err = afterCompletion(ending); at.Err == nil && !d.a.g.Verbose {
-			return
-		}
+		at.Err = afterCompletion(ending)
+	}
+	reason := reasonOf(at, ending)
+	repeated := d.isRepeat(at, reason)
+	if at.Outcome == client.AttemptDone && at.Err == nil && !d.a.g.Verbose {
+		return
 	}
 	warned := at.Outcome == client.AttemptPostponed && (errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs))
 	if (warned || errors.Is(at.Err, land.ErrCannotStart) || at.Outcome == client.AttemptPostponed && !d.postponed.Allow()) && !d.a.g.Verbose { // every item of the queue would get the same line
@@ -128,18 +135,28 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		text += ", again in " + at.RetryAfter.String()
 	}
 	if at.Err != nil {
-		text += ": " + cli.Plain(at.Err.Error())
+		text += ": " + reason
 	}
 	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
-	if wasStopped && errors.Is(at.Err, client.ErrTimeLimit) && !strings.HasSuffix(at.Err.Error(), stopped.Output) { // the board ended the attempt first
-		text += ": " + stopped.Output
-	}
 	// The summary shows neither a failure after a completion nor a process that runs on.
 	if wasStopped && !stopped.Complete() || at.Outcome == client.AttemptDone && at.Err != nil {
 		d.sayLost(text + job.Fate(ending))
-	} else {
+	} else if !repeated {
 		d.say(text + job.Fate(ending))
 	}
+}
+
+// reasonOf says why an attempt did not end well, or is "". The ending is the error of its command.
+func reasonOf(at client.Attempt, ending error) string {
+	if at.Err == nil {
+		return ""
+	}
+	reason := cli.Plain(at.Err.Error())
+	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
+	if wasStopped && errors.Is(at.Err, client.ErrTimeLimit) && !strings.HasSuffix(at.Err.Error(), stopped.Output) { // the board ended the attempt first
+		reason += ": " + stopped.Output
+	}
+	return reason
 }
 
 // trouble warns of what the worker survives. In an outage every slot reports the same each second.
@@ -165,6 +182,7 @@ func isAboutOutages(r *boardpb.Result) bool {
 }
 
 func (d *workDisplay) progress(p client.WorkProgress) {
+	d.countWhenIdle(p)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.latest = p
@@ -257,6 +275,7 @@ func donePerSecond(p client.WorkProgress) float64 {
 
 // finish prints the summary, and turns the end of the work into the command's error.
 func (d *workDisplay) finish(err error) error {
+	parkedShown := d.countAtEnd(err)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.draw("", "")
@@ -266,7 +285,7 @@ func (d *workDisplay) finish(err error) error {
 	var stuck *client.StuckError
 	switch {
 	case errors.As(err, &stuck):
-		outcome, err = "stuck", d.a.explainStuck(stuck)
+		outcome, err = "stuck", d.a.explainStuck(stuck, d.listCauses(stuck, parkedShown))
 	case errors.Is(err, context.Canceled):
 		outcome = "interrupted"
 	case err != nil: // stdout is left to the refusal, so that a program reads one document

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"sync"
 	"sync/atomic"
@@ -46,6 +45,13 @@ is parked: set aside until "raftboard retry". A result that is too large parks i
 "raftboard release --retry-after 30s", the item comes back later without using an attempt. With
 --pause-worker instead, this worker rests and the others take over.
 CMD and its children are stopped if the item is cancelled, or if --time-limit is over.
+
+With -I {}, each argument {} becomes the item's text, and stdin is empty. To build a longer argument,
+use a shell, and keep {} out of its script:
+  raftboard work 'claims/*' -I {} -- sh -c 'convert "$1" "$1.png"' sh {}
+An input that begins with - parks its item, unless CMD has -- before {}.
+
+A terminal shows a repeated failure once, and then its count. -v shows every attempt.
 
 With --retry-for D, a failed item is tried again after pauses that double from 1s to 5m. It is
 parked once it has used its attempts and its pauses add up to D. If CMD knows that its item is bad,
@@ -111,7 +117,7 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			case c.ArgsLenAtDash() > 1 && git.Check+git.Setup != "":
 				return exitcode.Usagef("--check 'make test'", "%q is left over; put PATTERN, --check and --setup in quotes", args[1])
 			case c.ArgsLenAtDash() != 1 || len(args) < 2:
-				return exitcode.Usagef(a.console.Hint("{work 'claims/*' -- ./worker.sh}"), "work needs one PATTERN in quotes, then --, then the command")
+				return a.refuseShape(c)
 			case opts.Concurrency < 1 || opts.Concurrency > maxJobs:
 				return exitcode.Usagef("-j 4; start several workers for more", "--jobs %d is not between 1 and %d", opts.Concurrency, maxJobs)
 			case c.Flags().Changed("retry-after") && (opts.RetryAfter <= 0 || opts.RetryAfter > state.MaxLeaseMs*time.Millisecond):
@@ -153,14 +159,16 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			if err := checkTimeLimit(c.Flags(), opts.TimeLimit); err != nil {
 				return err
 			}
-			path, err := exec.LookPath(args[1])
+			opts.Pattern = cli.AsPattern(args[0])
+			line := a.commandLineOf(c, opts.Pattern, args[1:])
+			path, err := line.check()
 			if err != nil {
-				return exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
+				return err
 			}
 			if git.Name != "" { // it runs in another directory
 				path = cli.FromRoot(path)
 			}
-			opts.Pattern, runner.Argv = cli.AsPattern(args[0]), append([]string{path}, args[2:]...)
+			runner.Argv = append([]string{path}, args[2:]...)
 			b, err := a.remote.Board(ctx)
 			if err != nil {
 				return err
@@ -173,8 +181,10 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
 			}
-			return a.work(ctx, b, opts, batch, git, &runner)
+			return a.work(ctx, b, opts, batch, git, &runner, line)
 		}})
+	c.SetFlagErrorFunc(a.explainFlagError)
+	declareReplace(c.Flags())
 	c.Flags().IntVarP(&opts.Concurrency, "jobs", "j", 1, "run this many commands at once")
 	c.Flags().IntVar(&batch, "batch", 0, "give each command up to this many items as JSON Lines (default: one item, as it is)")
 	c.Flags().BoolVar(&opts.UntilEmpty, "until-empty", false, "exit once no item can still succeed and the queue is not open (default: wait for more)")
@@ -217,13 +227,18 @@ type workRun struct {
 
 	retryFor     time.Duration
 	hasSucceeded atomic.Bool // a command has ended well, or has completed its item
+
+	line    commandLine
+	argvFor func(input []byte) ([]string, error)
+	advised sync.Map // the advice on unfit inputs that was given
 }
 
 // work runs the worker. With a batch of 0, each command gets one bare item.
-func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, git land.Options, runner *job.Runner) error {
+func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions, batch int, git land.Options, runner *job.Runner, line commandLine) error {
 	if err := a.remote.LearnName(ctx); err != nil {
 		return err
 	}
+	warnedOfPattern := a.warnOfSingleKey(ctx, b, line)
 	guard, stopGuard, err := a.remote.StartGuard(ctx)
 	if err != nil {
 		return err
@@ -231,6 +246,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	defer stopGuard()
 	runner.Guard = guard
 	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, retriesFor: opts.RetryFor > 0, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
+	display.foldRepeats()
 	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)
@@ -239,7 +255,7 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	opts.Loop = client.LoopOptions{TTL: min(max(opts.Duration, cli.WaiterTTL), cli.ShortestLoop), Label: "work"}
 
 	w := &workRun{app: a, runner: runner, display: display, timeLimit: opts.TimeLimit, retryFor: opts.RetryFor,
-		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted}
+		loopPerItem: opts.LoopPerItem, strict: opts.Strict, claiming: ctx, aborted: aborted, line: line, argvFor: line.filler(runner.Argv[0])}
 	defer sweepDirs()()
 	stopWatching := display.watchWaits(ctx, b, opts.Pattern)
 	switch {
@@ -256,7 +272,13 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	if err == nil && (interrupted.Err() != nil || stoppedBeforeEmpty) {
 		err = context.Canceled
 	}
-	return display.finish(err)
+	if err := display.finish(err); err != nil {
+		return err
+	}
+	if opts.UntilEmpty && !warnedOfPattern {
+		a.noteUnusedPattern(ctx, b, opts.Pattern, display.latest)
+	}
+	return nil
 }
 
 func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done client.Done, err error) {
@@ -325,6 +347,11 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	if err != nil {
 		return done, err
 	}
+	w.display.begin(lease, input)
+	argv, err := w.argvFor(input)
+	if err != nil {
+		return done, w.parkUnfit(err)
+	}
 	dirs, release := w.makeDirs()
 	defer release()
 	files := w.filesOf(dirs, lease)
@@ -342,24 +369,35 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 		return done, fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	defer cleanUp()
-	env, log := append(env, slotEnv(lease), strictEnv(w.strict)), w.logOf(lease, w.display.linesOf("["+lease.Key()+"] "))
+	env, log := append(env, slotEnv(lease), strictEnv(w.strict)), w.logOf(lease, w.display.outputOf(lease, "["+lease.Key()+"] "))
 	if w.branch != nil {
-		return done, w.landItem(ctx, files, input, env, log)
+		return done, w.landItem(ctx, files, argv, input, env, log)
 	}
-	done, err = w.runIn(ctx, files, input, land.Place{Env: env}, log)
+	done, err = w.runIn(ctx, files, argv, input, land.Place{Env: env}, log)
 	return files.store(w.aborted, done, err, commandFailed(err))
 }
 
-func (w *workRun) runIn(ctx context.Context, files jobFiles, input []byte, place land.Place, log job.Log) (client.Done, error) {
+// parkUnfit parks an item whose input can be no argument, since another attempt would not change that.
+func (w *workRun) parkUnfit(cause error) error {
+	advice := w.line.adviceOnInput(cause)
+	if _, given := w.advised.LoadOrStore(advice, true); !given {
+		w.display.say("note: " + advice)
+	}
+	return client.Permanent(cause)
+}
+
+func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, input []byte, place land.Place, log job.Log) (client.Done, error) {
 	lease := files.lease
 	ctx, stop := commandContext(ctx, w.aborted, lease, w.timeLimit)
 	defer stop()
 	if w.runner.Prompt {
 		input = append(promptFor(ctx, lease, input, w.runner.Instruction), w.retryRules()+place.Rules+files.prompt()...)
+	} else if w.line.command.Placeholder != "" {
+		input = nil // as under xargs; ffmpeg would take it for pressed keys, and an agent would read it twice
 	}
 	defer job.ForwardCounts(files.in, lease)()
 	runner := w.runnerFor(files.in)
-	runner.Dir = place.Dir
+	runner.Argv, runner.Dir = argv, place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)
 	w.storePendingSteps(files.in, lease)
 	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)

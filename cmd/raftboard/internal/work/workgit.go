@@ -107,7 +107,7 @@ func explainStop(err error) error {
 }
 
 // landItem runs the command in a work tree, and completes the item unless it returns an error.
-func (w *workRun) landItem(ctx context.Context, files jobFiles, input []byte, env []string, log job.Log) error {
+func (w *workRun) landItem(ctx context.Context, files jobFiles, argv []string, input []byte, env []string, log job.Log) error {
 	files.kind = w.branch.KindOfOutput()
 	ctx, stop := files.lease.FinishContext(ctx) // the board fences the landing, so only the command must stop in an outage
 	defer stop()
@@ -119,7 +119,7 @@ func (w *workRun) landItem(ctx context.Context, files jobFiles, input []byte, en
 			}
 			ctx, stop := withLease(ctx, files.lease)
 			defer stop()
-			done, ending = w.runIn(ctx, files, input, place, log)
+			done, ending = w.runIn(ctx, files, argv, input, place, log)
 			return done, ending
 		},
 		Kept: files.storeKept,

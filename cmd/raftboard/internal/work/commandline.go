@@ -1,0 +1,157 @@
+package work
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/work/internal/itemarg"
+)
+
+const replaceFlag = "replace"
+
+func declareReplace(flags *pflag.FlagSet) {
+	flags.StringP(replaceFlag, "I", "", "put the item's input in place of each argument of CMD that is this `word`, such as {}")
+}
+
+// commandLine is a call of work or run. Hints repeat it with a correction, so that they can be pasted.
+type commandLine struct {
+	a       *app
+	pattern string            // "" for run
+	flags   map[string]string // each as it is written, by name
+	command itemarg.Command
+}
+
+func (a *app) commandLineOf(c *cobra.Command, pattern string, argv []string) commandLine {
+	l := commandLine{a: a, pattern: pattern, flags: map[string]string{},
+		command: itemarg.Command{Argv: argv, Placeholder: c.Flag(replaceFlag).Value.String()}}
+	c.Flags().Visit(func(f *pflag.Flag) {
+		isGlobal := c.Root().PersistentFlags().Lookup(f.Name) == f
+		switch value := f.Value.String(); {
+		case !a.g.Typed(f.Name), f.Name == replaceFlag:
+		case isGlobal && !slices.Contains([]string{"output", "quiet", "verbose", "timeout"}, f.Name): // Console.Hint adds those of the connection
+		case f.NoOptDefVal == "":
+			l.flags[f.Name] = itemarg.Line("--"+f.Name, value)
+		case value == f.NoOptDefVal:
+			l.flags[f.Name] = "--" + f.Name
+		default:
+			l.flags[f.Name] = "--" + f.Name + "=" + value
+		}
+	})
+	return l
+}
+
+func (l commandLine) String() string {
+	words := []string{l.a.console.Hint("{run}")}
+	if l.pattern != "" {
+		words[0] = l.a.console.Hint("{work $pattern}", l.pattern)
+	}
+	words = append(words, slices.Sorted(maps.Values(l.flags))...)
+	if l.command.Placeholder != "" {
+		words = append(words, itemarg.Line("-I", l.command.Placeholder))
+	}
+	return l.a.g.Mask(strings.Join(append(words, "--", itemarg.Line(l.command.Argv...)), " "))
+}
+
+func (l commandLine) has(flag string) bool { return l.flags[flag] != "" }
+
+// without returns a copy that lacks a flag.
+func (l commandLine) without(flag string) commandLine {
+	l.flags = maps.Clone(l.flags)
+	delete(l.flags, flag)
+	return l
+}
+
+// fixed returns the call without a mistake, which may be nil.
+func (l commandLine) fixed(m *itemarg.Mistake) commandLine {
+	if m == nil {
+		return l
+	}
+	l.command = m.Fix
+	if m.Stdin && l.pattern == "" { // run puts nothing there
+		pipe := []string{"sh", "-c", `input=$1; shift; printf "%s\n" "$input" | "$@"`, "--", itemarg.Usual}
+		l.command = itemarg.Command{Argv: append(pipe, m.Fix.Argv...), Placeholder: itemarg.Usual}
+	}
+	return l.without("batch")
+}
+
+// advise ends some advice with the call that lacks a mistake. It marks an example, which would complete the items without doing their work.
+func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
+	if m != nil && m.IsExample {
+		advice += "; this example only prints the input, so put your own code in it"
+	}
+	return advice + ": " + l.fixed(m).String()
+}
+
+// check refuses a command that cannot work, warns of one that is probably not meant, and returns the path of its program.
+func (l commandLine) check() (path string, err error) {
+	argv := l.command.Argv
+	path, err = exec.LookPath(argv[0])
+	refusal := l.command.Refusal(path)
+	switch {
+	case l.a.g.Typed(replaceFlag) && l.command.Placeholder == "":
+		l.command.Placeholder = itemarg.Usual
+		return "", exitcode.Usagef(l.advise("give it a word", l.command.Refusal(path)), "-I is empty")
+	case err != nil && strings.ContainsAny(argv[0], " \t\n|;="):
+		l.command.Argv = []string{"sh", "-c", strings.TrimSpace(argv[0] + " " + itemarg.Line(argv[1:]...))}
+		return "", exitcode.Usagef(l.advise("a line of shell needs sh -c", cmp.Or(l.command.Refusal(""), l.command.Doubt())), "%v", err)
+	case l.command.Placeholder != "" && l.has("batch"):
+		return "", exitcode.Usagef(l.without("batch").advise("leave out --batch", refusal),
+			"-I gives a command one item, and --batch gives it several")
+	case refusal != nil:
+		return "", exitcode.Usagef(l.advise(refusal.Advice, refusal), "%s", l.a.g.Mask(refusal.Cause))
+	case err != nil:
+		return "", exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
+	}
+	l.warnOfDoubts()
+	return path, nil
+}
+
+// warnOfDoubts gives each doubt a warning, and all of them one corrected line.
+func (l commandLine) warnOfDoubts() {
+	console, advice := l.a.console, ""
+	if l.has("timeout") && !l.has("time-limit") {
+		console.Warn("warning: --timeout limits each call to the board, and does not stop the command")
+		l, advice = l.without("timeout"), "to limit the command"
+		l.flags["time-limit"] = "--time-limit " + l.a.g.Timeout.String()
+	}
+	argv := l.command.Argv
+	if at := slices.Index(argv, "--until-empty"); at > 0 && l.pattern != "" && !slices.Contains(argv, "work") {
+		console.Warn("warning: --until-empty comes after --, so it goes to the command and not to the worker")
+		l, advice = l.without("until-empty"), "put it before --"
+		l.flags["until-empty"], l.command.Argv = argv[at], slices.Concat(argv[:at], argv[at+1:])
+	}
+	m := l.command.Doubt()
+	if m != nil {
+		console.Warn("warning: %s", m.Cause)
+		advice = m.Advice
+	}
+	if advice != "" {
+		console.Warn("hint: %s", l.advise(advice, m))
+	}
+}
+
+// filler returns the function that makes the arguments for an item's input. Without -I, they are the same for all.
+func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
+	c := itemarg.Command{Argv: slices.Concat([]string{path}, l.command.Argv[1:]), Placeholder: l.command.Placeholder}
+	if c.Placeholder == "" {
+		return func([]byte) ([]string, error) { return c.Argv, nil }
+	}
+	return c.Filler()
+}
+
+// adviceOnInput says how to serve an input that the filler has refused.
+func (l commandLine) adviceOnInput(err error) string {
+	if errors.Is(err, itemarg.ErrOption) {
+		l.command = l.command.AllowingDash()
+		return "an input may begin with - only after --; if your program then takes it as data, retry the item and use: " + l.String()
+	}
+	return "for an input that fits in no argument, use work without -I, and read it on standard input"
+}

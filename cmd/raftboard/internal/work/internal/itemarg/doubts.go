@@ -1,0 +1,80 @@
+package itemarg
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Each pattern is a constant: what people write for the input, what they write for the key, and the programs that
+// have their own use for braces.
+var (
+	inputWord  = regexp.MustCompile(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
+	keyWord    = regexp.MustCompile(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
+	usesBraces = regexp.MustCompile(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
+)
+
+// Doubt returns why a command that is allowed to run probably does not get its input, or nil.
+func (c Command) Doubt() *Mistake {
+	if c.Placeholder == "" {
+		if m := c.doubtWithoutFlag(); m != nil {
+			return m
+		}
+	} else if s, is := c.shellCode(); is && !c.mentions(c.Argv[:s.at]...) && !anyArgument.MatchString(c.Argv[s.at]) {
+		return &Mistake{Cause: "the script never reads its arguments, so it does not get the input",
+			Advice: `write "$1" in it, and single quotes around it`, IsExample: true,
+			Fix: c.with(c.Argv[:s.program+1], s.example, []string{c.Placeholder})}
+	}
+	return nil
+}
+
+func (c Command) doubtWithoutFlag() *Mistake {
+	if word := c.strayPlaceholder(); word != "" {
+		return suggestFlag(fmt.Sprintf("without -I, the command gets %s as it is", word), Command{Argv: c.Argv, Placeholder: word})
+	}
+	if s, is := c.shellCode(); is && len(c.Argv) <= s.at+2 && readsFirstArgument(c.Argv[s.at]) {
+		return suggestFlag("the script gets no argument, so its $1 is empty", Command{Argv: c.Argv, Placeholder: Usual}.withInput())
+	}
+	line := strings.Join(c.Argv, " ")
+	joiner, _ := joinedFrom(c.Argv)
+	isInterpreted := joiner != "" || slices.ContainsFunc(scriptsOf(c.Argv), func(s script) bool { return s.isCode })
+	if word := keyWord.FindString(line); word != "" && !isInterpreted && !usesBraces.MatchString(line) {
+		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass the item's key, use a shell",
+			Fix: c.with([]string{"sh", "-c", asScript(c.Argv, word, "RAFTBOARD_KEY")})}
+	}
+	return nil
+}
+
+func suggestFlag(cause string, fix Command) *Mistake {
+	m := fix.Refusal("")
+	if m == nil {
+		m = &Mistake{Advice: "to pass the item's input there", Fix: fix}
+	}
+	m.Cause = cause
+	return m
+}
+
+// strayPlaceholder returns a word that seems to stand for the input. Braces in JSON and in code other than a shell's do not.
+func (c Command) strayPlaceholder() string {
+	scripts := scriptsOf(c.Argv)
+	for i, word := range c.Argv {
+		match := inputWord.FindStringSubmatch(word)
+		if match == nil {
+			continue
+		}
+		found := match[1] + match[2]
+		before := strings.Join(c.Argv[:i], " ") + " " + word[:strings.Index(word, found)]
+		isString := strings.Contains(word, `"`+found+`"`) || strings.Contains(word, "'"+found+"'")
+		isCode := slices.ContainsFunc(scripts, func(s script) bool { return s.at == i && !s.shell })
+		switch {
+		case usesBraces.MatchString(before), strings.Contains(word, ".format("):
+		case word == found, isString:
+			return found
+		case !isCode && !json.Valid([]byte(word)):
+			return found
+		}
+	}
+	return ""
+}

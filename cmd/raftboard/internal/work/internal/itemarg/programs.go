@@ -1,0 +1,199 @@
+package itemarg
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// nameOf gives /usr/bin/python3.12 and Python.exe the same name.
+func nameOf(program string) string {
+	name := strings.ToLower(program[strings.LastIndexAny(program, `/\`)+1:])
+	return strings.TrimRight(strings.TrimSuffix(name, ".exe"), "0123456789.")
+}
+
+func oneOf(word, list string) bool { return slices.Contains(strings.Fields(list), word) }
+
+// syntax says where a program's own arguments end.
+type syntax struct {
+	short    string // the letters of the options that take a value
+	long     string // the long options that do
+	operands int    // how many other arguments come before the command that it starts
+}
+
+// constant: the programs that start the command in their arguments.
+var wrappers = map[string]syntax{
+	"busybox": {},
+	"chroot":  {operands: 1},
+	"doas":    {short: "uC"},
+	"env":     {short: "uCPa", long: "--unset --chdir --argv0"},
+	"flock":   {short: "wE", long: "--timeout --wait --conflict-exit-code", operands: 1},
+	"ionice":  {short: "cn", long: "--class --classdata"},
+	"nice":    {short: "n", long: "--adjustment"},
+	"nohup":   {},
+	"npx":     {short: "p", long: "--package"},
+	"setsid":  {},
+	"stdbuf":  {short: "ioe", long: "--input --output --error"},
+	"sudo":    {short: "ughpCDRTUrt", long: "--user --group --host --prompt --chdir --chroot --role --type"},
+	"taskset": {operands: 1},
+	"time":    {short: "fo", long: "--format --output"},
+	"timeout": {short: "sk", long: "--signal --kill-after", operands: 1},
+	"xargs":   {short: "adEILnPs"},
+}
+
+// takesValue tells whether the argument after an option belongs to it. In -uroot, the value is in the option itself.
+func (s syntax) takesValue(option string) bool {
+	if strings.HasPrefix(option, "--") {
+		return oneOf(option, s.long)
+	}
+	return strings.IndexAny(option, s.short) == len(option)-1
+}
+
+// commandAfter returns where the command begins that the program at an index starts, or len(argv).
+func (s syntax) commandAfter(argv []string, program int) int {
+	operands := s.operands
+	for i := program + 1; i < len(argv); i++ {
+		switch {
+		case strings.HasPrefix(argv[i], "-"):
+			if s.takesValue(argv[i]) {
+				i++
+			}
+		case operands > 0:
+			operands--
+		case oneOf(nameOf(argv[program]), "env sudo") && assignment.MatchString(argv[i]):
+		default:
+			return i
+		}
+	}
+	return len(argv)
+}
+
+var assignment = regexp.MustCompile(`^\w+=`) // constant: of a variable
+
+// programOf returns the index of the program that runs behind all wrappers.
+func programOf(argv []string) (program int) {
+	for {
+		wrapper, is := wrappers[nameOf(argv[program])]
+		next := wrapper.commandAfter(argv, program)
+		if !is || next == len(argv) {
+			return program
+		}
+		program = next
+	}
+}
+
+// language describes an interpreter. Its first operand is its script: either code, or the name of a file.
+type language struct {
+	syntax
+	shell    bool     // a POSIX shell
+	inline   string   // matches an option that announces code
+	attached string   // matches an option that contains the script
+	repeats  bool     // more code may follow the first
+	example  []string // arguments that print the argument after them
+}
+
+func languageOf(program string) (language, bool) {
+	switch nameOf(program) {
+	case "sh", "bash", "dash", "ash", "zsh", "ksh", "mksh":
+		return language{syntax: syntax{short: "oO", long: "--rcfile --init-file"}, shell: true, inline: `-[a-zA-Z]*c[a-zA-Z]*`,
+			example: []string{"-c", `echo "$1"`, "sh"}}, true
+	case "fish", "csh", "tcsh":
+		return language{inline: `-[a-z]*c|--command`, example: []string{"-c", `echo "$argv[1]"`}}, true
+	case "python", "pypy", "py":
+		return language{syntax: syntax{short: "WX"}, inline: `-[a-zA-Z]*c`, attached: `-[cm].+`,
+			example: []string{"-c", "import sys; print(sys.argv[1])"}}, true
+	case "node", "nodejs", "bun", "tsx":
+		return language{syntax: syntax{short: "rC", long: "--require --import --loader --input-type --env-file"}, repeats: true,
+			inline: `-e|-p|-pe|--eval|--print`, attached: `--eval=.+`, example: []string{"-e", "console.log(process.argv[1])"}}, true
+	case "perl":
+		return language{syntax: syntax{short: "I"}, inline: `-[0-9a-z]*[eE]`, attached: `-[lnpw]*[eE].+`, repeats: true,
+			example: []string{"-e", "print $ARGV[0]"}}, true
+	case "ruby":
+		return language{syntax: syntax{short: "IrC"}, inline: `-[a-z]*e`, attached: `-[lnpw]*e.+`, repeats: true,
+			example: []string{"-e", "puts ARGV[0]"}}, true
+	case "php":
+		return language{syntax: syntax{short: "cd"}, inline: `-r`, example: []string{"-r", "echo $argv[1];"}}, true
+	case "awk", "gawk", "mawk":
+		return language{syntax: syntax{short: "Fv"}, inline: `-e|-f`, repeats: true, example: []string{"BEGIN { print ARGV[1] }"}}, true
+	case "sed", "lua", "rscript", "julia", "osascript":
+		return language{inline: `-[a-zA-Z]*e|-f|--expression`, attached: `--(expression|file)=.+`, repeats: true}, true
+	}
+	return language{}, false
+}
+
+func matches(expression, word string) bool {
+	return expression != "" && regexp.MustCompile(`(?s)^(`+expression+`)$`).MatchString(word)
+}
+
+// script is an argument that an interpreter runs.
+type script struct {
+	language
+	program, at int
+	isCode      bool // an option such as -c has announced it
+}
+
+func (l language) scripts(argv []string, program int) (found []script) {
+	announced := false
+	for i := program + 1; i < len(argv); i++ {
+		isOption := strings.HasPrefix(argv[i], "-") || l.shell && strings.HasPrefix(argv[i], "+")
+		attached := matches(l.attached, argv[i])
+		if isOption && !attached {
+			announced = announced || matches(l.inline, argv[i])
+			if l.takesValue(argv[i]) {
+				i++
+			}
+			continue
+		}
+		isCode := announced || attached
+		if isCode || len(found) == 0 {
+			found = append(found, script{l, program, i, isCode})
+		}
+		if !isCode || !l.repeats {
+			break
+		}
+		announced = false
+	}
+	return found
+}
+
+// scriptsOf finds the scripts of a command. Behind an unknown program, as in "docker run IMAGE sh -c CODE", it takes
+// an option such as -c to tell an interpreter from the word in "grep python FILE".
+func scriptsOf(argv []string) (found []script) {
+	program := programOf(argv)
+	for i := program; i < len(argv); i++ {
+		if l, is := languageOf(argv[i]); is {
+			found = append(found, slices.DeleteFunc(l.scripts(argv, i), func(s script) bool { return i > program && !s.isCode })...)
+		}
+	}
+	return found
+}
+
+// joinedFrom finds a program that joins its arguments into a line for a shell. It returns the program's name and the
+// index of the first such argument, or len(argv).
+func joinedFrom(argv []string) (name string, from int) {
+	program := programOf(argv)
+	for i, word := range argv[:program] {
+		startsShell := func(option string) bool { return matches(`-[EHn]*[is][EHnu]*|--login|--shell`, option) }
+		if nameOf(word) == "sudo" && slices.ContainsFunc(argv[i:program], startsShell) {
+			return "sudo", program
+		}
+	}
+	switch name = nameOf(argv[program]); name {
+	case "ssh":
+		return name, syntax{short: "BbcDEeFIiJLlmOoPpQRSWw", operands: 1}.commandAfter(argv, program)
+	case "pwsh", "powershell":
+		if file := slices.IndexFunc(argv, func(word string) bool { return matches(`(?i).*\.ps1`, word) }); file > 0 {
+			runsFile := matches(`(?i)-f(ile)?`, argv[file-1]) || name == "pwsh" && file == program+1
+			if runsFile {
+				return "", len(argv)
+			}
+		}
+		return name, program + 1
+	case "cmd", "su", "watch":
+		return name, program + 1
+	}
+	return "", len(argv)
+}
+
+// isBatchFile tells that Windows would start a program through cmd.exe, which interprets its arguments.
+func isBatchFile(program string) bool { return matches(`(?i).*\.(cmd|bat)[. ]*`, program) }

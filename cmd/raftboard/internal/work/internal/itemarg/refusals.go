@@ -1,0 +1,113 @@
+package itemarg
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Mistake says what is wrong with a command, and what to run instead.
+type Mistake struct {
+	Cause  string
+	Advice string // the words that lead to Fix
+	Fix    Command
+	Stdin  bool // Fix reads the input on standard input
+
+	IsExample bool // Fix has lost the caller's own code, which could not be rewritten
+}
+
+// Refusal returns why -I cannot serve a command, or nil. The path is the file that its program resolves to, if any.
+func (c Command) Refusal(path string) *Mistake {
+	if c.Placeholder == "" {
+		return nil
+	}
+	m := c.firstRefusal(path)
+	if m != nil && !m.Stdin {
+		if next := m.Fix.firstRefusal(""); next != nil { // one message has to clear all obstacles
+			next.Cause, next.IsExample = m.Cause, next.IsExample || m.IsExample
+			return next
+		}
+	}
+	return m
+}
+
+func (c Command) firstRefusal(path string) *Mistake {
+	program := programOf(c.Argv)
+	if isBatchFile(path) || isBatchFile(c.Argv[program]) {
+		return c.readStdin("-I cannot serve a .cmd or .bat program, because Windows would run parts of the input as commands")
+	}
+	if !c.mentions(c.Argv...) {
+		return &Mistake{Cause: fmt.Sprintf("-I replaces the argument %s, but the command has none", c.Placeholder),
+			Advice: "put it where the input belongs", Fix: c.withInput()}
+	}
+	if c.mentions(c.Argv[program]) {
+		return c.showExample("the program", c.with([]string{"echo", c.Placeholder}))
+	}
+	if name, from := joinedFrom(c.Argv); c.mentions(c.Argv[from:]...) {
+		return c.refuseJoined(name, from)
+	}
+	if s, found := c.scriptWithInput(); found {
+		return c.refuseScript(s)
+	}
+	for _, word := range c.Argv {
+		if word != c.Placeholder && c.mentions(word) {
+			return &Mistake{Cause: fmt.Sprintf("-I replaces only whole arguments, and %s is a part of %s", c.Placeholder, Line(word)),
+				Advice: "if that part is meant as it is, give -I another word; otherwise let a shell build the argument",
+				Fix:    c.with([]string{"sh", "-c", asScript(c.Argv, c.Placeholder, "1"), "sh", c.Placeholder})}
+		}
+	}
+	if s, is := c.shellCode(); is && slices.Equal(c.Argv[s.at+1:], []string{c.Placeholder}) && readsFirstArgument(c.Argv[s.at]) {
+		return &Mistake{Cause: "the script's $1 would be empty, because the first argument after a script becomes $0",
+			Advice: "put a name before it", Fix: c.with(c.Argv[:s.at+1]).withInput()}
+	}
+	return nil
+}
+
+// withInput adds the placeholder as the last argument.
+func (c Command) withInput() Command {
+	if s, is := c.shellCode(); is && s.at == len(c.Argv)-1 {
+		return c.with(c.Argv, []string{"sh", c.Placeholder})
+	}
+	return c.with(c.Argv, []string{c.Placeholder})
+}
+
+func (c Command) readStdin(cause string) *Mistake {
+	arguments := slices.DeleteFunc(slices.Clone(c.Argv[1:]), func(word string) bool { return word == c.Placeholder })
+	fix := Command{Argv: slices.Concat(c.Argv[:1], arguments)}
+	// A shell that is left without its command would run standard input instead.
+	if name, _ := joinedFrom(c.Argv); name != "" || c.mentions(fix.Argv...) {
+		fix.Argv = []string{"PROGRAM"}
+	}
+	return &Mistake{Cause: cause, Advice: "let the program read the input on standard input", Fix: fix, Stdin: true}
+}
+
+func (c Command) showExample(place string, example Command) *Mistake {
+	return &Mistake{Cause: fmt.Sprintf("%s stands in %s, so whoever posts an item could run any code here", c.Placeholder, place),
+		Advice: "pass the input as an argument of its own", Fix: example, IsExample: true}
+}
+
+func (c Command) refuseJoined(name string, from int) *Mistake {
+	m := c.readStdin(name + " hands its arguments to a shell, which could run the input as code")
+	if name == "ssh" && !c.mentions(c.Argv[:from]...) {
+		code := strings.Join(c.Argv[from:], " ")
+		if !passesAsData(code, c.Placeholder) {
+			code, m.IsExample = "echo "+c.Placeholder, true
+		}
+		m.Fix.Argv = append(slices.Clone(c.Argv[:from]), "input=$(cat); "+withVariable(code, c.Placeholder, "input"))
+	}
+	return m
+}
+
+func (c Command) refuseScript(s script) *Mistake {
+	m := c.showExample("the script of "+c.Argv[s.program], c.with(c.Argv[:s.program+1], s.example, []string{c.Placeholder}))
+	code := c.Argv[s.at]
+	switch {
+	case s.example == nil:
+		m.Fix = c.with([]string{"echo", c.Placeholder})
+	case s.shell && s.isCode && passesAsData(code, c.Placeholder):
+		m.Advice, m.Fix, m.IsExample = "pass the input as an argument of the script", c.withInput(), false
+		m.Fix.Argv[s.at] = withVariable(code, c.Placeholder, strconv.Itoa(len(m.Fix.Argv)-s.at-2))
+	}
+	return m
+}

@@ -1,0 +1,138 @@
+package itemarg
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"raftboard/internal/errors/hint"
+)
+
+// Line writes words so that a POSIX shell reads them back.
+func Line(words ...string) string {
+	quoted := slices.Clone(words)
+	for i, word := range words {
+		if word != Usual {
+			quoted[i] = hint.Quote(word)
+		}
+	}
+	return strings.Join(quoted, " ")
+}
+
+// quoting tells for each byte of a shell's script what quotes it: a single quote, a double quote, a backslash, or 0 for nothing.
+func quoting(code string) []byte {
+	quotes := make([]byte, len(code)+1)
+	var open byte
+	var outer []byte // the quotes around each $( that is open
+	for i := 0; i < len(code); i++ {
+		quotes[i] = open
+		switch c := code[i]; {
+		case c == open:
+			open = 0
+		case open == '\'':
+		case c == '\\':
+			i++
+			quotes[i] = c
+		case strings.HasPrefix(code[i:], "$("):
+			outer, open = append(outer, open), 0
+		case open == '"':
+		case c == '\'' || c == '"':
+			open = c
+		case c == ')' && len(outer) > 0:
+			outer, open = outer[:len(outer)-1], outer[len(outer)-1]
+		}
+	}
+	return quotes
+}
+
+// withVariable replaces a placeholder in a shell's script with a variable, quoted so that it stays one word.
+func withVariable(code, placeholder, variable string) string {
+	var out strings.Builder
+	quotes := quoting(code)
+	for i := 0; i < len(code); {
+		if !strings.HasPrefix(code[i:], placeholder) {
+			out.WriteByte(code[i])
+			i++
+			continue
+		}
+		switch quotes[i] {
+		case '"':
+			out.WriteString("${" + variable + "}")
+		case '\'':
+			out.WriteString(`'"$` + variable + `"'`)
+		default:
+			out.WriteString(`"$` + variable + `"`)
+		}
+		i += len(placeholder)
+	}
+	return out.String()
+}
+
+// asScript writes a command as a shell's script that has a variable in place of the placeholder.
+func asScript(argv []string, placeholder, variable string) string {
+	escape := strings.NewReplacer(placeholder, "${"+variable+"}", `\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
+	words := slices.Clone(argv)
+	for i, word := range argv {
+		switch {
+		case word == placeholder:
+			words[i] = `"$` + variable + `"`
+		case strings.Contains(word, placeholder) || hint.Quote(word) != word:
+			words[i] = `"` + escape.Replace(word) + `"`
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// Each pattern is a constant: in a shell's script, a use of the first argument, any way to read an argument,
+// and a way to get other arguments than those of the command line.
+var (
+	firstArgument = regexp.MustCompile(`\$[1@*]|\$\{[1@*][}%#/]`)
+	anyArgument   = regexp.MustCompile(`\$\{?[#!]?[0-9@*#]|\b(for|getopts|source)\b|(^|\s)\. `)
+	ownArguments  = regexp.MustCompile(`\(\s*\)|\bfunction\s|\bset\s+(--|[^-+])`)
+)
+
+func readsFirstArgument(code string) bool {
+	quotes := quoting(code)
+	expands := func(at []int) bool { return quotes[at[0]] == 0 || quotes[at[0]] == '"' }
+	return slices.ContainsFunc(firstArgument.FindAllStringIndex(code, -1), expands) && !ownArguments.MatchString(code)
+}
+
+// passesAsData tells whether a variable in place of the placeholder makes a shell's script safe. It does not
+// if the script hands the text on as code, as in "eval {}".
+func passesAsData(code, placeholder string) bool {
+	for _, words := range commandsOf(code) {
+		for len(words) > 1 && (oneOf(words[0], "exec command if then else do while until ! {") || assignment.MatchString(words[0])) {
+			words = words[1:]
+		}
+		c := Command{Argv: words, Placeholder: placeholder}
+		if !c.mentions(words...) || assignment.MatchString(words[0]) {
+			continue
+		}
+		_, from := joinedFrom(words)
+		_, inScript := c.scriptWithInput()
+		isRun := oneOf(words[0], "eval source .") || c.mentions(words[programOf(words)])
+		if isRun || inScript || c.mentions(words[from:]...) {
+			return false
+		}
+	}
+	return true
+}
+
+// commandsOf splits a shell's script roughly into commands, and those into words that keep their quotes.
+func commandsOf(code string) (commands [][]string) {
+	var words []string
+	quotes, start := quoting(code), 0
+	for i, c := range []byte(code + "\n") {
+		if quotes[i] != 0 || strings.IndexByte(" \t\n;|&(`", c) < 0 {
+			continue
+		}
+		if i > start {
+			words = append(words, code[start:i])
+		}
+		start = i + 1
+		if c != ' ' && c != '\t' && len(words) > 0 {
+			commands, words = append(commands, words), nil
+		}
+	}
+	return commands
+}

@@ -1,0 +1,110 @@
+package repeats
+
+import (
+	"encoding/json"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"raftboard/cmd/raftboard/internal/job"
+)
+
+const (
+	maxNames     = 16
+	maxNameBytes = 1 << 10
+)
+
+// Names are the words by which a job may mention its item: the key, its last segment, the input, and the input's fields.
+type Names []string
+
+// NamesOf returns the names of an item. The input may be nil.
+func NamesOf(key string, input []byte) Names {
+	names := Names{key, path.Base(key), nameIn(input)}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(input, &fields) // other values have no fields
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		if len(names) < maxNames {
+			names = append(names, nameIn(fields[field]))
+		}
+	}
+	return names
+}
+
+func nameIn(value []byte) string {
+	if len(value) > maxNameBytes {
+		return ""
+	}
+	text, _ := job.TextOf(value)
+	return strings.TrimSpace(text)
+}
+
+// Text is something that was said about an item.
+type Text struct {
+	Words string
+	Names Names
+}
+
+var exitStatus = regexp.MustCompile(`the command ended with \d+`) // constant: as job.ExitError words it
+
+// cut stands where a reason has lost the beginning of a stream. How much it has lost depends on the length of the names.
+const cut = ": …"
+
+// SameReason tells whether two reasons differ only where each names its own item.
+func SameReason(a, b Text) bool {
+	partsA, partsB := strings.Split(a.Words, cut), strings.Split(b.Words, cut)
+	if len(partsA) != len(partsB) || exitStatus.FindString(a.Words) != exitStatus.FindString(b.Words) {
+		return false
+	}
+	for i := range partsA {
+		restA, restB := trimCommonEnd(Text{partsA[i], a.Names}, Text{partsB[i], b.Names})
+		reachedCut := i > 0 && (a.Names.contain(restA) || b.Names.contain(restB))
+		if restA+restB != "" && !reachedCut {
+			return false
+		}
+	}
+	return true
+}
+
+// contain tells that a text is empty, or what a cut has left of a name.
+func (n Names) contain(text string) bool {
+	return slices.ContainsFunc(n, func(name string) bool { return strings.Contains(name, text) })
+}
+
+func sameLine(a, b Text) bool {
+	restA, restB := trimCommonEnd(a, b)
+	return restA == "" && restB == ""
+}
+
+// trimCommonEnd compares two texts side by side. Blanking out the names in each would not do, because the item 3 would
+// then differ from all others in "line 3".
+func trimCommonEnd(a, b Text) (restA, restB string) {
+	i, j := len(a.Words), len(b.Words)
+	for i > 0 && j > 0 {
+		stepA, stepB := 0, 0
+		for n := range min(len(a.Names), len(b.Names)) {
+			isLonger := len(a.Names[n]) > stepA
+			if isLonger && wordEndsAt(a.Words, i, a.Names[n]) && wordEndsAt(b.Words, j, b.Names[n]) {
+				stepA, stepB = len(a.Names[n]), len(b.Names[n])
+			}
+		}
+		if stepA == 0 && a.Words[i-1] != b.Words[j-1] {
+			break
+		}
+		i, j = i-max(stepA, 1), j-max(stepB, 1)
+	}
+	return a.Words[:i], b.Words[:j]
+}
+
+// wordEndsAt does not find the name 1 in "401".
+func wordEndsAt(text string, end int, word string) bool {
+	if word == "" || !strings.HasSuffix(text[:end], word) {
+		return false
+	}
+	before, _ := utf8.DecodeLastRuneInString(text[:end-len(word)])
+	after, _ := utf8.DecodeRuneInString(text[end:])
+	return !unicode.In(before, unicode.Letter, unicode.Digit) && !unicode.In(after, unicode.Letter, unicode.Digit)
+}

@@ -1,0 +1,204 @@
+package repeats
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"raftboard/cmd/raftboard/internal/cli"
+)
+
+const (
+	maxReasons   = 64
+	maxLines     = 512      // that are remembered of all jobs
+	maxJobLines  = 256      // that are compared of one job, so that one which prints much is not slowed down
+	maxHeldBytes = 64 << 10 // of one job
+
+	// A line that was shown before waits this long to see whether its job fails, and longer if the last job did.
+	holdFor          = 2 * time.Second
+	holdWhileFailing = 30 * time.Second
+
+	// countEvery is how long a failure can go unmentioned.
+	countEvery = time.Minute
+)
+
+// Folder decides what is shown of jobs and their failures. It is safe for concurrent use.
+type Folder struct {
+	Say func(message string)
+
+	mu       sync.Mutex
+	lines    []Text
+	reasons  []*reason // the one that came up last is at the end
+	failing  bool
+	counting *time.Timer
+}
+
+type reason struct {
+	Text
+	attempts, parked uint64
+	told             uint64 // the attempts that the user knows of
+}
+
+// Job is one attempt at an item.
+type Job struct {
+	folder *Folder
+	names  Names
+	show   func(lines []byte)
+
+	compared int
+	hadNews  bool
+	ended    bool
+	held     []byte
+	holding  *time.Timer
+}
+
+// Begin announces an attempt. The input may be nil.
+func (f *Folder) Begin(key string, input []byte) *Job {
+	return &Job{folder: f, names: NamesOf(key, input)}
+}
+
+// Filter returns a function that passes whole lines on to show. It holds back those that were shown before.
+// A new line brings them along, so that a different traceback appears in full.
+func (j *Job) Filter(show func(lines []byte)) func(lines []byte) {
+	return func(lines []byte) {
+		j.folder.mu.Lock()
+		defer j.folder.mu.Unlock()
+		j.show, j.held = show, append(j.held, lines...)
+		for line := range bytes.Lines(lines) {
+			if j.compared++; j.compared > maxJobLines || j.folder.learn(Text{string(line), j.names}) {
+				j.hadNews = true
+			}
+		}
+		switch {
+		case j.hadNews || j.ended || len(j.held) > maxHeldBytes:
+			j.release()
+		case j.holding == nil:
+			j.hold()
+		}
+	}
+}
+
+// learn remembers a line, and tells whether it is new.
+func (f *Folder) learn(line Text) bool {
+	if slices.ContainsFunc(f.lines, func(known Text) bool { return sameLine(known, line) }) {
+		return false
+	}
+	if len(f.lines) == maxLines {
+		f.lines = slices.Delete(f.lines, 0, 1)
+	}
+	f.lines = append(f.lines, line)
+	return true
+}
+
+func (j *Job) hold() {
+	wait := holdFor
+	if j.folder.failing {
+		wait = holdWhileFailing
+	}
+	j.holding = time.AfterFunc(wait, func() {
+		j.folder.mu.Lock()
+		defer j.folder.mu.Unlock()
+		j.release()
+	})
+}
+
+func (j *Job) release() {
+	if j.holding != nil {
+		j.holding.Stop()
+	}
+	if len(j.held) > 0 {
+		j.show(j.held)
+	}
+	j.held, j.holding = j.held[:0], nil
+}
+
+// End shows the rest of what an attempt has printed that did not fail.
+func (j *Job) End() {
+	j.folder.mu.Lock()
+	defer j.folder.mu.Unlock()
+	j.ended, j.folder.failing = true, false
+	j.release()
+}
+
+// Fail counts a failure, and drops the lines that were shown before. It tells whether the reason is new, and so has to be shown.
+func (j *Job) Fail(why string, parked bool) (isNew bool) {
+	f := j.folder
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	j.ended, j.held, f.failing = true, nil, true
+	j.release()
+	r := f.reasonFor(Text{why, j.names})
+	r.attempts++
+	if parked {
+		r.parked++
+	}
+	if r.attempts > 1 && f.counting == nil {
+		f.counting = time.AfterFunc(countEvery, f.Count)
+	}
+	return r.attempts == 1
+}
+
+func (f *Folder) reasonFor(text Text) *reason {
+	r := &reason{Text: text, told: 1}
+	if i := slices.IndexFunc(f.reasons, func(known *reason) bool { return SameReason(known.Text, text) }); i >= 0 {
+		r = f.reasons[i]
+		f.reasons = slices.Delete(f.reasons, i, i+1)
+	} else if len(f.reasons) == maxReasons {
+		f.tell(f.reasons[0])
+		f.reasons = slices.Delete(f.reasons, 0, 1)
+	}
+	f.reasons = append(f.reasons, r)
+	return r
+}
+
+func (f *Folder) tell(r *reason) {
+	if r.told < r.attempts {
+		r.told = r.attempts
+		f.Say(fmt.Sprintf("%s failed like %s, %s parked: %s", cli.CountOf(r.attempts, "attempt"), r.Names[0], cli.CountOf(r.parked, "item"), r.Words))
+	}
+}
+
+// Count says the total of each reason that has come up again since it was last mentioned.
+func (f *Folder) Count() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.count()
+}
+
+func (f *Folder) count() {
+	if f.counting != nil {
+		f.counting.Stop()
+		f.counting = nil
+	}
+	for _, r := range f.reasons {
+		f.tell(r)
+	}
+}
+
+// Reset is Count, after which every line and reason is new again.
+func (f *Folder) Reset() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.count()
+	f.lines, f.reasons, f.failing = nil, nil, false
+}
+
+// CountParked is Count, and also repeats each reason that has parked an item, if those add up to the given number.
+// It tells whether they do.
+func (f *Folder) CountParked(want uint64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var parked uint64
+	for _, r := range f.reasons {
+		parked += r.parked
+	}
+	for _, r := range f.reasons {
+		if parked == want && r.parked > 0 {
+			r.told = 0
+		}
+	}
+	f.count()
+	return parked == want
+}

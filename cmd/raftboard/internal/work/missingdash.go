@@ -1,0 +1,107 @@
+package work
+
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/work/internal/itemarg"
+)
+
+// refuseShape refuses a call of work that lacks its pattern, its -- or its command.
+func (a *app) refuseShape(c *cobra.Command) error {
+	line, found := a.withDash(c, os.Args[1:])
+	if !found {
+		line = a.console.Hint("{work 'claims/*' -- ./worker.sh}")
+	}
+	return exitcode.Usagef(line, "work needs one PATTERN in quotes, then --, then the command")
+}
+
+// explainFlagError sees that the unknown flag in "work PATTERN sh -c …" belongs to the command.
+func (a *app) explainFlagError(c *cobra.Command, err error) error {
+	if line, found := a.withDash(c, os.Args[1:]); found {
+		return exitcode.Usagef("put -- before the command: "+line, "%v", err)
+	}
+	return c.Root().FlagErrorFunc()(c, err)
+}
+
+// withDash puts the missing -- into a call. It needs the words as they were typed, because the parser has taken
+// the -v of "grep -v" for its own.
+func (a *app) withDash(c *cobra.Command, typed []string) (line string, found bool) {
+	args := c.Flags().Args()
+	if len(args) < 2 || c.ArgsLenAtDash() >= 0 {
+		return "", false
+	}
+	afterPattern := slices.Index(typed, args[0]) + 1
+	program := afterPattern + slices.Index(typed[afterPattern:], args[1])
+	name, _, isLine := strings.Cut(args[1], " ")
+	if _, err := exec.LookPath(name); err != nil || program < afterPattern {
+		return "", false
+	}
+	own, command := splitOwnFlags(c, typed[program:])
+	own = slices.Concat([]string{c.Root().Name()}, typed[:program], own)
+	if at := slices.Index(own, "--"); at >= 0 { // -I has taken it for its word
+		if c.Flag(replaceFlag).Value.String() != "--" {
+			return "", false
+		}
+		own[at] = itemarg.Usual
+	}
+	if isLine {
+		command = append([]string{"sh", "-c"}, command...)
+	}
+	return a.g.Mask(itemarg.Line(joinCorrected(c, hideToken(own), command)...)), true
+}
+
+// joinCorrected also corrects the use of a placeholder, so that the line does not lead to a second message.
+func joinCorrected(c *cobra.Command, own, argv []string) []string {
+	command := itemarg.Command{Argv: argv, Placeholder: c.Flag(replaceFlag).Value.String()}
+	if command.Placeholder == "--" {
+		command.Placeholder = itemarg.Usual
+	}
+	if m := cmp.Or(command.Refusal(""), command.Doubt()); m != nil && !m.Stdin && !m.IsExample {
+		argv = m.Fix.Argv
+		if m.Fix.Placeholder != command.Placeholder {
+			own = append(own, "-I", m.Fix.Placeholder)
+		}
+	}
+	return slices.Concat(own, []string{"--"}, argv)
+}
+
+// splitOwnFlags takes the worker's flags out of a command. Of the short ones, only -j is unlikely to be the program's.
+func splitOwnFlags(c *cobra.Command, words []string) (own, command []string) {
+	for i := 0; i < len(words); i++ {
+		name, _, hasValue := strings.Cut(words[i], "=")
+		if strings.HasPrefix(name, "-j") && strings.Trim(name[2:], "0123456789") == "" {
+			name, hasValue = "--jobs", words[i] != "-j"
+		}
+		name, isLong := strings.CutPrefix(name, "--")
+		flag := c.Flag(name)
+		if !isLong || flag == nil {
+			command = append(command, words[i])
+			continue
+		}
+		own = append(own, words[i])
+		if flag.NoOptDefVal == "" && !hasValue && i+1 < len(words) {
+			i++
+			own = append(own, words[i])
+		}
+	}
+	return own, command
+}
+
+// hideToken overwrites the value of --token, because hints end up in logs.
+func hideToken(words []string) []string {
+	for i, word := range words {
+		if strings.HasPrefix(word, "--token=") {
+			words[i] = "--token=TOKEN"
+		} else if i > 0 && words[i-1] == "--token" {
+			words[i] = "TOKEN"
+		}
+	}
+	return words
+}

@@ -1,0 +1,64 @@
+package work
+
+import (
+	"context"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/errors/hint"
+	wirepb "raftboard/transport/pb"
+)
+
+func unfinishedIn(queue *wirepb.QueueAnswer) uint64 {
+	n := queue.GetCounts()
+	return n.GetReady() + n.GetHeld() + n.GetDelayed() + n.GetBlocked() + n.GetParked()
+}
+
+func itemsIn(queue *wirepb.QueueAnswer) uint64 {
+	return unfinishedIn(queue) + queue.GetCounts().GetDone() + queue.GetCounts().GetCancelled()
+}
+
+// warnOfSingleKey speaks up if the pattern is one key that seems to be meant as the name of a queue, and tells whether it did.
+func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line commandLine) bool {
+	key := line.pattern
+	if strings.Contains(key, "*") {
+		return false
+	}
+	own, _, err := b.Queue(ctx, key, client.ReadOptions{})
+	if err != nil { // the first claim reports it
+		return false
+	}
+	line.pattern += "/**"
+	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
+	isBareName, isItem := !strings.Contains(key, "/"), itemsIn(own) > 0
+	warn := a.console.WarnOfLoss
+	if isItem && !isBareName { // a script may well run one item that has others below it
+		warn = a.console.Warn
+	}
+	switch left := unfinishedIn(below); {
+	case left > 0:
+		warn("warning: %s is a single key, so this worker leaves out %s below it", key, cli.CountOf(left, "unfinished item"))
+	case isBareName && !isItem:
+		warn("warning: %s is a single key, so this worker will take no item below it", key)
+	default:
+		return false
+	}
+	a.console.Warn("hint: to work on the queue: %s", line)
+	return true
+}
+
+// noteUnusedPattern tells a mistyped pattern from a queue that is finished, since both end --until-empty with 0.
+func (a *app) noteUnusedPattern(ctx context.Context, b *client.Board, pattern string, last client.WorkProgress) {
+	if last.Queue == nil || itemsIn(last.Queue)+last.Done+last.Failed > 0 {
+		return
+	}
+	page, _, _ := b.ResultsPage(ctx, &wirepb.ResultsQuery{Pattern: pattern, Limit: 1}, client.ReadOptions{}) // the note is true without it
+	note := a.console.Hint("note: no item matches $pattern, so the command never ran; {claims} lists the items", hint.Quote(pattern))
+	switch removed := page.GetRemoved(); {
+	case removed.GetAtMost() == 0:
+		a.console.WarnOfLoss("%s", note)
+	case removed.GetAtLeast() == 0: // it may have had items, so a quiet worker under cron stays quiet
+		a.console.Warn("%s", note)
+	}
+}
