@@ -74,6 +74,13 @@ export function steeringTests() {
     assert.equal(await page.inputValue("[name=value]"), "banana");
   });
 
+  test("a key that ends in a slash gets a generated name", async (t) => {
+    await newBoard("named");
+    const page = await open(t, "named/items");
+    await fill(page, "Post an item", { key: "claims/", value: "1" });
+    await confirm(page, "Posted claims/1");
+  });
+
   test("a list is edited and cancelled, and the outcome counts what was left alone", async (t) => {
     const board = await newBoard("lists");
     await board.post(numbered("theirs", 3), { for: "erin" });

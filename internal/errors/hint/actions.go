@@ -58,6 +58,8 @@ var Actions = map[string]Action{
 	// The queue.
 	"post":              {"post", "$1 VALUE", onBoard, "PUT /keys/$1"},
 	"post-from":         {"post", "--from FILE --key $1", onBoard, ""},
+	"post-to":           {"post", "--to $1 VALUE", onBoard, `POST /items with {"to":$1,"value":VALUE}`},
+	"post-to-from":      {"post", "--to $1 --from $2", onBoard, ""},
 	"claim":             {"claim", "$1", inLoop, `POST /claims with {"key":$1}`},
 	"claim-next":        {"claim", "--next $1", inLoop, `POST /claims with {"next":$1}`},
 	"claims":            {"claims", "", readsBoard, "GET /claims"},

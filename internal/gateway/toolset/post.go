@@ -29,14 +29,16 @@ const (
 
 const itemList = `{"type":"array","items":{"type":"object","properties":{"key":{"type":"string","description":"such as claims/a"},` +
 	`"text":{"type":"string","description":"the task"},"needs":` + aList + `,"after":` + aList + `,"priority":{"type":"integer","description":"0 (first) to 9"},` +
-	`"for":{"type":"string","description":"the only agent that may claim it"}},"required":["key","text"],"additionalProperties":false}}`
+	`"for":{"type":"string","description":"the only agent that may claim it"}},"required":["text"],"additionalProperties":false}}`
 
 func postTool() Tool {
 	return define("bb_post", Adds, "Post work items, in any order, all or none. An item waits until the items in its needs are done, "+
-		"and those in its after (keys or patterns) have ended in any way.", 1, []param{{"items", itemList, ""}}, postItems)
+		"and those in its after (keys or patterns) have ended in any way.", 1, []param{{"items", itemList, ""},
+		{"to", `{"type":"string"}`, "a queue, instead of keys"}}, postItems)
 }
 
 type postInput struct {
+	To    string
 	Items []struct {
 		Key, Text, For string
 		Needs, After   []string
@@ -61,6 +63,9 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 	items, assignees := make([]*boardpb.Item, len(in.Items)), map[string]bool{}
 	for i, one := range in.Items {
 		priority, err := priorityOf(one.Priority)
+		if one.Key == "" && in.To == "" {
+			err = badInput(`key is required, unless you give to, as in "to":"claims"`)
+		}
 		if err != nil {
 			return a.refusePost(ctx, &client.ItemError{Index: i, Err: err}, len(items), client.Posted{})
 		}
@@ -68,6 +73,9 @@ func postItems(ctx context.Context, a *Agent, in postInput) (*client.Observation
 		assignees[one.For] = true
 	}
 	delete(assignees, "")
+	if in.To != "" {
+		return a.postTo(ctx, in.To, items, slices.Sorted(maps.Keys(assignees)))
+	}
 	// The tool's checks run beside those of PostAll, and the reads for the warnings beside the write.
 	var existing []string
 	checked := concurrent.Start(func() (err error) {

@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/itemname"
 	"raftboard/internal/keys/keyset"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
@@ -48,10 +49,14 @@ func (a *app) postCommand() *cobra.Command {
 	var from fromFlags
 	var keys, attach []string
 	var identical bool
+	var to *string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
-	c := cli.Leaf(cli.Verb{Use: "post KEY VALUE|-|@FILE | post --from FILE|- --key TEMPLATE",
+	c := cli.Leaf(cli.Verb{Use: "post KEY|--to QUEUE VALUE|-|@FILE | post --from FILE|- --to QUEUE|--key TEMPLATE",
 		Short: "Add an item to a queue, or one item for each row of a file",
-		Long: `--from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped. It checks the
+		Long: `With --to, each item gets a new key QUEUE/NAME, and the names sort by time. Every run posts new
+items, unless it continues an interrupted --from or repeats a post of its job's earlier attempt.
+
+--from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped. It checks the
 whole file first, and each row becomes an item's value. After an interruption, run it again to post
 the rest. If a key exists with another value, post exits with 4.
 
@@ -66,8 +71,9 @@ claims/{COLUMN:slug}. Each item is posted as soon as its files have arrived.
 An item with --needs runs only if those items succeed. An item with --after runs however they end,
 and a pattern there also covers items that are posted later.
 
-A job that posts should give --accept-identical, so that its next attempt can post the same item again.`,
-		Example: `raftboard post claims/build '{"pr":17}' --priority 2
+A job that posts a KEY should give --accept-identical, so that its next attempt can post it again.`,
+		Example: `raftboard post --to claims/emails '{"name":"Ann"}'
+raftboard post claims/build '{"pr":17}' --priority 2
 raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer
 raftboard post claims/report '{"pr":17}' --after 'claims/*'
 printf 'id,city\n1,Oslo\n2,Lima\n' | raftboard post --from - --key 'claims/city-{id}'
@@ -89,9 +95,18 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 					a.g.TLS.Key = key
 				}
 			}
+			if to != nil {
+				if from.queue, err = a.parseQueue(*to); err != nil {
+					return err
+				}
+				if from.template != "" || len(args) > 1 || identical {
+					return exitcode.Usagef(a.console.Hint("{post-to $queue}, or {post-to-from $queue FILE}", from.queue),
+						"--to makes a new key for each item, so leave out KEY, --key and --accept-identical")
+				}
+			}
 			if from.path != "" {
 				if len(args) > 0 || givenFlag(single) != "" {
-					return exitcode.Usagef(a.postFromUsage(), "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
+					return exitcode.Usagef(a.postFromAdvice(from, cli.First(args)), "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
 				}
 				if identical {
 					return exitcode.Usagef("leave out --accept-identical", "--from already skips the rows that exist with the same value")
@@ -101,17 +116,26 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			if name := givenFlag(backlog); name != "" {
 				return exitcode.Usagef(a.postFromUsage(), "--%s needs --from FILE", name)
 			}
-			if len(args) == 0 {
-				return exitcode.Usagef(a.console.Hint("{post KEY}, or ")+a.postFromUsage(), "post needs a key and a value, or --from")
+			if len(args) == 0 && to == nil {
+				return exitcode.Usagef(a.console.Hint("{post-to QUEUE}, {post KEY}, or ")+a.postFromUsage(), "post needs a key and a value, or --from")
 			}
-			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
-			if err != nil {
+			item := &boardpb.Item{}
+			if to == nil {
+				item.Key, args = args[0], args[1:]
+			}
+			if item.Value, err = value.ReadBeside(attach, a.console.In, args); err != nil {
 				return err
 			}
-			item := &boardpb.Item{Key: args[0], Value: raw}
 			applyFlags(order, item)
+			if to != nil {
+				return a.postTo(ctx, from.queue, item, files)
+			}
 			return a.post(ctx, item, files, identical)
 		}})
+	c.Flags().Func("to", "post to this `queue`, such as emails, under a generated key", func(text string) error {
+		to = &text
+		return nil
+	})
 	value.Declare(single)
 	from.declare(backlog)
 	order.Declare(c, a.completer, cli.ItemUsage{
@@ -141,15 +165,16 @@ func givenFlag(fs *pflag.FlagSet) (name string) {
 
 // post offers one item. A plain item is sent as a set, which works at every feature level. The board
 // would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
+// A key without a namespace is sent as an enqueue, from which a node with --any-key learns that it belongs to a queue.
 func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, identical bool) error {
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
 	}
-	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
-		if ns.GetMode() != boardpb.Mode_MODE_LEASED && keyset.Match(ns.GetPattern(), item.Key) {
-			return a.notLeased(ns)
-		}
+	namespaces := answer.GetHead().GetSettings().GetNamespaces()
+	at := slices.IndexFunc(namespaces, func(ns *boardpb.Namespace) bool { return keyset.Match(ns.GetPattern(), item.Key) })
+	if at >= 0 && namespaces[at].GetMode() != boardpb.Mode_MODE_LEASED {
+		return a.notLeased(namespaces[at])
 	}
 	if len(files) > 0 {
 		if item.Attachments, err = a.uploadInput(ctx, item.Key, files, identical); err != nil {
@@ -157,7 +182,10 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		}
 	}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{Key: item.Key, Value: item.Value, Attachments: item.Attachments}}}
-	if item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0 || isSteered(item) || identical {
+	set := cmd.Op
+	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0
+	isPlain := !isOrdered && !isSteered(item) && !identical
+	if !isPlain || at < 0 {
 		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: identical}}
 	} else {
 		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY") // the client names the job only in an enqueue
@@ -165,8 +193,8 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
 	defer rules()
 	r, err := a.remote.Apply(ctx, cmd)
-	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && cmd.UnderItem != "" {
-		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: cmd.Op}) // a cluster below feature level 4 refuses that name
+	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && isPlain {
+		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: set}) // the job's name needs feature level 4, and an enqueue level 2
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
 		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
@@ -193,6 +221,9 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
 			return a.postedAlready(item.Key, identical)
 		}
+		if queue, ok := itemname.Queue(item.Key); ok && queue != item.Key {
+			e.Result.Hint, e.Result.HintWording = a.console.Hint("to post under a generated key: {post-to $queue}", queue), nil
+		}
 	}
 	return err
 }
@@ -214,7 +245,8 @@ func (a *app) postedAlready(key string, compared bool) error {
 		return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already with another value, other files or other options",
 			a.console.Hint("choose another key, or edit the item; {why $key} shows its state", key))
 	}
-	return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already", a.console.Hint("{why $key} shows its state; with --accept-identical, posting the very same item again is no error", key))
+	return cli.Refusal(boardpb.Code_CODE_EXISTS, key+" was posted already", a.console.Hint("{why $key} shows its state; with --accept-identical, posting the very same item again is no error; "+
+		"to add another item: {post-to $queue}", key, queueOf(key)))
 }
 
 func (a *app) notLeased(ns *boardpb.Namespace) error {

@@ -25,14 +25,25 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/itemname"
 )
 
 func (a *app) postFromUsage() string { return a.console.Hint("{post-from $template}", "claims/{id}") }
 
+// postFromAdvice corrects a command with --from. The argument is what stood in the place of KEY.
+func (a *app) postFromAdvice(f fromFlags, argument string) string {
+	if f.template != "" {
+		return a.postFromUsage()
+	}
+	queue, _ := itemname.Queue(argument)
+	return a.console.Hint("{post-to-from $queue $file} generates the keys; to choose them: ", cmp.Or(f.queue, queue, "claims"), f.path) + a.postFromUsage()
+}
+
 // fromFlags are the flags of post --from.
 type fromFlags struct {
 	path, template string
-	isFolder       bool // only append reads one
+	queue          string // of --to
+	isFolder       bool   // only append reads one
 	read           backlogfile.Options
 	post           client.PostAllOptions
 }
@@ -131,7 +142,9 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 		err = check.findFiles(list, common)
 	}
 	var posted client.Posted
-	if err == nil {
+	if err == nil && f.queue != "" {
+		posted, err = a.postBacklogTo(ctx, check, list, f)
+	} else if err == nil {
 		posted, err = a.postBacklog(ctx, check, list, f.post)
 	}
 	if posted.Restored > 0 {
@@ -139,7 +152,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	}
 	different, differentKey := "", ""
 	if i := posted.FirstDifferent; posted.Different > 0 {
-		item, failed := file.Item(i)
+		item, failed := list.item(i)
 		differentKey, err = item.GetKey(), cmp.Or(err, failed)
 		what := "another value"
 		if list.files != nil {
@@ -174,9 +187,16 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	}
 	view := render.View{Text: "posted " + cli.CountOf(posted.New, "item"),
 		Object: render.From(jsonform.Posted(file.Len()+file.Done.Len(), posted))}
+	if f.queue != "" {
+		view.Text += " to " + f.queue + "/*"
+	}
+	if f.queue != "" && posted.New > 0 && cli.Getenv("RAFTBOARD_LEASE") == "" {
+		a.console.Warn("note: with --to, each run posts new items, unless it continues one that was interrupted")
+	}
 	if posted.Existing > 0 {
 		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
-		defer a.noteCancelled(ctx, b, list.keys.String())
+		isSameBatch := posted.New+posted.Different == 0 && f.queue == ""
+		defer a.noteExisting(ctx, b, list.keys.String(), f.path, isSameBatch)
 	}
 	if done := file.Done.Len(); done > 0 {
 		view.Text += "; left out " + cli.CountOf(done, "done row")
@@ -217,11 +237,14 @@ func limitGarbage(ctx context.Context) {
 }
 
 func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.File, err error) {
+	if f.queue != "" {
+		f.template = f.queue + unnamedRow + "{@row}"
+	}
 	if f.template == "" && len(f.read.AttachFrom) > 0 {
 		f.template = "claims/{" + f.read.AttachFrom[0] + ":slug}"
 	}
 	if f.template == "" {
-		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE")
+		return nil, exitcode.Usagef(a.postFromAdvice(f, "")+"; "+backlogfile.KeyHint, "--from needs --key TEMPLATE or --to QUEUE")
 	}
 	if f.read.Key, err = backlogfile.ParseTemplate(f.template); err != nil {
 		return nil, exitcode.Usagef(a.postFromUsage()+"; "+backlogfile.KeyHint, "--key: %v", err)
@@ -294,7 +317,7 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postLi
 	opts.Measured = func(fit client.Fit) error { return check.room(fit, list, unsent) }
 	opts.CheckIndexes = func(rest []int) error {
 		unsent = rest
-		if sent := list.Len() - len(unsent); sent > 0 {
+		if sent := list.Len() - len(unsent); sent > 0 && list.names == nil {
 			a.console.Warn("an earlier run posted %s of this list; --afresh posts those again that were purged since", cli.CountOf(sent, "row"))
 		}
 		check.explain(list)

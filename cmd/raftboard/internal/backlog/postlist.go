@@ -21,6 +21,7 @@ type postList struct {
 	isLeased func(key string) bool
 	ended    map[string]bool   // the after patterns that match only rows which are done
 	files    [][]transfer.File // of each row; nil if none has any
+	names    *rowNames         // under --to
 	err      error             // that ended a pass of all
 
 	// backlogCheck.items fills in the rest.
@@ -36,6 +37,9 @@ func (l *postList) item(i int) (*boardpb.Item, error) {
 		return nil, err
 	}
 	item.Needs, item.After = l.prerequisites(item.Needs), l.prerequisites(item.After)
+	if l.names != nil {
+		l.names.apply(item)
+	}
 	applyFlags(l.flags, item)
 	if l.files != nil {
 		item.Attachments = placeholders(l.files[i])

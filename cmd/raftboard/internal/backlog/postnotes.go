@@ -10,6 +10,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/keys/itemname"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -69,13 +70,27 @@ func unmatchedPatterns(l *boardpb.Lease) (unmatched []string) {
 	return unmatched
 }
 
-// noteCancelled is for somebody who posts a backlog again in order to undo a cancel.
-func (a *app) noteCancelled(ctx context.Context, b *client.Board, pattern string) {
+// noteExisting is for somebody who posts a backlog again in order to undo a cancel, or to run it again.
+func (a *app) noteExisting(ctx context.Context, b *client.Board, pattern, file string, isSameBatch bool) {
 	queue, _, _ := b.Queue(ctx, pattern, client.ReadOptions{}) // without an answer there is no note
 	if n := queue.GetCounts().GetCancelled(); n > 0 {
 		a.console.Suggest("note: {word $pattern} has $count, which a post does not bring back; "+
 			"this brings back all, even those of other lists: {retry-cancelled $pattern}",
 			pattern, cli.CountOf(n, "cancelled item"))
+	}
+	if !isSameBatch {
+		return
+	}
+	if n := queue.GetCounts().GetDone(); n > 0 {
+		a.console.Suggest("note: {word $pattern} has $count, which a post does not run again; "+
+			"this does, even for those of other lists: {retry-done $pattern}", pattern, cli.CountOf(n, "done item"))
+	}
+	if n := queue.GetCounts().GetParked(); n > 0 {
+		a.console.Suggest("note: {word $pattern} has $count, which a post does not run again; "+
+			"this does, even for those of other lists: {retry $pattern}", pattern, cli.CountOf(n, "parked item"))
+	}
+	if name, ok := itemname.Queue(pattern); ok {
+		a.console.Suggest("note: to post the rows once more, as new items: {post-to-from $queue $file}", name, file)
 	}
 }
 

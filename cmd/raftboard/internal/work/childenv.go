@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/posts"
 )
 
 // childEnv is the environment of a command that works under a lease. The prerequisites go into a
@@ -48,8 +49,9 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 }
 
 // jobEnv keeps Python from holding back output, which a stopped job would lose. The user's own value comes later, and wins.
+// An inherited step would belong to the job of an outer worker.
 func (a *app) jobEnv(ctx context.Context) []string {
-	return append([]string{"PYTHONUNBUFFERED=1"}, a.remote.ConnectionEnv(ctx)...)
+	return append([]string{"PYTHONUNBUFFERED=1", posts.StepVariable + "="}, a.remote.ConnectionEnv(ctx)...)
 }
 
 const slotVariable = "RAFTBOARD_SLOT"

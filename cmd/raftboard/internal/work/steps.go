@@ -25,6 +25,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
@@ -144,6 +145,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	var out stepOutput
 	hadInput := a.hasInputLeft()
 	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Env = append(cmd.Environ(), posts.StepVariable+"="+name)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = a.console.Stdin, &out, a.console.Stderr, 2*time.Second
 	err := job.AsExitError(cmd.Run())
 	exit, failed := errors.AsType[*job.ExitError](err)
@@ -199,7 +201,8 @@ raftboard steps claims/half`,
 				all.Steps, q.After = append(all.Steps, page.Steps...), page.Next
 			}
 			view := render.View{Object: render.From(jsonform.Steps(q.Key, all)), Table: &render.Table{Columns: render.Cols("STEP", "SIZE", "WORKER", "GEN", "STORED")}}
-			for _, row := range withGraphsAsOne(all.Steps) {
+			rows := asOneRow(all.Steps, "__langgraph__/", "(checkpoints of LangGraph)")
+			for _, row := range asOneRow(rows, posts.StepPrefix, "(keys of posted items)") {
 				view.Table.Row(row.Step.Name, render.Bytes(row.Bytes), row.Step.Author, cli.Num(row.Step.Generation), render.Time(row.Step.WallMs))
 			}
 			for _, row := range all.Steps {
@@ -215,18 +218,18 @@ raftboard steps claims/half`,
 	return c
 }
 
-// withGraphsAsOne sums up the records of the Python client's checkpointer, whose names are hashes.
-func withGraphsAsOne(rows []*wirepb.StepRow) (shown []*wirepb.StepRow) {
-	graphs := &wirepb.StepRow{}
+// asOneRow sums up the steps with a prefix, whose names are hashes.
+func asOneRow(rows []*wirepb.StepRow, prefix, label string) (shown []*wirepb.StepRow) {
+	sum := &wirepb.StepRow{}
 	for _, row := range rows {
-		if s := row.Step; !strings.HasPrefix(s.Name, "__langgraph__/") {
+		if s := row.Step; !strings.HasPrefix(s.Name, prefix) {
 			shown = append(shown, row)
-		} else if graphs.Bytes += row.Bytes; s.WallMs >= graphs.Step.GetWallMs() {
-			graphs.Step = &boardpb.JobStep{Name: "(checkpoints of LangGraph)", Author: s.Author, Generation: s.Generation, WallMs: s.WallMs}
+		} else if sum.Bytes += row.Bytes; s.WallMs >= sum.Step.GetWallMs() {
+			sum.Step = &boardpb.JobStep{Name: label, Author: s.Author, Generation: s.Generation, WallMs: s.WallMs}
 		}
 	}
-	if graphs.Step != nil {
-		shown = append(shown, graphs)
+	if sum.Step != nil {
+		shown = append(shown, sum)
 	}
 	return shown
 }

@@ -17,13 +17,14 @@ function question(session) {
     title: `Post an item to the board ${session.board}`,
     verb: "Post",
     correctable: true,
-    body: html`<label>Key<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
+    body: html`<label>Key (end it with / to have a name generated)<input name="key" defaultValue=${queue.split("*")[0]} required autocapitalize="off" autocomplete="off" /></label>
       ${itemFields(initial, { steering: canSteer(session) })}${files.field}`,
     run: async (form) => {
       const key = typed(form, "key");
-      const item = { ...changesIn(form, initial), key, value: valueIn(form) };
-      await post(session, "items", { ...item, attachments: await files.attachments(form) });
-      return `Posted ${key}.`;
+      const place = /\/\*{0,2}$/.test(key) ? { to: key } : { key };
+      const item = { ...changesIn(form, initial), ...place, value: valueIn(form) };
+      const posted = await post(session, "items", { ...item, attachments: await files.attachments(form) });
+      return `Posted ${posted.key}.`;
     },
   };
 }

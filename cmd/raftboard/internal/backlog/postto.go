@@ -1,0 +1,64 @@
+package backlog
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/keys/itemname"
+	"raftboard/internal/system/concurrent"
+	wirepb "raftboard/transport/pb"
+)
+
+// parseQueue reads the value of --to.
+func (a *app) parseQueue(text string) (string, error) {
+	queue, _ := itemname.Queue(text)
+	if why := state.CheckKey(itemname.Name{}.Keys(queue)(0)); why != "" {
+		return "", exitcode.Usagef(a.console.Hint("a queue is what its keys have before the last slash: {post-to emails}"),
+			"--to %q is not the name of a queue: %s", text, why)
+	}
+	return queue, nil
+}
+
+// queueOf guesses the queue that somebody means by a key or a pattern.
+func queueOf(key string) string {
+	if slash := strings.LastIndexByte(key, '/'); slash > 0 {
+		return key[:slash]
+	}
+	return key
+}
+
+// postTo posts one item under a generated name.
+func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, files []transfer.File) error {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return err
+	}
+	upload := transfer.Write{Key: itemname.Name{}.Keys(queue)(0), Files: files}
+	if item.Attachments, err = upload.Upload(ctx, a.remote, a.console); err != nil {
+		return cli.Refused(err)
+	}
+	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, queue+"/*") })
+	defer rules()
+	items := []*boardpb.Item{item}
+	_, r, err := b.PostTo(ctx, queue, items, client.PostToOptions{})
+	if err != nil {
+		return cli.Refused(err)
+	}
+	item.Key = r.Key
+	if r.GetTally().GetExisting() > 0 {
+		o := append(jsonform.Result(r), jsonform.Obj("existing", 1)...)
+		return a.console.Out.Print(render.View{Text: "posted " + r.Key + "  in an earlier attempt of this job", Names: []string{r.Key}, Object: render.From(o)})
+	}
+	defer func() { a.notePaused(rules(), slices.All(items)) }()
+	defer a.noteUnmatched(ctx, item.Key, slices.All(items))
+	return a.console.PrintWrite("posted", &boardpb.Command{}, r)
+}

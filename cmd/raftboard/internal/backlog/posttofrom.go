@@ -1,0 +1,106 @@
+package backlog
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/keys/itemname"
+	"raftboard/internal/worker/posts"
+)
+
+// unnamedRow stands between the queue and a row's number in the keys that the file's reader makes under --to.
+// The real keys depend on whether an earlier run had the same rows, which is known only after the last one.
+const unnamedRow = "/unnamed-row-"
+
+// rowNames replaces those keys.
+type rowNames struct {
+	prefix string
+	rows   int
+	key    func(index int) string
+}
+
+func (n *rowNames) apply(item *boardpb.Item) {
+	item.Key = n.of(item.Key)
+	for _, keys := range [][]string{item.Needs, item.After} {
+		for i, key := range keys {
+			keys[i] = n.of(key)
+		}
+	}
+}
+
+func (n *rowNames) of(key string) string {
+	number, found := strings.CutPrefix(key, n.prefix)
+	row, _ := strconv.Atoi(number) // 0 is no row
+	if !found || row < 1 || row > n.rows {
+		return key
+	}
+	return n.key(row - 1)
+}
+
+// postBacklogTo posts every row as a new item, unless it finishes a run that was interrupted.
+func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *postList, f fromFlags) (client.Posted, error) {
+	digest := posts.Hash(f.queue, posts.Digest(list.all()))
+	if list.err != nil || list.Len() == 0 {
+		return client.Posted{}, list.err
+	}
+	list.names = &rowNames{prefix: f.queue + unnamedRow, rows: list.Len() + list.Done.Len()}
+	posted := client.Posted{Existing: list.Len()} // if an earlier attempt of the job has posted all
+	send := func(key func(int) string) (err error) {
+		list.names.key = key
+		opts := f.post
+		opts.ID, opts.Afresh = digest+strings.TrimPrefix(key(0), f.queue), false
+		posted, err = a.postBacklog(ctx, check, list, opts)
+		if inDoubt := errors.Is(err, client.ErrUnknown) || err != nil && ctx.Err() != nil; inDoubt && !opts.DryRun {
+			a.warnOfLastRows(list, posted)
+		}
+		return err
+	}
+	if job, inBatch := posts.Inherited(); (job != nil || inBatch) && !f.post.DryRun {
+		key, err := check.board.PostToFunc(ctx, f.queue, list.names.rows, digest, send)
+		if list.names.key != nil {
+			return posted, err
+		} else if err != nil {
+			return client.Posted{}, err
+		}
+		list.names.key = key
+		list.keys.add(key(0))
+		return posted, nil
+	}
+	first, err := a.firstName(ctx, check.board, digest, list.names.rows, f.post.Afresh)
+	if err != nil {
+		return client.Posted{}, err
+	}
+	err = send(first.Keys(f.queue))
+	return posted, err
+}
+
+// firstName is that of an unfinished run with the same rows, or else a new one.
+func (a *app) firstName(ctx context.Context, b *client.Board, digest string, rows int, afresh bool) (itemname.Name, error) {
+	board, _, err := b.Describe(ctx, client.ReadOptions{})
+	for _, run := range slices.Backward(board.GetBacklogs()) {
+		first, isNamed := itemname.Parse(run.Id)
+		hasSameRows := isNamed && strings.HasPrefix(run.Id, digest)
+		if hasSameRows && run.Offset < run.Total && !afresh {
+			a.console.WarnOfLoss("note: the run of %s has posted only %d of these %d rows, so this one continues it; --afresh posts all as new items",
+				render.Time(first.Time().UnixMilli()), run.Offset, run.Total)
+			return first, nil
+		}
+	}
+	return itemname.Reserve(rows), err
+}
+
+// warnOfLastRows is for a run whose last request got no answer. If that arrived, the board has no unfinished run to continue.
+func (a *app) warnOfLastRows(list *postList, posted client.Posted) {
+	last, err := list.Item(list.Len() - 1)
+	if left := list.Len() - posted.New - posted.Existing; err == nil && left <= state.MaxEnqueue {
+		a.console.WarnOfLoss("%s", a.console.Hint("warning: the last rows may have arrived; if {why $key} finds that item, "+
+			"all rows are posted, and another run would post them a second time", list.names.of(last.Key)))
+	}
+}
