@@ -1,16 +1,20 @@
 """Starts raftboard nodes on this machine, for the example and for the Python client's tests."""
 
+import atexit
 import os
 import random
 import socket
 import subprocess
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, Self
 
 import raftboard
 
 ROOT = Path(__file__).resolve().parents[3]
+
+_reservations = ExitStack()
+atexit.register(_reservations.close)
 
 
 def program(folder: Path) -> str:
@@ -30,11 +34,16 @@ def forget_environment() -> None:
 
 
 def free_addresses(count: int) -> list[str]:
-    """Stay below the ports that the system gives to outgoing connections."""
+    """Stay below the ports that the system gives to outgoing connections.
+
+    Like deploy/localcluster, it holds the UDP port of each number, which keeps other clusters off the TCP port.
+    """
     found: set[str] = set()
     while len(found) < count:
-        with socket.socket() as probe, suppress(OSError):
-            probe.bind(("127.0.0.1", port := random.randrange(20_000, 32_000)))
+        with socket.socket() as probe, socket.socket(type=socket.SOCK_DGRAM) as mark, suppress(OSError):
+            mark.bind(("127.0.0.1", port := random.randrange(20_000, 32_000)))
+            probe.bind(("127.0.0.1", port))
+            _reservations.enter_context(mark.dup())
             found.add(f"127.0.0.1:{port}")
     return list(found)
 

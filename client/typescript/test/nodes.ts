@@ -1,6 +1,7 @@
 // Real nodes, a fresh board for each test, and a relay that loses answers.
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { randomInt, randomUUID } from "node:crypto";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { existsSync, mkdtempSync } from "node:fs";
 import { createServer, request } from "node:http";
@@ -24,17 +25,23 @@ export async function until<T>(condition: () => T | Promise<T>): Promise<NonNull
   throw new Error(`this never became true: ${condition}`);
 }
 
-const taken = new Set<number>();
-
-/** Stays below the ports that the system gives to outgoing connections. */
+/**
+ * Stays below the ports that the system gives to outgoing connections.
+ * Like deploy/localcluster, it holds the UDP port of each number, which keeps other clusters off the TCP port.
+ */
 export async function freeAddress(): Promise<string> {
   const port = randomInt(20_000, 32_000);
+  const mark = createSocket("udp4").unref();
+  const reserved = once(mark, "listening").catch(() => false);
+  mark.bind(port, "127.0.0.1");
+  if (!(await reserved)) {
+    mark.close();
+    return freeAddress();
+  }
   const probe = createServer().listen(port, "127.0.0.1");
   const free = await once(probe, "listening").catch(() => false);
   await new Promise((closed) => probe.close(closed));
-  if (!free || taken.has(port)) return freeAddress();
-  taken.add(port);
-  return `127.0.0.1:${port}`;
+  return free ? `127.0.0.1:${port}` : freeAddress();
 }
 
 export type Node = { url: string; grpc: string; dir: string; process: ChildProcess };
