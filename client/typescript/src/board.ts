@@ -5,7 +5,7 @@ import { deleteMatching } from "./deleting.js";
 import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { describeLostGetters } from "./getters.js";
-import { guidedEntry, guidedHits, guidedRead } from "./guesses.js";
+import { guidedEntry, guidedHits, withoutValue } from "./guesses.js";
 import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
 import { inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
@@ -84,7 +84,7 @@ export class Board {
   get<T = unknown>(key: string, options: Abortable = {}): Promise<api.Entry<T> | undefined> {
     checkOptions(this.#session, "get", options);
     const reading = this.#read<T>(key, options).then(({ entry }) => entry && guidedEntry(this.#session, entry));
-    return guidedRead(this.#session, key, reading);
+    return withoutValue(this.#session, reading, "await", `get returns a promise: write \`(await board.get("${key}"))?.value\``);
   }
 
   /** Lists entries by key, all at one revision. A name without * means that key and all below it. An append key gives each entry. */
@@ -118,7 +118,14 @@ export class Board {
     const { key: item, generation } = this.#attempt()?.lease.grant ?? inherited;
     const whose = item && !mine ? { item, generation } : { mine };
     const query = { pattern, pin, about: about?.toWellFormed(), limit_tokens: limitTokens, ...whose };
-    return (await this.#send<api.Answer>("GET", "view", { query, signal, waitMs: about ? this.#session.timeoutMs : 0 })).text;
+    const { text } = await this.#send<api.Answer>("GET", "view", { query, signal, waitMs: about ? this.#session.timeoutMs : 0 });
+    const maySurprise = !text && !item && mine === undefined;
+    if (maySurprise)
+      this.#session.warnSeldom(
+        "view",
+        "the view is empty, and leaves out what you wrote: pass { mine: true } to see that, or false to end this warning",
+      );
+    return text;
   }
 
   /** Follows changes in order, from now on. It outlasts failovers and outages without a gap or a repeat, or throws "compacted". */
@@ -331,15 +338,16 @@ export class Board {
 
   /** Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`. */
   async postAll(items: Iterable<api.Item>, options: Abortable & { lease?: string; waitMs?: number } = {}): Promise<api.Posted> {
-    if (typeof items === "string") {
+    const list = [...items];
+    if (list.some((item) => item?.key === undefined)) {
+      const queue = typeof items === "string" ? items : "emails";
       throw new TypeError(
-        `postAll takes a list of { key, value }; for new keys, write \`await Promise.all(values.map((value) => board.postTo("${items}", value)))\``,
+        `postAll takes a list of { key, value }; for new keys, write \`await Promise.all(values.map((value) => board.postTo("${queue}", value)))\``,
       );
     }
     checkOptions(this.#session, "postAll", options);
     const { lease, signal, waitMs = 0 } = options;
     const total = { posted: 0, existing: 0, different: 0 };
-    const list = [...items];
     for (const item of list) checkOptions(this.#session, "an item of postAll", item);
     for (const body of batches(list)) {
       for (const { key, value } of body.items) this.#warnOfGetters(key, value);

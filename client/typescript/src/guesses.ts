@@ -51,10 +51,11 @@ export function guidedEntry<T>(session: Session, entry: Entry<T>): Entry<T> {
   return withHidden(entry, { [Symbol.toPrimitive]: toPrimitive });
 }
 
-/** Python's `board.get(key).value` lacks an await here. */
-export function guidedRead<T>(session: Session, key: string, reading: Promise<T>): Promise<T> {
-  const get = () => session.warnSeldom("await", `get returns a promise: write \`(await board.get("${key}"))?.value\``);
-  return Object.defineProperty(reading, "value", { get, set: (value) => withHidden(reading, { value }), configurable: true });
+/** Warns a program that reads `value` of something that has none, such as a promise or a row of the results. */
+export function withoutValue<T extends object>(session: Session, target: T, subject: string, advice: string): T {
+  const get = () => session.warnSeldom(subject, advice);
+  const set = (value: unknown) => Object.defineProperty(target, "value", { value, writable: true, enumerable: true });
+  return withHidden(target, Object.defineProperty({}, "value", { get, set, configurable: true }));
 }
 
 /** Lets the answer of a search stand in for the array of its hits. */

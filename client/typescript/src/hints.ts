@@ -5,7 +5,8 @@ import type { Answer } from "./types.js";
 
 const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
 
-export const exampleWorker = (pattern: string) => `board.work("${pattern}", (job) => job.input, { strict: true })`;
+/** It has no function of its own, which would finish real items if somebody pasted it. */
+export const exampleWorker = (pattern: string) => `board.work("${pattern}", yourFunction)`;
 
 export const withHint = (error: RaftboardError, hint: string) => new RaftboardError({ ...error.details, hint });
 
@@ -14,7 +15,8 @@ export function rethrowWithOptions(error: unknown): never {
   if (!(error instanceof RaftboardError)) throw error;
   const { key, field, version, message = "", hint = "" } = error.details;
   const mutate = `to replace the value, write \`await board.mutate(${key ? `"${key}"` : "key"}, (old) => value)\``;
-  if (hint.includes("accept_identical")) {
+  if (hasCode(error, "bad_request") && message.endsWith('" is unknown')) throw withHint(error, "leave out that option");
+  if (hasCode(error, "conflict") && hint.includes("accept_identical")) {
     const fresh = key?.includes("/")
       ? `get a new key with \`await board.postTo("${key.replace(/\/[^/]*$/, "")}", value)\``
       : "choose another key";
@@ -55,7 +57,7 @@ export function withValidKey(error: RaftboardError, method: string, path: string
     "DELETE keys": `deleteAll("${key}")`,
     "POST items": body?.key && `postTo("${key}", value)`,
   };
-  const call = key.includes("*") && calls[`${method} ${route}`];
+  const call = /\*|\/$/.test(key) && calls[`${method} ${route}`];
   return call ? withHint(error, `for a pattern, write \`await board.${call}\``) : error;
 }
 

@@ -1,5 +1,6 @@
 // The methods of ioredis, BullMQ, etcd3 and our Python package throw an error that shows the call to make here.
 
+import { exampleWorker } from "./hints.js";
 import { withHidden } from "./listing.js";
 import { loopAdvice } from "./watch.js";
 
@@ -33,8 +34,7 @@ const ADVICE: Record<string, Advice> = {
   "mget mGet": () => write("await Promise.all(keys.map((key) => board.get(key)))"),
   "add enqueue push lpush lPush rpush rPush queue": (queue) => write(`await board.postTo("${queue}", value)`),
   addBulk: (queue) => write(`await Promise.all(values.map((value) => board.postTo("${queue}", value)))`),
-  "process worker consume claim lpop rpop blpop brpop": (queue) =>
-    write(`await board.work("${items(queue)}", (job) => job.input, { strict: true })`),
+  "process worker consume claim lpop rpop blpop brpop": (queue) => write(`await ${exampleWorker(items(queue))}`),
   "wait waitFor waitUntilFinished getResult": (key) => write(`await board.result("${key}")`),
   getJobCounts: () => write('(await board.request("GET", "queue", { query: { pattern: "**" } })).counts'),
   "publish xadd": (key) => write(`await board.append("${key}", value)`),

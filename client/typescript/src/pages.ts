@@ -1,5 +1,6 @@
 // Reads long lists page by page.
-import { hasCode, RaftboardError } from "./errors.js";
+import { hasCode } from "./errors.js";
+import { withHint } from "./hints.js";
 import type { Session } from "./session.js";
 import type { Answer, Version } from "./types.js";
 
@@ -10,7 +11,7 @@ export async function* readKeys<Row>(session: Session, pattern: string, values: 
   do {
     const page = await session.send("GET", "keys", { query, signal }).catch((error) => {
       if (!hasCode(error, "compacted")) throw error;
-      throw new RaftboardError({ ...error.details, hint: "begin again, and await the whole list before you work on its rows" });
+      throw withHint(error, "begin again, and await the whole list before you work on its rows");
     });
     yield* page.keys;
     query.cursor = page.cursor;
@@ -24,7 +25,9 @@ export async function* readNames(session: Session, pattern: string, signal?: Abo
 export async function* readHistory<T>(session: Session, key: string, signal?: AbortSignal): AsyncGenerator<Version<T>> {
   const query: Answer = { limit: 500 };
   do {
-    const page = await session.send("GET", `history/${key}`, { query, signal });
+    const page = await session.send("GET", `history/${key}`, { query, signal }).catch((error) => {
+      throw hasCode(error, "not_found") && error.details.key ? withHint(error, "`await board.keys()` shows what is there") : error;
+    });
     query.before_version = page.has_more ? page.versions.at(-1).version : undefined;
     yield* page.versions;
   } while (query.before_version);

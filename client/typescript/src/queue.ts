@@ -1,5 +1,6 @@
 // Tells when a queue has ended, and reads its results.
 import { failure, isUnsupported } from "./errors.js";
+import { withoutValue } from "./guesses.js";
 import type { Call, Session } from "./session.js";
 import { now, pause } from "./time.js";
 import type { Answer } from "./types.js";
@@ -57,7 +58,7 @@ export async function* readResults<Row>(session: Session, pattern: string, { wai
     }
     for (const row of page.results) {
       for (const warning of [...(row.input_warnings ?? []), ...(row.result_warnings ?? [])]) session.warn(`${row.key}: ${warning}`);
-      yield row;
+      yield withoutValue(session, row, "row", "a row of the results has no member value: write row.result, or row.input");
     }
     after = page.next;
   } while (after);

@@ -71,6 +71,10 @@ const TOLD: [line: string, message: string][] = [
   ['await board.post_to("claims", 1)', "board.postTo"],
   ['await board.view("facts/*", { limit_tokens: 100 })', "write limitTokens"],
   [worker("(job) => job.data.to"), "write job.input"],
+  [`${worker("() => 7")} (await board.results("claims/*"))[0].value`, "write row.result"],
+  ['await board.view("facts/*")', "mine: true"],
+  ['await board.postAll(["a", "b"])', "board.postTo"],
+  ['await board.post("claims/", 1)', 'board.postTo("claims/"'],
   [worker("({ to }) => to"), "write job.input.to"],
 ];
 
