@@ -2,7 +2,6 @@
 
 import asyncio
 import inspect
-import shlex
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -149,11 +148,11 @@ def test_a_write_of_the_wrong_kind_names_the_right_call(strict):
             strict.set(key, 1)
 
 
-def test_an_undeclared_key_works_after_the_command_that_its_error_names(strict, node):
+def test_an_undeclared_key_works_after_the_line_that_its_error_names(strict):
     for write, key in (strict.set, "counter"), (strict.append, "notes/a"), (strict.post, "jobs/a"):
         with pytest.raises(raftboard.Error, match="undeclared_namespace") as refusal:
             write(key, 1)
-        node.command(*shlex.split(refusal.value.hint.split("`")[1])[1:])
+        exec(refusal.value.hint.split("`")[1], {"board": strict})
         assert write(key, 1)
 
 

@@ -33,6 +33,10 @@ def blocking(board: Board) -> None:
     assert_type(board.limit_queue("claims/*", rate="100/m"), list[Rule])
     assert_type([hit.score for hit in board.search("deadlock")], list[float])
     assert_type(board.trace("draft").record, Entry)
+    assert_type(board.post_to("emails", 1), str)
+    assert_type(board.delete_all("cache/**"), int)
+    board.incr("count")  # type: ignore[attr-defined]
+    board.set("draft", 1, ttl=60)  # type: ignore[call-arg]
     board.add_trigger("verify", on="findings/*", post="claims/", event="written")  # type: ignore[arg-type]
     board.set("draft", 1, if_version="1")  # type: ignore[arg-type]
 

@@ -1,5 +1,8 @@
 """The client for raftboard. Start with `connect`, or with `connect_async` under asyncio."""
 
+import typing as _typing
+
+from . import _guesses
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
@@ -134,3 +137,9 @@ __all__ = [
     "connect",
     "connect_async",
 ]
+
+if not _typing.TYPE_CHECKING:  # A type checker that saw this function would accept every name.
+
+    def __getattr__(name):
+        advice = _guesses.attribute_advice(name, ["raftboard"], __all__)
+        raise AttributeError(f"module 'raftboard' has no attribute {name!r}: {advice}")

@@ -122,6 +122,8 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
     """Keep the order, but move each prerequisite before the first item that needs it or comes after it."""
     listed: dict[str, Item] = {}
     for item in items:
+        if not hasattr(item, "key"):
+            raise TypeError("post_all takes a list of raftboard.Item(key, value); post_to takes a value without a key")
         if item.key in listed:
             raise ValueError(f"two items have the key {item.key!r}: give each its own")
         listed[item.key] = item

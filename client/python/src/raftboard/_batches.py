@@ -14,6 +14,7 @@ from ._jobfiles import share_patience, store_outputs
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
+from ._queue_names import queue_pattern
 from ._records import Object, Result, millis
 from ._refusals import checked, checked_grant, refused
 from ._step_ending import outcomes_after_steps
@@ -44,7 +45,7 @@ class BatchCalls(QueueCalls):
         claim = BatchClaim(
             self._session,
             size,
-            next=pattern,
+            next=await self._run(queue_pattern(self._session, pattern)),
             ttl_ms=millis(ttl),
             max_attempts=max_attempts or None,
             time_limit_ms=millis(time_limit) or None,

@@ -264,9 +264,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
     def _report(self, failed: Sequence[tuple[AsyncLease, BaseException]], shared: bool) -> None:
         if shared and failed:
             keys = some(lease.key for lease, _ in failed)
-            log.warning(
-                "the batch of %s failed%s", keys, outlook(failed[0][0]._held, self.pattern), exc_info=failed[0][1]
-            )
+            lease, error = failed[0]
+            self._failures.add(f"the batch of {keys} failed{outlook(lease._held, self.pattern)}", lease.key, error)
             return
         for lease, error in failed:
             self._log_failure(lease, error)

@@ -7,13 +7,19 @@ from functools import wraps
 from typing import Any, Generic, ParamSpec, TypeVar
 
 from ._engine import log
+from ._guesses import Guiding
 
 P = ParamSpec("P")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 
-class AsyncBlock(Generic[T]):
+class Block(Guiding):
+    """The blocking and the asyncio form share their answers to a guess."""
+
+
+class AsyncBlock(Block, Generic[T]):
+    _is_async = True
     _unused = False  # Wrong arguments end the constructor early.
 
     def __init__(self, steps: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:

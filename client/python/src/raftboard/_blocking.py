@@ -7,7 +7,7 @@ from functools import partial, wraps
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from ._batchworker import BatchJob, BatchWorker, returned_for
-from ._block import AsyncBlock
+from ._block import AsyncBlock, Block
 from ._board import AsyncBoard
 from ._causes import StopWork
 from ._client import Client
@@ -40,7 +40,7 @@ def _call(method: Callable[Concatenate[Any, P], Coro[T]]) -> Callable[Concatenat
 
 
 def _iterate(method: Callable[Concatenate[Any, P], AsyncIterator[T]]) -> Callable[Concatenate[Any, P], Iterator[T]]:
-    return _adapt(method, _Steps)
+    return _adapt(method, _Iterator)
 
 
 def _enter(
@@ -53,12 +53,15 @@ async def _awaited(step: Awaitable[T]) -> T:
     return await step
 
 
-class _Steps(Generic[T]):
+class _Iterator(Generic[T]):
     def __init__(self, steps: AsyncIterator[T]) -> None:
         self._steps = steps
 
     def __iter__(self) -> Self:
         return self
+
+    def __repr__(self) -> str:
+        return "<an iterator of raftboard: loop over it, or pass it to list()>"
 
     def __next__(self) -> T:
         try:
@@ -67,7 +70,7 @@ class _Steps(Generic[T]):
             raise StopIteration from None
 
 
-class _Block(Generic[T, U]):
+class _Block(Block, Generic[T, U]):
     def __init__(self, manager: AsyncBlock[T], convert: Callable[[T], U]) -> None:
         self._manager, self._convert = manager, convert
 
@@ -81,7 +84,7 @@ class _Block(Generic[T, U]):
         return self._manager.truth("with")
 
 
-class Watch(_Steps[Event]):
+class Watch(_Iterator[Event]):
     """An iterator over events. It holds no connection between steps, so it needs no closing."""
 
     def __init__(self, watch: AsyncWatch) -> None:
@@ -161,6 +164,8 @@ class Board(Client):
     set = _call(AsyncBoard.set)
     append = _call(AsyncBoard.append)
     delete = _call(AsyncBoard.delete)
+    delete_all = _call(AsyncBoard.delete_all)
+    add_namespace = _call(AsyncBoard.add_namespace)
     txn = _call(AsyncBoard.txn)
     invalidate = _call(AsyncBoard.invalidate)
     mutate = _call(AsyncBoard.mutate)
@@ -175,6 +180,9 @@ class Board(Client):
     triggers = _call(AsyncBoard.triggers)
 
     post = _call(AsyncBoard.post)
+    post_to = _call(AsyncBoard.post_to)
+    post_and_wait = _call(AsyncBoard.post_and_wait)
+    result = _call(AsyncBoard.result)
     post_all = _call(AsyncBoard.post_all)
     claim = _enter(AsyncBoard.claim, Lease)
     claim_all = _enter(AsyncBoard.claim_all, _leases)

@@ -6,12 +6,14 @@ from typing import Any, Literal, Self
 from ._agents import AgentCalls
 from ._attachments import AttachmentCalls
 from ._batches import BatchCalls
+from ._deleting import DeleteCalls
 from ._deliberation import DeliberationCalls
 from ._inbox import InboxCalls
 from ._keys import KeyCalls
 from ._locks import LockCalls
 from ._logs import LogCalls
 from ._phases import PhaseCalls
+from ._posting import PostCalls
 from ._records import Object, encode
 from ._refusals import refused
 from ._results import ResultCalls
@@ -25,10 +27,12 @@ from ._watch import AsyncWatch
 
 class AsyncBoard(
     KeyCalls,
+    DeleteCalls,
     AttachmentCalls,
     TraceCalls,
     TriggerCalls,
     BatchCalls,
+    PostCalls,
     SteeringCalls,
     RuleCalls,
     ResultCalls,
@@ -43,6 +47,8 @@ class AsyncBoard(
 
     Make it with `raftboard.connect_async()`. `Board` explains how one from this constructor differs.
     """
+
+    _is_async = True
 
     async def __aenter__(self) -> Self:
         return self

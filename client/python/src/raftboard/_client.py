@@ -9,14 +9,17 @@ from ._access import find_access, read_given
 from ._config import Config, File, default_timeout, setting, stated_name, system_user
 from ._disk import Attach
 from ._engine import Engine, Runner, engine
+from ._errors import Refused
+from ._guesses import Guiding
 from ._pin import cluster_of
 from ._records import Object, Result
 from ._refusals import checked
 from ._session import Request, Session
+from ._snippets import for_caller
 from ._transfer import Progress, Transfer, references
 
 
-class Client:
+class Client(Guiding):
     _run = Runner()
     _strict = False  # Only the constructor reads this. Other code reads `_config.strict`.
     _returns_refusals = False
@@ -67,6 +70,7 @@ class Client:
             timeout=default_timeout() if timeout is None else timeout,
             send_logs=send_logs,
             strict=self._strict,
+            is_async=self._is_async,
         )
         self._sessions: dict[Engine, Session] = {}
 
@@ -105,7 +109,17 @@ class Client:
         return await self._run(self._session.send(request))
 
     async def _write(self, request: Request, hint: str = "") -> Result:
-        return checked(await self._send(request), self._raises, hint)
+        return self._checked(await self._send(request), hint)
+
+    def _checked(self, answer: Object, hint: str = "") -> Result:
+        try:
+            return checked(answer, self._raises, hint)
+        except Refused as error:
+            error.hint = error.json["hint"] = self._for_caller(error.hint)
+            raise
+
+    def _for_caller(self, hint: str) -> str:
+        return for_caller(hint, self._config.is_async)
 
     async def _attach(self, attach: Attach, progress: Progress | None) -> list[Object]:
         return references(await Transfer(self._session, self._run, progress).attach(attach))

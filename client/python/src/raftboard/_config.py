@@ -52,6 +52,7 @@ class Config(Access):
     timeout: float
     send_logs: bool = True
     strict: bool = False  # The client comes from `connect` or `connect_async`.
+    is_async: bool = False  # The code in its hints needs `await`.
 
     def __post_init__(self) -> None:
         for name in ("name", "agent", "parent_agent", "token", "incarnation"):
@@ -100,8 +101,17 @@ def parse_urls(urls: str | Sequence[str]) -> list[SplitResult]:
         if "@" in url.netloc:
             raise ValueError("a URL cannot hold a credential: pass it as token")
         if url.scheme not in ("http", "https") or not url.hostname or url.port == 0 or url.query or url.fragment:
-            raise ValueError(f"{url.geturl()!r} is not a node's URL: write it like http://127.0.0.1:8972")
+            raise ValueError(f"{url.geturl()!r} is not a node's URL: write it like {_likely_url(url.geturl())!r}")
     return parsed
+
+
+def _likely_url(text: str) -> str:
+    """People give an address as curl takes it, or the gRPC address of the command line."""
+    if not (address := re.fullmatch(r"(?:\w+://)?([\w.-]+|\[[\w:]+\])(?::([1-9]\d*))?", text)):
+        return "http://127.0.0.1:8972"
+    host, port = address.groups()
+    scheme = "http" if is_loopback(host.strip("[]")) else "https"
+    return f"{scheme}://{host}:{'8972' if port in (None, '8970') else port}"
 
 
 def default_timeout() -> float:

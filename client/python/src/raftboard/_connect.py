@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING, Any, ParamSpec, Self, TypeVar
 from ._blocking import Board
 from ._board import AsyncBoard
 from ._client import Client
+from ._guesses import check_arguments, checking_arguments
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 
+@checking_arguments
 class StrictBoard(Board):
     _strict = True
 
@@ -22,10 +24,20 @@ class StrictBoard(Board):
 
         __aexit__ = __aenter__
 
+        def __getitem__(self, key, *_):
+            raise TypeError(
+                f"a board is no dict: write `board.get({key!r})`, which returns an entry with a value or None, "
+                f"`board.set({key!r}, value)` or `board.delete_all({key!r})`"
+            )
+
+        __setitem__ = __delitem__ = __contains__ = __getitem__
+        __iter__ = None
+
         def __await__(self):
             raise TypeError("connect() gives a blocking board: leave `await` out, or use raftboard.connect_async()")
 
 
+@checking_arguments
 class StrictAsyncBoard(AsyncBoard):
     _strict = True
 
@@ -60,10 +72,12 @@ def connect(*args: Any, **options: Any) -> Board:
 
     Every refusal raises, and the block of a lock or a claim runs only once that is granted.
     """
+    check_arguments("connect", inspect.signature(Client), args, options, is_async=False)
     return StrictBoard(*args, **options)
 
 
 @_with_parameters_of(Client)
 def connect_async(*args: Any, **options: Any) -> AsyncBoard:
     """Like `connect`, for asyncio: `async with raftboard.connect_async() as board:`."""
+    check_arguments("connect_async", inspect.signature(Client), args, options, is_async=True)
     return StrictAsyncBoard(*args, **options)

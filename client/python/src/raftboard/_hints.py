@@ -1,26 +1,102 @@
 """Python's words for the next step after the usual first mistakes. The node's own hints name HTTP routes."""
 
-import shlex
+import re
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
-from ._records import Object
+from ._patterns import may_overlap
+from ._records import Object, decode
 
-_MODE_OF_ROUTE = {"keys": "shared", "append": "append", "items": "leased", "claims": "leased"}
+if TYPE_CHECKING:
+    from ._session import Request
+
+_QUEUE_ROUTES = ("items", "claims", "results", "queue", "queues")
+_MODE_OF_ROUTE = {"keys": "shared", "append": "append"} | dict.fromkeys(_QUEUE_ROUTES, "leased")
 _CALLS_OF_MODE = {"append": "board.append", "leased": "board.post or board.claim"}
 
 
-def python_hint(problem: Object, board: str, path: str) -> str:
+def is_about_name(problem: Object, request: "Request") -> bool:
+    """Whether a key or a pattern is malformed or undeclared. Its hint then depends on the namespaces."""
+    is_malformed = problem["code"] == "bad_request" and problem.get("field") in ("pattern", "path", "to")
+    is_refused = is_malformed or problem["code"] in ("bad_key", "undeclared_namespace")
+    return is_refused and request.path.partition("/")[0] in _MODE_OF_ROUTE
+
+
+def python_hint(problem: Object, request: "Request") -> str:
     code, field, key = problem["code"], problem.get("field", ""), problem.get("key", "")
-    route = path.partition("/")[0]
-    if code == "bad_request" and field == "if_version":
-        return "pass if_version=board.get(key).version, or use board.mutate(key, function)"
-    if code == "undeclared_namespace" and key and route in _MODE_OF_ROUTE:
-        folder, slash, _ = key.partition("/")
-        namespace = shlex.quote(f"{folder}{'/**' if slash else ''}:mode={_MODE_OF_ROUTE[route]}")
-        command = f"raftboard board settings -b {board} {namespace}"
-        return f"use a key that board.prompt() lists, or have an operator run `{command}`"
+    route, _, named = request.path.partition("/")
+    if (code, field, route) == ("bad_request", "if_version", "keys"):
+        return delete_hint(named) if request.method == "DELETE" else replace_hint(named)
     if code == "wrong_mode" and field and field != _MODE_OF_ROUTE.get(route, field):
         calls = _CALLS_OF_MODE.get(field, "board.set")
         return f"{key} takes {calls}; board.prompt() lists the other keys"
     if code == "no_lease" and route == "keys" and "your_lease" not in problem:
         return f"add an item with board.post, or pass lease=lease.handle inside `with board.claim({key!r}) as lease:`"
     return str(problem.get("hint", ""))
+
+
+def replace_hint(key: str) -> str:
+    return (
+        f"change the value with `board.mutate({key!r}, lambda old: value)`, "
+        f"or name the version that you replace: `board.set({key!r}, value, if_version=board.get({key!r}).version)`"
+    )
+
+
+def delete_hint(key: str) -> str:
+    return (
+        f"delete whatever it holds with `board.delete_all({key!r})`, "
+        f"or name the version that you read: `board.delete({key!r}, if_version=board.get({key!r}).version)`"
+    )
+
+
+def name_hint(problem: Object, request: "Request", namespaces: Sequence[Object]) -> str:
+    """Clear all obstacles at once: the spelling, the choice of the call, and a missing namespace."""
+    role, name = _named_in(request, problem)
+    legal = re.sub(r"[^A-Za-z0-9._*/-]", "-", re.sub("[:/]+", "/", name)).strip("/")
+    if not legal:
+        return ""
+    route = request.path.partition("/")[0]
+    folder, is_wild = legal.partition("*")[0].rstrip("/"), "*" in legal
+    is_folder = not is_wild and ("/" not in legal or name.endswith(("/", ":")))
+    target, step = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
+    if role == "to":
+        target = f"{folder}/new"
+    elif role != "key":
+        if is_folder:
+            target, step = f"{legal}/**", f"write the pattern '{legal}/**' instead of {name!r}"
+    elif request.path == "items" and (is_wild or is_folder):
+        target, step = f"{folder}/new", f"add an item to the queue with `board.post_to({folder!r}, value)`"
+    elif is_wild:
+        step = {
+            ("GET", "keys"): f"read all that match with `[entry for entry in board.entries({legal!r})]`",
+            ("DELETE", "keys"): f"delete all that match with `board.delete_all({legal!r})`",
+            ("POST", "claims"): f"claim one item with `with board.claim(next={legal!r}) as lease: ...`",
+        }.get((request.method, route), "name one key, without *")
+    if not step and problem["code"] != "undeclared_namespace":
+        return ""
+    declaring = declaring_step(target, _MODE_OF_ROUTE[route], namespaces)
+    return f"{declaring}, and then {step or 'repeat the call'}" if declaring else step
+
+
+def _named_in(request: "Request", problem: Object) -> tuple[str, str]:
+    """Return the argument that was refused, and its text."""
+    route, _, key = request.path.partition("/")
+    if key and route in ("keys", "append", "results"):
+        return "key", re.sub(r"@\d+$", "", key)
+    members = request.query | (decode(request.body) if request.body else {})
+    refused = problem.get("key", "")
+    for role in "to", "key", "next", "pattern":
+        name = members.get(role)
+        if isinstance(name, str) and (not refused or refused.startswith(name.rstrip("/*"))):
+            return role, name
+    return "key", refused
+
+
+def declaring_step(name: str, mode: str, namespaces: Sequence[Object]) -> str:
+    """Suggest the widest namespace for a key or a pattern that overlaps no other, or nothing if it has one."""
+    segments = name.split("/")
+    folders = ["/".join([*segments[:depth], "**"]) for depth in range(1, len(segments))]
+    for pattern in *folders, name:
+        if not any(may_overlap(pattern, space["pattern"]) for space in namespaces):
+            return f"declare it once, as an operator, with `board.add_namespace({pattern!r}, {mode!r})`"
+    return ""

@@ -12,8 +12,10 @@ from typing import Any, Literal
 from ._client import Client
 from ._disk import Attach
 from ._engine import backoff, log
-from ._errors import NotFound
+from ._errors import NotFound, needs_new_node
+from ._hints import delete_hint
 from ._holding import send_txn
+from ._nested import warn_of_nested_keys
 from ._records import Attachment, Entry, Object, Result, encode
 from ._refusals import checked
 from ._session import Request, get, post
@@ -40,6 +42,7 @@ class KeyCalls(Client):
 
     async def keys(self, pattern: str = "**", *, at_rev: int | None = None) -> AsyncIterator[str]:
         """Iterate over the names of keys, all at one revision."""
+        await self._run(warn_of_nested_keys(self._session, pattern))
         async for row in self._rows(
             get("keys", pattern=pattern, at_rev=at_rev, limit=1000), "keys", "cursor", "cursor"
         ):
@@ -47,6 +50,7 @@ class KeyCalls(Client):
 
     async def entries(self, pattern: str, *, at_rev: int | None = None) -> AsyncIterator[Entry]:
         """Iterate over values, all at one revision. An append key gives each of its items."""
+        await self._run(warn_of_nested_keys(self._session, pattern))
         request = get("keys", pattern=pattern, at_rev=at_rev, values=True, limit=1000)
         async for row in self._rows(request, "keys", "cursor", "cursor"):
             yield Entry.parse(row)
@@ -121,8 +125,18 @@ class KeyCalls(Client):
         """Delete a key. A shared key needs the version that you read. Another one raises Conflict."""
         query = dict(if_version=if_version, lease=lease)
         answer = await self._send(Request("DELETE", f"keys/{key}", query=query, key=idempotency_key or None))
-        hint = f"pass if_version=board.get({key!r}).version" if answer["outcome"] == "conflict" else ""
-        return checked(answer, self._raises, hint)
+        return self._checked(answer, delete_hint(key) if answer["outcome"] == "conflict" else "")
+
+    async def add_namespace(
+        self, /, pattern: str, mode: Literal["shared", "append", "leased", "owned", "single", "once"], **settings: Any
+    ) -> None:
+        """Declare keys, such as "emails/**". This takes the role operator, and a repeat changes nothing.
+
+        The mode is "shared" for `set`, "append" for `append`, and "leased" for a queue.
+        `settings` are other fields of a namespace, such as `max_attempts=5` or `writer="ann"`.
+        """
+        with needs_new_node("0.6.0", "a node that adds namespaces over HTTP"):
+            await self._send(post("namespaces", pattern=pattern, mode=mode, **settings))
 
     async def txn(
         self,
@@ -158,9 +172,17 @@ class KeyCalls(Client):
                 if conflicts:
                     await self._run(asyncio.sleep(backoff(conflicts - 1)))
                 entry, version = await self._read(key)
-                value = change(entry.value if entry else deepcopy(default))
-                if inspect.isawaitable(value):
-                    value = await value
+                try:
+                    value = change(entry.value if entry else deepcopy(default))
+                    if inspect.isawaitable(value):
+                        value = await value
+                except (TypeError, AttributeError) as error:
+                    if entry is None and default is None:
+                        call = self._for_caller(f"`board.mutate({key!r}, function, default=0)`")
+                        error.add_note(
+                            f"{key} does not exist, so the function got None: give a first value, as in {call}"
+                        )
+                    raise
                 if value is None:
                     self._object_to_none(key)
                 result = await self._lenient._set_keeping(key, value, version, entry.attachments if entry else ())

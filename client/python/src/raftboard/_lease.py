@@ -6,7 +6,7 @@ import warnings
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any, Never, overload
+from typing import TYPE_CHECKING, Any, Never, overload
 
 from ._block import AsyncBlock, lock_block
 from ._causes import seconds_of
@@ -15,6 +15,7 @@ from ._counting import ADD_EXAMPLE, add_amounts, set_totals
 from ._disk import Attach
 from ._engine import Runner, T, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
+from ._guesses import Guiding
 from ._holding import Hold, failure_request
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
@@ -30,7 +31,7 @@ from ._transfer import Progress
 from ._unseen import Observed, answer_of, mark_seen
 
 
-class Grant(Observed):
+class Grant(Observed, Guiding):
     """The answer to a claim or a lock. It is false if it was not granted, and `outcome` says why."""
 
     def __init__(self, answer: Object, hold: Hold | None) -> None:
@@ -71,6 +72,11 @@ class Grant(Observed):
 
 
 class ItemGrant(Grant):
+    if not TYPE_CHECKING:  # A type checker should report this mistake too.
+
+        def __getitem__(self, name):
+            raise TypeError(f"a job gets a lease, not the item's value: write `lease.input[{name!r}]`")
+
     @property
     def handle(self) -> str:
         """The name of this lease for every client, face and node."""

@@ -39,7 +39,8 @@ class LockCalls(Client):
 
         If you leave `wait` out, it waits until the paths are free, and logs for whom. With `wait`, even 0,
         it raises NotGranted after so many seconds. Inside another lock's block the default is 60, which ends a
-        deadlock. A lock that is lost during the block is logged at once, and leaving the block raises LeaseLost.
+        deadlock. `wait=math.inf` waits without end on any board.
+        A lock that is lost during the block is logged at once, and leaving the block raises LeaseLost.
 
         Any two blocks exclude each other, even nested ones, so take all paths in one call. With a
         handle in `lease`, the lock is for that item: it ends with the lease at the latest, takes no

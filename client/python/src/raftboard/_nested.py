@@ -1,6 +1,7 @@
-"""Warns of items that a pattern of one level leaves out."""
+"""Warns of items and keys that a pattern of one level leaves out."""
 
 import asyncio
+import re
 from contextlib import suppress
 
 from ._engine import log
@@ -11,7 +12,7 @@ from ._session import Session, get
 TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
 
 
-async def warn_of_nested(session: Session, pattern: str, *, found_any: bool) -> None:
+async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, waits: bool = False) -> None:
     is_whole_level = pattern.endswith("/*")
     may_mean_folder = session.config.strict and not found_any and not pattern.endswith("**")
     if not (is_whole_level or may_mean_folder):
@@ -22,3 +23,17 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool) -> 
         if nested := sum(Counts.parse(queue["counts"]).values()):
             fix = f"{pattern}* matches them too" if is_whole_level else f"{pattern}/** matches them"
             log.warning("%s is one level and leaves out nested items (%d); %s", pattern, nested, fix)
+        elif waits and "*" not in pattern:
+            log.warning("the worker waits for the one item %s; for a queue of that name, write %s/**", pattern, pattern)
+
+
+async def warn_of_nested_keys(session: Session, pattern: str) -> None:
+    """In Redis, "*" and "user*" match keys of any depth."""
+    if not (session.config.strict and re.fullmatch(r"[^/*]*\*", pattern)):
+        return
+    with suppress(Error, TimeoutError):
+        async with asyncio.timeout(TIMEOUT):
+            page = await session.send(get("keys", pattern=pattern + "/**", limit=1))
+        for row in page["keys"]:
+            fix = "** matches all keys" if pattern == "*" else f"{pattern}/** matches them"
+            log.warning("%s is one level and leaves out nested keys, such as %s; %s", pattern, row["key"], fix)

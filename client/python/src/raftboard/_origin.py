@@ -93,3 +93,7 @@ def item_behind(board: str, incarnation: str) -> str:
 def job_behind(board: str, incarnation: str) -> str:
     """Return the key of the one item that the caller works on, whatever its depth, or ""."""
     return next((origin.key for origin in _origins_on(board, incarnation) if origin.alone), "")
+
+
+def is_in_batch(board: str, incarnation: str) -> bool:
+    return next((not origin.alone for origin in _origins_on(board, incarnation)), False)

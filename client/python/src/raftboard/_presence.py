@@ -40,6 +40,9 @@ class Presence:
         self._standing = ""
         self._keeper: asyncio.Task[None] | None = None
 
+    def set_pattern(self, pattern: str) -> None:
+        self._process["pattern"] = pattern
+
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
         self._keeper = self._keeper or asyncio.create_task(self._keep())
         process = self._process | given(slot=slot)

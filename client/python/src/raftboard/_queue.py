@@ -18,6 +18,7 @@ from ._holding import writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
+from ._queue_names import queue_pattern
 from ._records import Object, Result, Step, encode, millis
 from ._refusals import checked_grant, refused
 from ._room import check_backlog
@@ -153,6 +154,8 @@ class QueueCalls(Client):
 
         RetryAfter delays the item without using an attempt, and passes on like any other exception.
         """
+        if next:
+            next = await self._run(queue_pattern(self._session, next))
         claim = Claim(
             self._session,
             key=key,
@@ -228,6 +231,8 @@ class QueueCalls(Client):
     ) -> WorkSummary:
         """Claim items, and complete each with what `function` returns, or fail it with what it raises.
 
+        On a strict board, a queue's name such as "emails" stands for the pattern "emails/**".
+
         The worker outlives outages. Once the event `stop` is set, it finishes the items at hand and
         returns. With `until_empty` it returns when nothing is left, or raises Stuck. An item that
         fails on attempt `max_attempts` is parked, as is one whose result is too large or is not JSON. The default
@@ -298,4 +303,5 @@ class QueueCalls(Client):
 
     async def counts(self, pattern: str) -> dict[str, int]:
         """Count the items that are ready, delayed, blocked, held, parked and done, and the cancelled ones if any."""
+        pattern = await self._run(queue_pattern(self._session, pattern))
         return Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])

@@ -4,8 +4,9 @@ import json
 import math
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
+from ._guesses import Guiding
 from ._unseen import Observed
 from ._values import to_json
 
@@ -41,7 +42,7 @@ def millis(seconds: float | None) -> int | None:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Record:
+class Record(Guiding):
     """The usual members are attributes, and `json` has all that the node sent."""
 
     json: Object = field(repr=False, compare=False)
@@ -380,14 +381,6 @@ class Need(Record):
     key: str
     result_ref: str = ""
     purged: bool = False
-
-    if not TYPE_CHECKING:  # A type checker that saw this method would accept every attribute.
-
-        def __getattr__(self, name: str) -> Any:
-            if name in ("result", "value"):
-                fix = "read a prerequisite's result with board.get(need.result_ref).value"
-                raise AttributeError(f"a Need has no attribute {name!r}: {fix}")
-            return object.__getattribute__(self, name)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -3,6 +3,7 @@
 from contextlib import AbstractContextManager, nullcontext
 
 from ._errors import Conflict, NotGranted, Refused
+from ._hints import replace_hint
 from ._records import Object, Result
 from ._unseen import warn_unless_seen, warning_unless_seen
 
@@ -47,7 +48,8 @@ def _write_hint(answer: Object) -> str:
     key = answer.get("key", "")
     if answer.get("field") == "posted":
         return (
-            "choose another key, pass accept_identical=True to accept the very same item, "
+            f"let the board choose a new key with `board.post_to({key.rpartition('/')[0] or key!r}, value)`, "
+            "pass accept_identical=True to accept the very same item, "
             f"or change it with board.edit({key!r}, value=...)"
         )
     if answer["outcome"] in ("held", "done"):
@@ -56,7 +58,7 @@ def _write_hint(answer: Object) -> str:
         return str(answer.get("hint", ""))
     if "failed_op" in answer or "failed_guard" in answer:
         return f"nothing was changed: read board.get({key!r}) again, and repeat the txn with its version"
-    return f"change the value with board.mutate({key!r}, function), or pass if_version=board.get({key!r}).version"
+    return replace_hint(key)
 
 
 def _claim_hint(answer: Object) -> str:

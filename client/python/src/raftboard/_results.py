@@ -13,6 +13,7 @@ from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
 from ._feeders import TriggerWait
 from ._nested import warn_of_nested
+from ._queue_names import queue_pattern
 from ._records import ItemResult, Object, Record
 from ._rules import Counts, count_again_in
 from ._session import get
@@ -69,6 +70,7 @@ class ResultCalls(Client):
             raise ValueError('order must be "key" or "posted"')
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
+        pattern = await self._run(queue_pattern(self._session, pattern))
         if wait:
             await self._await_end(pattern, wait)
         elif self._config.strict and not unfinished:
@@ -84,6 +86,8 @@ class ResultCalls(Client):
     async def _warn_of_unfinished(self, pattern: str) -> None:
         """Count before the rows are read. A later count would miss an item that ends in between."""
         counts = Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
+        if not any(counts.values()):
+            log.warning("no item matches %s, so there are no results", pattern)
         if left_out := [f"{count} {status}" for status, count in counts.items() if count and status != "done"]:
             log.warning(
                 "the results of %s leave out items that are not done (%s): "

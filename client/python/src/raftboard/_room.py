@@ -1,12 +1,14 @@
 """Finds what the board would refuse in the middle of a list of items, before any of it is posted."""
 
 from collections.abc import AsyncIterator
+from contextlib import suppress
 
 from ._backlog import Backlog, prerequisites
 from ._client import Client
 from ._engine import log
-from ._errors import Error, Forbidden
-from ._patterns import compile_pattern
+from ._errors import Error, Forbidden, NotFound, RateLimited, Unavailable
+from ._hints import declaring_step
+from ._patterns import compile_pattern, may_overlap
 from ._records import Object
 from ._session import get
 
@@ -21,23 +23,44 @@ NOTHING_POSTED = "so nothing was posted"
 
 async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -> None:
     board = await client._send(get(f"/v1/boards/{client._config.board}"))
-    await client._run.compute(_check_items, backlog, board)
+    board["namespaces"] += await _declared_by_posting(client, backlog, board)
+    await client._run.compute(_check_items, client, backlog, board)
     if "budget_bytes" not in board.get("room", ()):  # Feature level 3 has brought it.
         await client._run.compute(_refuse_steered, backlog)
     if needs_room:
         await _check_room(client, backlog, board)
 
 
-def _check_items(backlog: Backlog, board: Object) -> None:
+async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) -> list[Object]:
+    """Under `dev --any-key`, a post declares an unused first segment. Only such a node answers a read of one."""
+    folders = {f"{key.partition('/')[0]}/**": key for key in backlog.value_bytes if "/" in key}
+    coming = []
+    for pattern, key in folders.items():
+        if any(may_overlap(pattern, namespace["pattern"]) for namespace in board["namespaces"]):
+            continue
+        try:
+            with suppress(NotFound):
+                await client._send(get(f"keys/{key}"))
+        except (Unavailable, RateLimited):
+            raise
+        except Error:
+            break
+        coming.append({"pattern": pattern, "mode": "leased"})
+    return coming
+
+
+def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
     namespaces = [(compile_pattern(namespace["pattern"]), namespace) for namespace in board["namespaces"]]
     for key, size in backlog.value_bytes.items():
         namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)
         if not namespace or namespace["mode"] != "leased":
             leased = ", ".join(each["pattern"] for _, each in namespaces if each["mode"] == "leased") or "none"
+            declaring = client._for_caller(declaring_step(key, "leased", board["namespaces"])) if "/" in key else ""
+            adding = declaring or "add one: see `raftboard board settings --help`"
             raise Error.make(
                 "wrong_mode" if namespace else "undeclared_namespace",
                 f"{key} is in no leased namespace of the board, {NOTHING_POSTED}",
-                f"use keys in a leased namespace ({leased}), or add one: see `raftboard board settings --help`",
+                f"use keys in a leased namespace ({leased}), or {adding}",
                 key=key,
             )
         if size > (limit := namespace.get("max_value_bytes") or board["max_value_bytes"]):

@@ -18,7 +18,7 @@ from ._endings import Endings
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
 from ._grants import announced_leases, restore_values
-from ._hints import python_hint
+from ._hints import is_about_name, name_hint, python_hint
 from ._http import ClientRefused, Node
 from ._journal import Journal
 from ._lanes import Lane
@@ -29,6 +29,7 @@ from ._progress import Try
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
 from ._reporter import Reporter
+from ._snippets import for_caller
 from ._tls import NotPinned, ProfileTLS
 from ._window import Window
 
@@ -105,6 +106,7 @@ class Session:
         self.members = Members(config, self.credentials)
         self.slots: dict[object, int] = {}  # Of each worker that runs.
         self.phases_read: dict[str, int] = {}
+        self.unanswered_posts: dict[str, tuple[str, str]] = {}  # The lease and the call, by idempotency key.
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
         self.endings = Endings(self._ask_endings)
@@ -161,9 +163,16 @@ class Session:
             answer["hint"] = self.config.credential_hint(answer.get("hint", ""))
         if "code" in answer:
             if self.config.strict:
-                answer["hint"] = python_hint(answer, self.config.board, request.path)
+                answer["hint"] = for_caller(await self._hint(answer, request), self.config.is_async)
             raise refusal(answer)
         return answer
+
+    async def _hint(self, problem: Object, request: Request) -> str:
+        if is_about_name(problem, request):
+            with suppress(Error):  # The caller must get the refusal of its own request.
+                if hint := name_hint(problem, request, (await self.send(get("schema")))["namespaces"]):
+                    return hint
+        return python_hint(problem, request)
 
     async def _ask_endings(self, handles: list[str]) -> Object:
         """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
@@ -281,7 +290,7 @@ class Call:
         self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
         writes = self.on_board and request.method != "GET" and not request.renews
         item = item_behind(session.config.board, session.incarnation) if writes else ""
-        names_job = request.path in ("items", "items/retry", "queue")
+        names_job = request.path in ("items", "items/retry", "queue") or request.path.startswith("results/")
         job = job_behind(session.config.board, session.incarnation) if names_job else ""
         self.headers = {
             "Content-Type": "application/json" if request.piece is None else "application/octet-stream",

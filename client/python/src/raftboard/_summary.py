@@ -3,6 +3,7 @@
 from dataclasses import dataclass, field
 
 from ._errors import Error, NotDone
+from ._guesses import Guiding
 from ._holding import Hold
 from ._rules import Queue
 
@@ -18,7 +19,7 @@ class StuckWithoutStore(Stuck, NotDone):
 
 
 @dataclass(frozen=True)
-class WorkSummary:
+class WorkSummary(Guiding):
     """The attempts of one call of `work`, by how they ended. `failed` includes parked items and overdue jobs.
 
     With `until_empty`, `cancelled_in_queue` and `for_others` count what the queue had at the end.

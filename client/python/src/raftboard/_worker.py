@@ -28,6 +28,7 @@ from ._client import Client
 from ._draining import draining_on_signals
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._failure_log import FailureLog
 from ._feeders import TriggerWait
 from ._filecache import FileCache
 from ._holding import Hold, warn_of_inputs, with_reason, writes_under
@@ -40,6 +41,7 @@ from ._nested import warn_of_nested
 from ._patterns import may_overlap
 from ._postponing import release_for, release_until_budget
 from ._presence import Presence, Slot
+from ._queue_names import may_name_queue, queue_pattern
 from ._records import Object, given, millis
 from ._retrying import check_retry_for, outlook, tell_of_overdue, warn_of_hard_limits
 from ._rules import Queue, count_again_in
@@ -119,6 +121,7 @@ class BaseWorker(ABC, Generic[C]):
         self.signal_name = ""  # Of the signal that began the stop.
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
+        self._failures = FailureLog()
         self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
         self._idle = IdleWait(self._session, self.pattern)
@@ -128,7 +131,8 @@ class BaseWorker(ABC, Generic[C]):
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
         self._needs_schema = bool(self.retry_for) or (self.max_attempts is None and self._session.config.strict)
-        self._choosing_limit = asyncio.Lock()
+        self._needs_schema |= may_name_queue(self._session, self.pattern)
+        self._reading_schema = asyncio.Lock()
         self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
 
     @property
@@ -168,6 +172,7 @@ class BaseWorker(ABC, Generic[C]):
                 leaving = self._session.clean_up(self._leave())
                 if not isinstance(self._error, GeneratorExit):
                     await self.client._run(linger(leaving, PARTING_TIME if self._interrupted else None))
+        self._failures.flush()
         self._files.cache.clear()
         summary = WorkSummary(**self._counts, **self._at_end, interrupted=bool(self.signal_name))
         if isinstance(self._error, Stuck):
@@ -274,11 +279,14 @@ class BaseWorker(ABC, Generic[C]):
         log.warning("the worker continues after an error: %s", error)
         await self.client._run(asyncio.sleep(backoff(failures)))
 
-    async def _choose_attempt_limit(self) -> None:
-        """The default is never below the limit of a namespace, so that such a limit decides wherever there is one."""
-        async with self._choosing_limit:
+    async def _read_schema(self) -> None:
+        """Settle the pattern and the attempt limit. The default limit is never below that of a namespace."""
+        async with self._reading_schema:
             if self._stopping or not self._needs_schema:
                 return
+            self.pattern = await queue_pattern(self._session, self.pattern)
+            self._presence.set_pattern(self.pattern)
+            self._triggers, self._idle = TriggerWait(self.pattern), IdleWait(self._session, self.pattern)
             namespaces = (await self._session.send(get("schema")))["namespaces"]
             reached = [space for space in namespaces if may_overlap(self.pattern, space["pattern"])]
             if self.max_attempts is None:
@@ -290,7 +298,7 @@ class BaseWorker(ABC, Generic[C]):
     async def _series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
         if self._needs_schema:
-            await self.client._run(self._choose_attempt_limit())
+            await self.client._run(self._read_schema())
         limit = self.max_attempts if self._offers_limit else None
         claim = self._new_claim(
             {
@@ -378,7 +386,7 @@ class BaseWorker(ABC, Generic[C]):
             await asyncio.sleep(STOP_POLL)
             if not self._looked_below:
                 had_job = bool(self._working or self._counts)
-                await warn_of_nested(self.client._session, self.pattern, found_any=had_job)
+                await warn_of_nested(self.client._session, self.pattern, found_any=had_job, waits=not self.until_empty)
                 self._looked_below = True
             if self.until_empty and now() >= count_at:
                 began = now()
@@ -396,6 +404,9 @@ class BaseWorker(ABC, Generic[C]):
             return self._triggers.explain(queue)
         self._triggers.note_feeders(await self._triggers.count(self._session.send))
         self._stopped = True
+        has_seen_items = self._working or self._counts or any(queue.counts.values())
+        if self._session.config.strict and not has_seen_items:
+            log.warning("no item matches %s, so the worker has done nothing", self.pattern)
         self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
         if queue.counts["parked"] or queue.stuck:
             self._error = self._error or stuck_error(self.pattern, queue)
@@ -548,7 +559,7 @@ class BaseWorker(ABC, Generic[C]):
         return not self.retry_for and bool(self.max_attempts and lease.attempt >= self.max_attempts)
 
     def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
-        log.warning("attempt %d at %s failed%s", lease.attempt, lease.key, outlook(lease._held), exc_info=error)
+        self._failures.add(f"attempt {lease.attempt} at {lease.key} failed{outlook(lease._held)}", lease.key, error)
         has_limit = self.max_attempts or self.retry_for
         endless = not (has_limit or lease._held.is_hopeless(error) or error is lease._held.oversized)
         if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:

@@ -1,0 +1,66 @@
+"""Logs a worker's failures. A terminal gets each traceback once, and a count of the repeats."""
+
+import logging
+import threading
+import traceback
+
+from ._causes import describe
+from ._engine import engine, log
+
+COUNT_EVERY = 10.0
+MAX_REMEMBERED = 10_000
+
+
+def _logs_only_to_terminal() -> bool:
+    """A file or a collector must get every record."""
+    handlers: list[logging.Handler | None] = []
+    logger: logging.Logger | None = log
+    while logger:
+        handlers += logger.handlers
+        logger = logger.parent if logger.propagate else None
+    return all(map(_is_terminal, handlers or [logging.lastResort]))
+
+
+def _is_terminal(handler: logging.Handler | None) -> bool:
+    try:
+        return isinstance(handler, logging.StreamHandler) and bool(handler.stream.isatty())
+    except (AttributeError, ValueError):  # The stream is closed, or is no file.
+        return False
+
+
+class FailureLog:
+    def __init__(self) -> None:
+        self._shown: set[int] = set()  # The hashes of tracebacks, and of each with its reason.
+        self._repeats: dict[str, tuple[int, str]] = {}  # By reason: their number, and the latest headline.
+        self._lock = threading.Lock()
+
+    def add(self, headline: str, key: str, error: BaseException) -> None:
+        if not _logs_only_to_terminal():
+            return log.warning("%s", headline, exc_info=error)
+        reason = describe(error).replace(key, "KEY")
+        place = type(error), *((frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__))
+        with self._lock:
+            if hash((place, reason)) in self._shown:
+                return self._count(reason, headline)
+            has_traceback = hash(place) in self._shown
+            if len(self._shown) >= MAX_REMEMBERED:
+                self._shown.clear()
+            self._shown |= {hash(place), hash((place, reason))}
+        if has_traceback:
+            log.warning("%s (%s)", headline, describe(error))
+        else:
+            log.warning("%s", headline, exc_info=error)
+
+    def _count(self, reason: str, headline: str) -> None:
+        if not self._repeats:
+            loop = engine().loop
+            loop.call_soon_threadsafe(loop.call_later, COUNT_EVERY, self.flush)
+        count, _ = self._repeats.get(reason, (0, ""))
+        self._repeats[reason] = count + 1, headline
+
+    def flush(self) -> None:
+        with self._lock:
+            repeats, self._repeats = self._repeats, {}
+        for reason, (count, headline) in repeats.items():
+            failures = "failure" if count == 1 else "failures"
+            log.warning("%d more %s with %s (the latest: %s)", count, failures, reason, headline)

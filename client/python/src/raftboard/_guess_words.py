@@ -1,0 +1,132 @@
+"""Words from redis-py, etcd3, Celery, queues and our command line, each with the way to do that here.
+
+The tests run the code in backticks, so it may use only the usual placeholders, such as `key` and `value`.
+"""
+
+_READ = "write `entry.value if (entry := board.get(key)) else default`, because get returns None for a missing key"
+_WRITE = "`board.set(key, value)` creates a key, and `board.mutate(key, lambda old: value)` also replaces one"
+_POST = "`board.post_to(queue, value)` adds an item to a queue, and returns its key"
+_CALL = "`board.post_and_wait(queue, value)` posts an item and returns its result, and `board.result(key)` only waits"
+_EXPIRY = (
+    "keys do not expire: remove them with `board.delete_all(pattern)`, "
+    "or use a lock, which ends with its holder: `with board.lock(key, ttl=30): ...`"
+)
+_LOCK = "write `with board.lock(key): ...`, which waits for the lock, and holds it until the block ends"
+_ENTRIES = "write `{entry.key: entry.value for entry in board.entries(pattern)}`, with a pattern such as 'user/**'"
+_TASK = "a task is a plain function of a lease: run it with `board.work(queue, function, until_empty=True)`"
+
+# By class. A class also has the words of its bases.
+ATTRIBUTES = {
+    "Client": {
+        "put write store save create update upsert replace setnx put_if_not_exists getset mset": _WRITE,
+        "read fetch load value get_value get_text hget hgetall": _READ,
+        "exists has contains": "write `board.get(key) is not None`",
+        "incr incrby increment inc": "write `board.mutate(key, lambda n: n + 1, default=0).value`",
+        "decr decrby decrement": "write `board.mutate(key, lambda n: n - 1, default=0).value`",
+        "hset hmset": "write `board.mutate(key, lambda old: old | {'field': value}, default={})`",
+        "cas compare_and_swap compare_and_set": "write `board.set(key, value, if_version=version)`",
+        "list ls scan scan_iter list_keys": "write `[key for key in board.keys(pattern)]`; the pattern '**' gives all",
+        "mget get_prefix get_all get_many items values dump export": _ENTRIES,
+        "lrange smembers xrange": "`[entry.value for entry in board.entries(key)]` reads all that was appended",
+        "remove rm unlink delete_prefix delete_many clear reset flushdb flushall": (
+            "`board.delete_all(pattern)` deletes a key, or all that match a pattern such as 'cache/**'"
+        ),
+        "purge": "write `board.request('POST', 'purge', {'pattern': pattern, 'state': 'done'})`",
+        "expire setex ttl persist lease": _EXPIRY,
+        "enqueue delay apply_async send_task submit push lpush rpush add add_job queue": _POST,
+        "post_many enqueue_many post_batch map": "write `[board.post_to(queue, value) for value in values]`",
+        "wait wait_for wait_result wait_for_result get_result call apply AsyncResult": _CALL,
+        "task worker process consume run": _TASK,
+        "dequeue pop lpop rpop blpop brpop take": (
+            "`with board.claim(next=pattern, wait=30) as lease: ...` takes one item, which lease.complete ends"
+        ),
+        "llen qsize count size status stats": "`board.counts(queue)` counts the items of a queue by their status",
+        "failures failed parked why": (
+            "write `[(item.key, item.status, item.reason) for item in board.results(queue, unfinished=True)]`"
+        ),
+        "unpark requeue": "write `board.retry(key)`",
+        "revoke": "write `board.cancel(key)`",
+        "publish emit xadd sadd": "`board.append(key, value)` adds a value to a key, and board.watch receives it",
+        "subscribe psubscribe pubsub listen on xread watch_prefix add_watch_callback": (
+            "write `for event in board.watch(pattern): print(event.key, event.value)`"
+        ),
+        "acquire mutex elect election campaign": _LOCK,
+        "pipeline multi transaction": "write `board.txn([{'set': {'key': key, 'value': value}}])`",
+        "find query": "write `board.search('some words')`",
+        "declare create_queue create_namespace": "write `board.add_namespace('emails/**', 'leased')`",
+        "schema namespaces ping info": "write `board.request('GET', 'schema')`",
+    },
+    "Block": {"acquire release locked": _LOCK},
+    "ItemGrant": {
+        "value data payload body args kwargs item text get": "the item's value is `lease.input`",
+        "id name job_id": "the item's key is `lease.key`",
+        "attempts retries tries": "`lease.attempt` counts the attempts from 1",
+        "ack done finish result": "return the result from the job, or pass it to `lease.complete`",
+        "nack reject retry": "raise an exception in the job, or pass a reason to `lease.fail`",
+        "log": "write `lease.logger.info('text')`",
+    },
+    "Result": {
+        "get wait result ready status": "for the result of a posted item, pass its `.key` to board.result",
+        "id": "use `.key`",
+        "ok success": "the object itself is true if the write was done",
+        "ref": "write `f'{result.key}@{result.version}'`",
+    },
+    "Entry": {
+        "data text result decode get": "the decoded value is `.value`",
+        "ref": "write `f'{entry.key}@{entry.version}'`",
+    },
+    "ItemResult": {"value output data": "use `.result`, or `.input` for what was posted", "error": "use `.reason`"},
+    "Hit": {"text value content body": "use `.snippet`, or pass `.ref` to board.get for the whole value"},
+    "Event": {"type op action": "use `.kind`", "data": "use `.value`"},
+    "Need": {"result value": "read a prerequisite's result with board.get(need.result_ref).value"},
+    "raftboard": {
+        "Client client Raftboard RaftBoard Redis Queue Worker open from_url get set post work": (
+            "begin with `board = raftboard.connect()`, whose methods include get, set, post_to and work"
+        ),
+        "AsyncClient aconnect async_connect aio asyncio": "begin with `board = raftboard.connect_async()`",
+    },
+}
+
+# Other words for our parameters. The first parameter that the method has is suggested.
+SYNONYMS = {
+    "cites": "cite sources",
+    "if_version": "version expected_version",
+    "concurrency": "j jobs workers threads parallel",
+    "max_attempts": "retries max_retries attempts tries",
+    "until_empty": "burst once drain",
+    "time_limit": "timeout job_timeout",
+    "wait": "timeout blocking_timeout blocking block",
+    "timeout": "wait",
+    "delay": "countdown eta",
+    "needs": "depends_on",
+    "default": "initial",
+    "limit": "k n top_k",
+    "name": "as_ author user",
+    "queue": "to",
+    "pattern": "prefix match queue",
+    "value": "data input payload",
+}
+
+# By the methods to which they apply, where "" stands for all.
+KEYWORDS = {
+    "connect connect_async": {
+        "host port address endpoint endpoints": "give a URL, as in url='http://localhost:8972'",
+        "strict decode_responses": "leave it out, because that is the default",
+    },
+    "get": {"default": _READ, "version": "write `board.get(f'{key}@{version}')`", "wait timeout": _CALL},
+    "set append mutate": {"ttl ex px expire expires": _EXPIRY, "force overwrite replace nx xx": _WRITE},
+    "delete": {"yes force prefix recursive": "write `board.delete_all(pattern)`"},
+    "post post_to post_and_wait": {
+        "wait result timeout": _CALL,
+        "to queue": _POST,
+        "name id job_id key accept_identical": (
+            "to name an item yourself, write `board.post(key, value, accept_identical=True)`"
+        ),
+        "retries max_retries attempts max_attempts": "the worker sets that: pass max_attempts=5 to board.work",
+    },
+    "": {
+        "name as_ author by agent": "a client acts under one name: pass name='ann' when you connect",
+        "text raw": "leave it out, because a str is stored and read as it is",
+        "strict": "leave it out, because this board is strict",
+    },
+}

@@ -1,0 +1,101 @@
+"""Answers a guessed attribute or argument with the usual exception, whose text says what to write instead."""
+
+import inspect
+from collections.abc import Callable, Iterable, Mapping
+from datetime import timedelta
+from difflib import get_close_matches
+from functools import wraps
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from ._guess_words import ATTRIBUTES, KEYWORDS, SYNONYMS
+from ._snippets import for_caller
+
+C = TypeVar("C", bound=type)
+
+MAX_LISTED = 40
+_DURATIONS = frozenset(("wait", "timeout", "ttl", "delay", "time_limit", "drain_timeout"))
+
+
+def _look_up(word: str, tables: Iterable[Mapping[str, str]]) -> str:
+    return next((advice for table in tables for words, advice in table.items() if word in words.split()), "")
+
+
+def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str]) -> str:
+    if advice := _look_up(name, (ATTRIBUTES.get(owner, {}) for owner in owners)):
+        return advice
+    public = [member for member in members if not member.startswith("_")]
+    if len(public) <= MAX_LISTED:
+        return f"it has {', '.join(public)}" if public else "enter it with a `with` statement, and use what that gives"
+    similar = get_close_matches(name, public)
+    return f"the nearest names are {', '.join(similar)}" if similar else "help(raftboard.Board) lists the calls"
+
+
+class Guiding:
+    """A missing attribute stays missing for `hasattr` and `dir`."""
+
+    _is_async = False
+
+    if not TYPE_CHECKING:  # A type checker that saw this method would accept every attribute.
+
+        def __getattr__(self, name):
+            kind = type(self)
+            if name.startswith("_") or hasattr(kind, name):  # A property keeps its own AttributeError.
+                return object.__getattribute__(self, name)
+            advice = attribute_advice(name, (base.__name__ for base in kind.__mro__), dir(self))
+            message = f"{kind.__name__!r} object has no attribute {name!r}: {for_caller(advice, self._is_async)}"
+            raise AttributeError(message, name=None, obj=self)  # With a name, Python would add a guess of its own.
+
+
+def _keyword_advice(method: str, keyword: str, parameters: Mapping[str, object]) -> str:
+    for parameter, words in SYNONYMS.items():
+        if parameter in parameters and keyword in words.split():
+            return f"use {parameter}= instead"
+    return _look_up(keyword, (table for methods, table in KEYWORDS.items() if not methods or method in methods.split()))
+
+
+def _usage(method: str, signature: inspect.Signature) -> str:
+    bare = [each.replace(annotation=each.empty) for each in signature.parameters.values()]
+    return f"the call is {method}{inspect.Signature(bare)}"
+
+
+def check_arguments(
+    method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any], is_async: bool
+) -> None:
+    parameters = signature.parameters
+    try:
+        signature.bind(*args, **options)
+    except TypeError as error:
+        unknown = [name for name in options if name not in parameters and method != "request"]
+        if method == "get" and len(args) == 2:  # As for a dict.
+            unknown.append("default")
+        advice = dict.fromkeys(
+            _keyword_advice(method, name, parameters) or _usage(method, signature) for name in unknown or [""]
+        )
+        problem = f"{method}() takes no {' or '.join(map(repr, unknown))}" if unknown else f"{method}(): {error}"
+        raise TypeError(f"{problem}: {for_caller('; '.join(advice), is_async)}") from None
+    for name in _DURATIONS.intersection(options, parameters):
+        lacks_number = options[name] is None and parameters[name].default is not None
+        if lacks_number or isinstance(options[name], str | timedelta):
+            endless = ", or wait=float('inf') to wait without end" if (method, name) == ("lock", "wait") else ""
+            raise TypeError(f"{name} is a number of seconds: write {name}=30{endless}")
+
+
+def checking_arguments(cls: C) -> C:
+    """Put `check_arguments` before each public method that a class inherits."""
+    for name, method in inspect.getmembers(cls, inspect.isfunction):
+        if not name.startswith("_"):
+            setattr(cls, name, _checking(cls, name, method))
+    return cls
+
+
+def _checking(cls: Any, name: str, method: Callable[..., Any]) -> Callable[..., Any]:
+    signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
+
+    def call(self: Guiding, /, *args: Any, **options: Any) -> Any:
+        check_arguments(name, signature, args, options, self._is_async)
+        return getattr(super(cls, self), name)(*args, **options)  # A program's tests may patch the base class.
+
+    async def call_async(self: Guiding, /, *args: Any, **options: Any) -> Any:
+        return await call(self, *args, **options)
+
+    return wraps(method)(call_async if inspect.iscoroutinefunction(method) else call)

@@ -1,0 +1,94 @@
+"""Names a job's calls of `post_to`, so that the board gives its next attempt the same items instead of new ones."""
+
+import hashlib
+import json
+import sys
+import threading
+from collections import Counter
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from weakref import WeakKeyDictionary
+
+from ._config import setting
+from ._engine import log
+from ._holding import Hold, holds_of
+from ._origin import current_hold, holds_behind, is_in_batch, job_behind
+from ._records import Object, decode, encode
+from ._session import Session
+from ._step_ending import enclosing_calls
+
+
+class _Calls:
+    """How often one attempt has made each call."""
+
+    def __init__(self) -> None:
+        self._counts: Counter[str] = Counter()
+        self._lock = threading.Lock()
+        self.has_warned = False
+
+    def next_number(self, digest: str) -> int:
+        with self._lock:
+            self._counts[digest] += 1
+            return self._counts[digest]
+
+
+_own_calls: WeakKeyDictionary[Hold, _Calls] = WeakKeyDictionary()
+_borrowed_calls: dict[str, _Calls] = {}  # By the handles of leases that another process has claimed.
+
+
+def lease_of_job(session: Session) -> str | None:
+    """Return the handle of the item that the caller works on."""
+    place = session.config.board, session.incarnation
+    if is_in_batch(*place):
+        raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
+    if hold := current_hold(*place):
+        may_use = not hold.ended and hold.session.credentials() == session.credentials()
+        return str(hold.grant["lease"]) if may_use else None
+    return (job_behind(*place) and setting(None, "LEASE")) or None
+
+
+def name_call(session: Session, handle: str, body: Object) -> str:
+    """The name depends on what is posted and on the step, not on the order, which may differ between attempts."""
+    is_inherited = handle == setting(None, "LEASE")
+    steps = [call.name.text for call in enclosing_calls.get()]
+    files = [(file["name"], file["sha256"]) for file in body.get("attachments", ())]
+    lasting = decode(encode(body | {"delay_ms": None, "attachments": files}))
+    identity = ["py", setting(None, "STEP") if is_inherited else "", steps, _graph_task(), lasting]
+    digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
+    for hold in *holds_behind(), *holds_of(session).copy().values():
+        is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
+        if is_own and hold.grant.get("lease") == handle:
+            return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(digest)}"
+    return f"{digest}-{_shared_number(handle, digest, setting(None, 'IN') if is_inherited else '')}"
+
+
+def _shared_number(handle: str, digest: str, input_dir: str) -> int:
+    """The processes of a job of `raftboard work` take their numbers by creating files beside its input."""
+    calls = _borrowed_calls.setdefault(handle, _Calls())
+    lowest = calls.next_number(digest)
+    with suppress(OSError):
+        for number in count(lowest) if input_dir else ():
+            with suppress(FileExistsError):
+                Path(input_dir).with_name(f"post-{_sha256(handle + digest)}-{number}").touch(exist_ok=False)
+                return number
+    if not calls.has_warned:
+        calls.has_warned = True
+        log.warning(
+            "post_to cannot see the calls of other processes under this lease, so equal values from two of them "
+            "become one item: make the values differ, or choose the keys with board.post"
+        )
+    return lowest
+
+
+def _graph_task() -> str:
+    """A resumed LangGraph graph skips its finished nodes, as a job skips steps. This does not import LangGraph."""
+    with suppress(KeyError, RuntimeError):
+        about = sys.modules["langgraph.config"].get_config()["metadata"]
+        has_checkpoints = any(hold.steps.has_checkpoints for hold in holds_behind())
+        return str(about["langgraph_checkpoint_ns"]) if has_checkpoints else ""
+    return ""
+
+
+def _sha256(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()

@@ -1,0 +1,91 @@
+"""Posts items whose keys the board chooses."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from ._backlog import Item, item_json
+from ._disk import Attach
+from ._errors import UnknownOutcome, needs_new_node
+from ._job_posts import lease_of_job, name_call
+from ._lease import ItemGrant
+from ._records import Result, encode, given
+from ._refusals import checked
+from ._session import Request
+from ._transfer import Progress
+from ._waiting import WaitCalls, deadline_after
+
+
+class PostCalls(WaitCalls):
+    async def post_to(
+        self,
+        queue: str,
+        value: Any,
+        *,
+        priority: int | None = None,
+        delay: float | None = None,
+        needs: Sequence[str] = (),
+        after: Sequence[str] = (),
+        assignee: str | None = None,
+        attach: Attach = (),
+        progress: Progress | None = None,
+        lease: ItemGrant | str | None = None,
+        idempotency_key: str | None = None,
+    ) -> str:
+        """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
+
+        The options are those of `post`. A job that runs again gets the same keys for the same values, and posts
+        nothing twice. In a batch, or in a thread that you start yourself, pass the job's `lease` for that.
+        """
+        item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
+        return (await self._post_unnamed(item, attach, progress, lease, idempotency_key, needs_result=False)).key
+
+    async def post_and_wait(
+        self,
+        queue: str,
+        value: Any,
+        timeout: float | None = None,
+        *,
+        priority: int | None = None,
+        delay: float | None = None,
+        needs: Sequence[str] = (),
+        after: Sequence[str] = (),
+        assignee: str | None = None,
+        attach: Attach = (),
+        progress: Progress | None = None,
+        lease: ItemGrant | str | None = None,
+        idempotency_key: str | None = None,
+    ) -> Any:
+        """Post an item as `post_to` does, and return the value of its result as `result` does."""
+        deadline = deadline_after(timeout)
+        item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
+        posted = await self._post_unnamed(item, attach, progress, lease, idempotency_key, needs_result=True)
+        return await self._await_result(posted.key, deadline, since=posted.rev or None)
+
+    async def _post_unnamed(
+        self,
+        item: Item,
+        attach: Attach,
+        progress: Progress | None,
+        lease: ItemGrant | str | None,
+        idempotency_key: str | None,
+        needs_result: bool,
+    ) -> Result:
+        session, body = self._session, item_json(item)
+        body["to"] = body.pop("key")
+        if attach and (files := await self._attach(attach, progress)):
+            body["attachments"] = files
+        handle = lease.handle if isinstance(lease, ItemGrant) else lease
+        if idempotency_key:  # The key says which calls are the same, and a repeat needs the same request.
+            handle, call = session.unanswered_posts.get(idempotency_key, (handle, None))
+        else:
+            handle = handle or lease_of_job(session)
+            call = name_call(session, handle, body) if handle else None
+        body |= given(call=call, repost_removed=needs_result or None)
+        request = Request("POST", "items", encode(body), {"lease": handle}, key=idempotency_key or None)
+        try:
+            with needs_new_node("0.6.0", "a node that names items"):
+                return checked(await self._send(request), strict=True)
+        except UnknownOutcome as error:
+            if handle and call and error.idempotency_key:
+                session.unanswered_posts[error.idempotency_key] = handle, call
+            raise

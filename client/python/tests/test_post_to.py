@@ -1,0 +1,124 @@
+"""Items whose keys the board chooses, and the wait for one result."""
+
+import asyncio
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from cluster import free_addresses
+
+import raftboard
+from raftboard import _waiting
+
+
+def test_a_post_whose_answer_is_lost_adds_one_item(relay, board):
+    relay.lose_first_answers()
+    keys = [relay.board.post_to(queue, "same") for queue in ("claims", "claims/", "claims/**")]
+    assert list(board.keys()) == keys
+
+
+def test_a_job_that_runs_again_gets_the_same_items(strict):
+    def job(lease):
+        in_step = lease.step("first", strict.post_to, "claims/child", "a")
+        values = "aab" if lease.attempt == 1 else "baa"
+        attempts.append({in_step, *(strict.post_to("claims/child", value) for value in values)})
+        assert lease.attempt > 1
+
+    attempts = []
+    strict.post("claims/parent", 1)
+    strict.work("claims/parent", job, until_empty=True, retry_after=0)
+    assert attempts == [set(strict.keys("claims/child/*"))] * 2 and len(attempts[0]) == 4
+
+
+def test_a_job_repeats_a_post_of_unknown_outcome_with_its_key(relay, connect, board):
+    hasty = connect(url=relay.url, timeout=0.2)
+    board.post("claims/parent", 1)
+    with board.claim("claims/parent"):
+        relay.on_answer = lambda request: False
+        with pytest.raises(raftboard.UnknownOutcome) as unknown:
+            hasty.post_to("claims/child", 1)
+        relay.on_answer = lambda request: True
+        vars(hasty._config)["timeout"] = 60
+        key = hasty.post_to("claims/child", 1, idempotency_key=unknown.value.idempotency_key)
+    assert list(board.keys("claims/child/*")) == [key]
+
+
+def test_a_batch_names_the_item_for_which_it_posts(strict):
+    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
+    for _ in range(2):
+        with strict.claim_batch("claims/*", 2) as leases:
+            with pytest.raises(ValueError, match="lease=lease"):
+                strict.post_to("claims/child", 1)
+            for lease in leases:
+                strict.post_to("claims/child", 1, lease=lease)
+    assert strict.counts("claims/child/*")["ready"] == 2
+
+
+def test_a_wait_says_once_that_no_worker_runs_and_returns_the_result(relay, strict, caplog, monkeypatch):
+    monkeypatch.setattr(_waiting, "QUIET_WAIT", 0.01)
+    monkeypatch.setattr(_waiting, "POLL_TIME", 0.01)
+    with ThreadPoolExecutor(1) as pool:
+        waiter = pool.submit(relay.board.post_and_wait, "claims", 6, timeout=60)
+        for _ in range(3):
+            relay.await_request(b"/results/claims/")
+        strict.work("claims", lambda lease: lease.input * 7, until_empty=True)
+        assert waiter.result() == 42
+    assert caplog.text.count("`board.work('claims/**', function)`") == 1
+
+
+def test_an_async_wait_returns_a_result_of_none(options):
+    async def main():
+        async with raftboard.connect_async(**options) as board:
+            waiter = asyncio.create_task(board.post_and_wait("claims", "input", timeout=60))
+            async with board.claim(next="claims", wait=60) as lease:
+                await lease.complete(None)
+            return await waiter, await board.result(lease.key)
+
+    assert asyncio.run(main()) == (None, None)
+
+
+def test_a_wait_that_fails_names_the_key_and_the_reason(board):
+    with pytest.raises(ValueError):
+        board.post_and_wait("claims", 1, timeout=-1)
+    with pytest.raises(raftboard.Error, match="timeout") as late:
+        board.post_and_wait("claims", 1, timeout=0)
+    (key,) = board.keys()
+    assert late.value.json["key"] == key
+    with board.claim(key) as lease:
+        lease.fail("no such model", park=True)
+    with pytest.raises(raftboard.Error, match=f"{key}.*no such model") as parked:
+        board.result(key)
+    exec(parked.value.hint.split("`")[1], {"board": board})
+    assert board.counts(key)["ready"] == 1
+    board.cancel(key, reason="not needed")
+    with pytest.raises(raftboard.Error, match=f"{key}.*not needed"):
+        board.result(key)
+    board.delete(key)
+    with pytest.raises(raftboard.NotFound, match=key):
+        board.result(key)
+
+
+def test_a_wait_that_ends_in_an_outage_does_not_invite_another_post(relay, connect):
+    relay.cut_off = True
+    with pytest.raises(raftboard.Error, match=r"timeout: claims/a .*the item stays"):
+        connect(url=relay.url, timeout=0.05).result("claims/a", timeout=0.2)
+
+
+def test_any_key_needs_no_namespaces(binary):
+    http, grpc = free_addresses(2)
+    with subprocess.Popen([binary, "dev", "--any-key", f"--http-addr={http}", f"--grpc-addr={grpc}"]) as node:
+        try:
+            with raftboard.connect(f"http://{http}", name="alice", timeout=60) as board:
+                while not board.request("GET", "/v1/boards")["boards"]:
+                    pass
+                assert board.get("count") is None
+                assert board.mutate("count", lambda n: n + 1, default=0).value == 1
+                assert board.post_all(raftboard.Item(f"jobs/{n}", n) for n in range(300)).posted == 300
+                assert board.work("sms", str, until_empty=True).done == 0
+                with pytest.raises(raftboard.Error, match=r"\(add an item .*post_to\('emails', value\)"):
+                    board.post("emails", 1)
+                for queue in "emails", "sms":
+                    board.post_to(queue, 1)
+                    assert board.work(queue, str, until_empty=True).done == 1
+        finally:
+            node.terminate()
