@@ -116,7 +116,7 @@ func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, st
 			return nil, err
 		}
 	}
-	value, err := fn(ctx, job)
+	value, err := fn(context.WithValue(ctx, inJobKey{}, true), job)
 	if err != nil {
 		return nil, err
 	}

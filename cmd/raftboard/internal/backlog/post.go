@@ -48,13 +48,16 @@ func (a *app) postCommand() *cobra.Command {
 	var order cli.ItemFlags
 	var from fromFlags
 	var keys, attach []string
-	var identical bool
+	var identical, wantsResult bool
 	var to *string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY|--to QUEUE VALUE|-|@FILE | post --from FILE|- --to QUEUE|--key TEMPLATE",
 		Short: "Add an item to a queue, or one item for each row of a file",
 		Long: `With --to, each item gets a new key QUEUE/NAME, and the names sort by time. Every run posts new
 items, unless it continues an interrupted --from or repeats a post of its job's earlier attempt.
+
+--result exits with 4 if the item or a prerequisite is parked or cancelled, with 3 if it is removed,
+and with 124 after --wait, or else after --timeout. To wait again, use results KEY --text --wait.
 
 --from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped. It checks the
 whole file first, and each row becomes an item's value. After an interruption, run it again to post
@@ -104,6 +107,10 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 						"--to makes a new key for each item, so leave out KEY, --key and --accept-identical")
 				}
 			}
+			result, err := a.resultToAwait(wantsResult, from)
+			if err != nil {
+				return err
+			}
 			if from.path != "" {
 				if len(args) > 0 || givenFlag(single) != "" {
 					return exitcode.Usagef(a.postFromAdvice(from, cli.First(args)), "--from takes keys and values from the file, so leave out KEY, VALUE, --file and --text")
@@ -113,7 +120,7 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 				}
 				return a.postFrom(ctx, from, order, files)
 			}
-			if name := givenFlag(backlog); name != "" {
+			if name := givenFlag(backlog, "wait"); name != "" {
 				return exitcode.Usagef(a.postFromUsage(), "--%s needs --from FILE", name)
 			}
 			if len(args) == 0 && to == nil {
@@ -128,9 +135,9 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			}
 			applyFlags(order, item)
 			if to != nil {
-				return a.postTo(ctx, from.queue, item, files)
+				return a.postTo(ctx, from.queue, item, files, result)
 			}
-			return a.post(ctx, item, files, identical)
+			return a.post(ctx, item, files, identical, result)
 		}})
 	c.Flags().Func("to", "post to this `queue`, such as emails, under a generated key", func(text string) error {
 		to = &text
@@ -146,6 +153,8 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 		Assignee: "let only the worker with this `name` claim the item (default: anybody)"})
 	transfer.AttachFlag(c.Flags(), &attach)
 	c.Flags().BoolVar(&identical, "accept-identical", false, "succeed without a change if the item exists with the same value, files and options")
+	c.Flags().BoolVar(&wantsResult, "result", false, "wait until a worker has done the item, and print only its result")
+	backlog.Lookup("wait").Usage = "wait this long for --result (default: forever), or with --from for room on a full board (default: stop)"
 	c.Flags().AddFlagSet(single)
 	c.Flags().AddFlagSet(backlog)
 	c.Flags().StringArrayVar(&keys, "key", nil, "with --from, make each key from this `template`; a value without { is the key file of --cert")
@@ -154,9 +163,9 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 }
 
 // givenFlag returns the name of a flag of the set that is on the command line, or "".
-func givenFlag(fs *pflag.FlagSet) (name string) {
+func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 	fs.VisitAll(func(f *pflag.Flag) {
-		if f.Changed && cli.Getenv(cli.VariableOf(f)) == "" {
+		if f.Changed && cli.Getenv(cli.VariableOf(f)) == "" && !slices.Contains(except, f.Name) {
 			name = f.Name
 		}
 	})
@@ -166,7 +175,7 @@ func givenFlag(fs *pflag.FlagSet) (name string) {
 // post offers one item. A plain item is sent as a set, which works at every feature level. The board
 // would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
 // A key without a namespace is sent as an enqueue, from which a node with --any-key learns that it belongs to a queue.
-func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, identical bool) error {
+func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, identical bool, result *resultFlags) error {
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
@@ -203,6 +212,9 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		if e, is := errors.AsType[*exitcode.Refused](failed); failed == nil || is && e.Result.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
 			r, err = restored, failed
 		}
+	}
+	if err == nil && result != nil {
+		return a.printResultOf(ctx, item.Key, r.Rev, *result)
 	}
 	if err == nil && r.GetTally().GetExisting() > r.GetTally().GetRestored() {
 		o := append(jsonform.Result(r), jsonform.Obj("existing", 1)...)

@@ -32,6 +32,7 @@ type resultFlags struct {
 	sums                   []string
 	all, inputColumns, bom bool
 	follow, untilEmpty     bool
+	text                   bool
 	count                  uint
 	wait                   time.Duration
 	waits                  bool                 // --wait was given, perhaps as 0
@@ -48,6 +49,10 @@ func (f resultFlags) check(form render.Form) error {
 		return exitcode.Usagef("add --follow", "--until-empty and --count say when --follow ends")
 	case f.wait < 0:
 		return exitcode.Usagef("--wait 1h", "--wait %v is below zero", f.wait)
+	case f.text && (f.follow || f.all):
+		return exitcode.Usagef("leave out --text", "--text prints the result of one item, so it cannot take --follow or --all")
+	case f.text && form == render.FormCSV:
+		return exitcode.Usagef("leave out one of them", "--text prints only the result, and -o csv prints a table")
 	case f.waits && f.follow:
 		return exitcode.Usagef("leave out one of them", "--wait prints once at the end, and --follow prints each item as it finishes")
 	case f.follow && (f.all || f.inputColumns || f.order != orderByKey):
@@ -88,9 +93,12 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 				return err
 			}
 			show := a.results
-			if f.follow {
+			switch {
+			case f.text:
+				show = a.resultAsText
+			case f.follow:
 				show = a.followResults
-			} else if f.waits {
+			case f.waits:
 				show = a.awaitResults
 			}
 			return f.files.Finish(show(ctx, b, cli.AsPattern(args[0]), f))
@@ -102,6 +110,7 @@ raftboard results 'claims/*' -o csv --all --input-columns > results.csv`,
 	fs.StringSliceVar(&f.sums, "sums", nil, "give the counts with these `names` a column each in a table or CSV; JSON always has them all")
 	fs.BoolVar(&f.bom, "bom", false, "start CSV with a byte order mark, which Excel needs to read UTF-8")
 	fs.DurationVar(&f.wait, "wait", 0, "first wait up to this long for the items to end (default: do not wait)")
+	fs.BoolVar(&f.text, "text", false, "take one key, and print only its result, as post --result does")
 	fs.BoolVar(&f.follow, "follow", false, "keep running, and print each item as it finishes")
 	fs.BoolVar(&f.untilEmpty, "until-empty", false, "with --follow, exit once no item can still finish and the queue is not open")
 	fs.UintVar(&f.count, "count", 0, "with --follow, exit after this many items")

@@ -1,0 +1,78 @@
+package backlog
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/transfer"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/worker/resultwait"
+	wirepb "raftboard/transport/pb"
+)
+
+// resultAsText is results --text.
+func (a *app) resultAsText(ctx context.Context, _ *client.Board, key string, f resultFlags) error {
+	if strings.Contains(key, "*") {
+		return exitcode.Usagef(a.console.Hint("{results $pattern -o $form}", key, "template={{.result}}"), "--text prints the result of one item, and %s is a pattern", key)
+	}
+	return a.printResultOf(ctx, key, 0, f)
+}
+
+// printResultOf waits for the item that a key had at the revision since, and prints nothing but its result.
+func (a *app) printResultOf(ctx context.Context, key string, since uint64, f resultFlags) error {
+	item, err := a.awaitResultOf(ctx, key, since, f.wait)
+	if err != nil {
+		return err
+	}
+	for _, warning := range resultwait.Warnings(item) {
+		a.console.WarnOfLoss("warning: %s: %s", key, warning)
+	}
+	if err := f.download(ctx, item); err != nil {
+		return err
+	}
+	if a.console.Out.Machine() {
+		return a.console.Out.Print(render.View{Object: render.From(jsonform.ItemResult(item)), Names: []string{key}})
+	}
+	hasFiles, isNull := len(item.Attachments) > 0, string(item.Result) == "null"
+	if hasFiles && f.files == nil {
+		a.console.Warn("%s", a.console.Hint("note: the result has $files; to download: {results $key --download .}", transfer.Text(item.Attachments), key))
+	}
+	switch {
+	case len(item.Result) == 0, isNull && hasFiles: // the job printed nothing
+		return nil
+	case isNull:
+		return a.console.Raw(item.Result, true)
+	}
+	return a.console.Raw([]byte(render.Raw(item.Result).Text()), true)
+}
+
+func (a *app) awaitResultOf(ctx context.Context, key string, since uint64, limit time.Duration) (*wirepb.ItemResult, error) {
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return nil, err
+	}
+	inJob := cli.Getenv("RAFTBOARD_KEY") != "" || cli.Getenv("RAFTBOARD_BATCH_ITEM") != ""
+	item, err := resultwait.For(ctx, b, key, resultwait.Options{Since: since, Limit: &limit, InJob: inJob, Waiting: func(why *boardpb.Result) {
+		a.console.Warn("waiting: %s; %s", why.Message, a.console.Worded(why.HintWording))
+	}})
+	waitAgain := a.console.Hint("the item stays in the queue; to wait for it: {results $key --text --wait forever}", key)
+	refused, isRefusal := errors.AsType[*client.Error](err)
+	switch {
+	case errors.Is(err, context.Canceled):
+		return nil, &exitcode.Error{Status: exitcode.Interrupted, Msg: "interrupted while waiting for " + key, Hint: waitAgain}
+	case errors.Is(err, client.ErrTimeout):
+		return nil, cli.Hinted(cli.Refused(err), waitAgain)
+	case isRefusal && refused.Result.Key == key && refused.Result.HintWording != nil:
+		return nil, cli.Hinted(cli.Refused(err), a.console.Worded(refused.Result.HintWording))
+	case err != nil && since > 0:
+		a.console.WarnOfLoss("note: %s was posted, but the wait for its result failed", key)
+	}
+	return item, cli.Refused(err)
+}
