@@ -6,6 +6,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
 	wirepb "raftboard/transport/pb"
 )
@@ -26,11 +27,14 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 		return false
 	}
 	own, _, err := b.Queue(ctx, key, client.ReadOptions{})
-	if err != nil { // the first claim reports it
+	if err != nil && client.CodeOf(err) != boardpb.Code_CODE_UNDECLARED_NAMESPACE { // the first claim reports it
 		return false
 	}
 	line.pattern += "/**"
-	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
+	below, _, errBelow := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
+	if err != nil && errBelow != nil {
+		return false
+	}
 	isBareName, isItem := !strings.Contains(key, "/"), itemsIn(own) > 0
 	warn := a.console.WarnOfLoss
 	if isItem && !isBareName { // a script may well run one item that has others below it
