@@ -210,6 +210,27 @@ func TestUnderAnyKeyFirstWritesAndAnOperatorLoseNothingToEachOther(t *testing.T)
 	})
 }
 
+func TestUnderAnyKeyAFirstWriteKeepsSettingsThatWereStillOnTheirWayToTheDisk(t *testing.T) {
+	onAnyKeyNode(t, func(t *testing.T, n *anyKeyNode) {
+		settings := n.read(`describe {}`).GetDescribe().Head.Settings
+		settings.Namespaces = append(settings.Namespaces, &boardpb.Namespace{Pattern: "op", Mode: boardpb.Mode_MODE_APPEND})
+		change := &boardpb.Command{Op: &boardpb.Command_BoardSet{BoardSet: &boardpb.BoardSet{Name: "default", Settings: settings}}}
+		n.cluster.Member(0).Disk.Stall(200 * time.Millisecond)
+		var operator sync.WaitGroup
+		operator.Go(func() {
+			if _, err := n.calls.Apply(clustertest.As(t.Context(), "op"), &wirepb.ApplyRequest{Command: change}); err != nil {
+				t.Error(err)
+			}
+		})
+		time.Sleep(50 * time.Millisecond)
+		r := n.do(`set {key: "a" value: "1"}`)
+		operator.Wait()
+		if got := n.declared(); answerWord(r) != "ok" || !slices.Equal(got, []string{"op:append", "a:shared"}) {
+			t.Error(r, got)
+		}
+	})
+}
+
 func TestUnderAnyKeyALargeBoardGetsItsNamespaceToo(t *testing.T) {
 	onAnyKeyNode(t, func(t *testing.T, n *anyKeyNode) {
 		n.do(fmt.Sprintf(`set {key: "big" value: "\"%s\""}`, strings.Repeat("x", 2*state.SmallBoardBytes)))

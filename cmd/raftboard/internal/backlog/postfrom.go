@@ -137,6 +137,11 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 		return err
 	}
 	list := &postList{File: file, ctx: ctx, flags: order, isLeased: check.isLeased}
+	if file.KeyOfID != nil { // the ids of prerequisites become keys only in a known queue
+		if err := check.expectNamespace(ctx, file.KeyOfID("id"), boardpb.Mode_MODE_LEASED); err != nil {
+			return err
+		}
+	}
 	list.settleFlags()
 	if len(common)+len(f.read.AttachFrom) > 0 {
 		err = check.findFiles(list, common)
