@@ -11,7 +11,7 @@ import (
 
 // BenchmarkDeletePattern times the two fastest commands that write many keys, and a delete of the same keys.
 func BenchmarkDeletePattern(b *testing.B) {
-	s := startSteering(b, 3)
+	s := startSteering(b, 1)
 	rows := []byte("id,text\n")
 	for i := range queueBacklog {
 		rows = fmt.Appendf(rows, "%d,%s\n", i, strings.Repeat("x", 232))
@@ -25,22 +25,18 @@ func BenchmarkDeletePattern(b *testing.B) {
 		}
 		return time.Since(began).Seconds()
 	}
-	figures := roundFigures{}
-	for round := range s.rounds {
-		for _, load := range []struct{ name, line, answer, pattern string }{
-			{"post", "post --key=claims/{id}", "posted %d items", "claims/*"},
-			{"append", "append findings/{id}", "appended %d rows", "findings/*"},
-		} {
-			board := fmt.Sprint(load.name, round)
-			s.roomyBoard(board)
-			writing := seconds(board, load.answer, load.line+" --from=- --format=csv")
-			deleting := seconds(board, "deleted %d keys\n", "delete --yes "+load.pattern)
-			figures.add(load.name+"-s", writing)
-			figures.add("delete-after-"+load.name+"-s", deleting)
-			figures.add("time-x-"+load.name, deleting/writing)
-			_, err := s.Client.DeleteBoard(b.Context(), board)
-			s.check(err)
-		}
+	for _, load := range []struct{ name, line, answer, pattern string }{
+		{"post", "post --key=claims/{id}", "posted %d items", "claims/*"},
+		{"append", "append findings/{id}", "appended %d rows", "findings/*"},
+	} {
+		board := load.name
+		s.roomyBoard(board)
+		writing := seconds(board, load.answer, load.line+" --from=- --format=csv")
+		deleting := seconds(board, "deleted %d keys\n", "delete --yes "+load.pattern)
+		b.ReportMetric(writing, load.name+"-s")
+		b.ReportMetric(deleting, "delete-after-"+load.name+"-s")
+		b.ReportMetric(deleting/writing, "time-x-"+load.name)
+		_, err := s.Client.DeleteBoard(b.Context(), board)
+		s.check(err)
 	}
-	s.reportMedians(figures)
 }

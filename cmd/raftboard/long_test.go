@@ -123,7 +123,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 	for page, want := range map[string]string{
 		"README.md":               `Everybody has every role`,
 		"docs/getting-started.md": ` complete +claims/usage.*\n2 items: 2 done\n.*reopen claims/intro`,
-		"docs/keys.md":            `set draft +version 4 .*posted claims/intro.*created board apollo`,
+		"docs/keys.md":            `draft is 22.*posted claims/intro.*created board apollo`,
 		"docs/steering.md":        `retried.*resumed claims/fr-\*`,
 		"docs/budgets.md":         `to usd=1`,
 		"docs/outages.md":         `done 3 `,

@@ -61,7 +61,7 @@ raftboard mutate plan/title --text --default untitled -- tr a-z A-Z`,
 			}
 			return m.apply(ctx, lease.Of(m.key))
 		}})
-	c.Flags().StringVar(&initial, "default", "", "give CMD this `value` if the key does not exist (default: null, or an empty line with --text)")
+	c.Flags().StringVar(&initial, "default", "", "give CMD this `value` if the key is missing or null (default: null, or an empty line with --text)")
 	c.Flags().BoolVar(&m.text, "text", false, "give CMD a string as plain text, and store what it prints as a string")
 	lease.Declare(c.Flags())
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
@@ -147,6 +147,9 @@ func (m *mutation) try(ctx context.Context, b *client.Board, ifMissing []byte, g
 		value, set.IfVersion = ifMissing, missing.Result.GetVersion()
 	} else if err != nil {
 		return nil, cli.Refused(err)
+	}
+	if typeOf(value) == nullType {
+		value = ifMissing
 	}
 	m.mentionMark(old, jsonform.MarkWord(got.GetMark()))
 	if set.Value, err = m.change(ctx, value); err != nil {

@@ -44,7 +44,7 @@ func (m *mutation) hintFor(old []byte) string {
 	case typeOf(old) == nullType && m.initial == nil:
 		counter := *m
 		counter.initial = new("0")
-		return "the key has no value, so the command got null; add --text for plain text, or give a first value: " + counter.line()
+		return "the key has no value, so the command got null; for a text, add --text --default TEXT; for a number: " + counter.line()
 	}
 	return "let the command read the value on standard input, and print the whole new value as JSON"
 }
