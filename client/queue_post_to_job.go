@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -69,9 +68,7 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	case isOwn && parent.GetState() == boardpb.LeaseState_LEASE_STATE_DONE: // no attempt will follow
 		return nil
 	}
-	if loop == nil && isOwn { // a command around this one may have put another loop into the environment
-		loop = home.AttachLoop(cmp.Or(parent.GetLoop(), job.Loop))
-	} else if loop == nil {
+	if loop == nil {
 		loop = home.AttachLoop(job.Loop)
 	}
 	p.loop, p.lease = loop, job.Lease
@@ -96,6 +93,11 @@ func (p *namedPost) loadOrStore(ctx context.Context) error {
 		if found, err := p.load(ctx); found || err != nil {
 			return err
 		}
+	}
+	if errors.Is(refused, ErrForbidden) && resultOf(refused).Field == "loop" {
+		return &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "lease",
+			Message: "a post from the job of " + p.lease.Key + " is recorded under its lease, which belongs to another name",
+			Hint:    "post under the worker's name; or empty RAFTBOARD_LEASE, to post anew in every attempt"}}
 	}
 	return refused
 }

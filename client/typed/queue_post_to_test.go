@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -66,4 +67,13 @@ func TestABatchPostsOnceForEachItemThatItNames(t *testing.T) {
 		return nil, errors.New("every attempt fails")
 	})
 	wantChildren(t, board, 2)
+}
+
+func TestAPostIgnoresAnInheritedJobOfAnotherCluster(t *testing.T) {
+	t.Setenv("RAFTBOARD_BOARD", "default")
+	t.Setenv("RAFTBOARD_LEASE", "claims~parent.1."+strings.Repeat("a", 29))
+	board := boardtest.New(t)
+	_, err := typed.PostTo(t.Context(), board, "claims/kids", 1)
+	wantError(t, err, nil)
+	wantChildren(t, board, 1)
 }

@@ -3,6 +3,7 @@ package posts
 import (
 	"cmp"
 	"context"
+	"encoding/base32"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -41,8 +42,8 @@ func JobIn(ctx context.Context) *Job {
 	return job
 }
 
-// handleParts is a constant: the key and the generation in a lease's handle. The package of handles imports the client.
-var handleParts = regexp.MustCompile(`^(.+)\.(\d+)\.\w+$`)
+// handleParts is a constant: the key, the generation and the ids in a lease's handle. The package of handles imports the client.
+var handleParts = regexp.MustCompile(`^(.+)\.(\d+)\.([a-z2-7]{29})$`)
 
 // Inherited returns the job that a worker has started this process for, or nil. A batch has none until it names one.
 func Inherited() (job *Job, inBatch bool) {
@@ -52,10 +53,12 @@ func Inherited() (job *Job, inBatch bool) {
 		return nil, os.Getenv("RAFTBOARD_BATCH_ITEM") != ""
 	}
 	generation, _ := strconv.ParseUint(parts[2], 10, 64) // the board refuses one that is too large
+	encoding := base32.StdEncoding.WithPadding(base32.NoPadding)
+	ids, _ := encoding.DecodeString(strings.ToUpper(parts[3])) // the syntax admits only what decodes
 	return &Job{
 		Board:       os.Getenv("RAFTBOARD_BOARD"),
-		Loop:        os.Getenv("RAFTBOARD_LOOP"),
-		Incarnation: os.Getenv("RAFTBOARD_INCARNATION"),
+		Loop:        fmt.Sprintf("l-%x", ids[8:16]),
+		Incarnation: fmt.Sprintf("b-%x", ids[:8]),
 		Lease:       &boardpb.LeaseRef{Key: strings.ReplaceAll(parts[1], "~", "/"), Generation: generation},
 		Call: func(ctx context.Context, digest string) (string, error) {
 			equal := Hash(cmp.Or(stepIn(ctx), os.Getenv(StepVariable)), digest)

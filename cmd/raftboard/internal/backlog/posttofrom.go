@@ -57,12 +57,9 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 		opts := f.post
 		opts.ID, opts.Afresh = digest+strings.TrimPrefix(key(0), f.queue), false
 		posted, err = a.postBacklog(ctx, check, list, opts)
-		if inDoubt := errors.Is(err, client.ErrUnknown) || err != nil && ctx.Err() != nil; inDoubt && !opts.DryRun {
-			a.warnOfLastRows(list, posted)
-		}
 		return err
 	}
-	if job, inBatch := posts.Inherited(); (job != nil || inBatch) && !f.post.DryRun {
+	if !f.post.DryRun && isJobOfItem(ctx, check.board) {
 		key, err := check.board.PostToFunc(ctx, f.queue, list.names.rows, digest, send)
 		if list.names.key != nil {
 			return posted, err
@@ -78,7 +75,24 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 		return client.Posted{}, err
 	}
 	err = send(first.Keys(f.queue))
+	inDoubt := errors.Is(err, client.ErrUnknown) || err != nil && ctx.Err() != nil
+	if inDoubt && !f.post.DryRun {
+		a.warnOfLastRows(list, posted)
+	}
 	return posted, err
+}
+
+// isJobOfItem is false under the lease of a mere lock, which keeps no record of posts.
+func isJobOfItem(ctx context.Context, b *client.Board) bool {
+	job, inBatch := posts.Inherited()
+	if job == nil || job.Board != b.Name() {
+		return job != nil || inBatch
+	}
+	got, _, err := b.Get(ctx, job.Lease.Key, client.ReadOptions{})
+	if err != nil {
+		return !errors.Is(err, client.ErrNotFound) // the post meets any other error too
+	}
+	return got.GetLease().GetPosted()
 }
 
 // firstName is that of an unfinished run with the same rows, or else a new one.
