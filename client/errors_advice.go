@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
@@ -17,8 +18,9 @@ func adviseOnRefusal(err error) {
 	misusesVersion := r.Code == boardpb.Code_CODE_BAD_REQUEST && r.Field == "if_version"
 	switch {
 	case r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE && r.Key != "":
+		head, _, _ := strings.Cut(r.Key, "/")
 		r.HintWording = hint.New("{schema} shows the namespaces; an operator adds one with {board-settings $namespace}, "+
-			"or with mode=append for Append and mode=leased for a queue", r.Key+":mode=shared")
+			"or with mode=append for Append; a queue takes {word $queue}, and keys below that name", r.Key+":mode=shared", head+"/**:mode=leased")
 		r.Hint = hint.Shell(r.HintWording)
 	case misusesVersion && r.Hint == "":
 		r.Hint = "give the version that you read as IfVersion, without Overwrite, or use Mutate"

@@ -1,12 +1,16 @@
 package typed
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/errors/mend"
 	"raftboard/internal/errors/nextstep"
 )
 
@@ -32,11 +36,18 @@ func undeclaredKey(err error) string {
 // An error about another key comes from the caller's function, and stays as it is.
 func (b *Board) explainUndeclared(ctx context.Context, err error, key string, use keyUse) error {
 	refusal, ok := errors.AsType[*client.Error](err)
+	if ok && (key == "" || key == cmp.Or(refusal.Result.Key, refusal.Result.MalformedKey)) {
+		b.explainMisfit(ctx, refusal.Result, use)
+	}
 	if !ok || key == "" || undeclaredKey(err) != key {
 		return err
 	}
 	advice := hint.Shell(hint.New("{schema} shows the namespaces; an operator adds one with {board-settings $namespace}", key+":mode="+use.mode))
-	if !strings.Contains(key, "*") {
+	if use == asItem && !strings.ContainsAny(key, "/*") {
+		fix, _ := mend.Of(ctx, b.board, mend.Call{Verb: mend.PostTo, Key: key})
+		advice = fmt.Sprintf("the items of a queue have keys below its name: post with typed.PostTo(ctx, board, %q, input), "+
+			"and give Work and Results the pattern %q", key, key+"/**") + firstDeclare(fix)
+	} else if !strings.Contains(key, "*") {
 		described, _, _ := b.board.Describe(ctx, client.ReadOptions{}) // without it, the advice covers only this key
 		if namespaces := described.GetHead().GetSettings().GetNamespaces(); len(namespaces) > 0 {
 			advice, _ = nextstep.Of(nextstep.Call{Verb: use.verb, Namespaces: namespaces}, refusal.Result).Shell()
@@ -44,6 +55,29 @@ func (b *Board) explainUndeclared(ctx context.Context, err error, key string, us
 	}
 	refusal.Result.Hint, refusal.Result.HintWording = b.onThisBoard(advice), nil
 	return err
+}
+
+// explainMisfit names the key or the function to use instead of a refused one.
+func (b *Board) explainMisfit(ctx context.Context, r *boardpb.Result, use keyUse) {
+	writer := map[string]string{"shared": "typed.Mutate", "single": "typed.Mutate", "append": "typed.Append"}[r.Field]
+	if r.Code == boardpb.Code_CODE_WRONG_MODE && writer != "" {
+		r.Hint, r.HintWording = fmt.Sprintf("write %s with %s, or choose a key with another first segment", r.Key, writer), nil
+	}
+	key := nextstep.MalformedKey(r)
+	escaped := strings.Contains(key, `\`)
+	if r.Field != "key" || escaped || mend.Key(key) == key {
+		return
+	}
+	if fix, cleared := mend.Of(ctx, b.board, mend.Call{Verb: mend.Verb(use.verb), Key: key, HasVersion: true}); cleared {
+		r.Hint, r.HintWording = b.onThisBoard(fmt.Sprintf("%s, so use %q%s", r.Hint, fix.Key, firstDeclare(fix))), nil
+	}
+}
+
+func firstDeclare(fix mend.Fix) string {
+	if fix.Pattern == "" {
+		return ""
+	}
+	return hint.Shell(hint.New("; an operator first adds the namespace with {board-settings $namespace}", fix.Pattern+":mode="+fix.Mode))
 }
 
 // onThisBoard makes the commands in some advice name the board, unless it is the default one.

@@ -15,6 +15,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/guess"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
@@ -53,7 +54,17 @@ func run(ctx context.Context, args []string) error {
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.remote.Close()
-	if err != nil && a.console.Command == nil && exitcode.From(err) == exitcode.Other {
+	if err == nil {
+		return nil
+	}
+	line := &guess.Line{}
+	if cli.StringHint(args...) == "" { // any word may be a piece of a secret string
+		line = guess.Translate(root, args)
+	}
+	if line.Unknown != "" && a.console.Command == nil {
+		err = exitcode.Usagef(line.Hint(), "unknown command %q for %q", strings.TrimPrefix(line.Unknown, cmd.Name()+" "), cmd.CommandPath())
+	}
+	if a.console.Command == nil && exitcode.From(err) == exitcode.Other {
 		text := err.Error() // cobra's own: unknown command, arguments
 		if !cmd.HasSubCommands() {
 			text = strings.Replace(text, "unknown command", "unexpected argument", 1)
@@ -63,7 +74,9 @@ func run(ctx context.Context, args []string) error {
 		}
 		err = exitcode.Usagef(manual.UsageHint(cmd, args), "%s", text)
 	}
-	return cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, a.console.HideSplitString(args, err))
+	err = cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, a.console.HideSplitString(args, err))
+	a.suggest(ctx, line, err)
+	return err
 }
 
 // linked is a constant: the version that the linker was told, with -ldflags "-X main.linked=…",

@@ -60,19 +60,14 @@ raftboard results 'claims/*'`,
 	root.SetErr(a.console.Stderr)
 	a.g.Declare(root.PersistentFlags())
 	root.SetFlagErrorFunc(manual.FlagError)
-	for _, c := range slices.Concat(
+	root.AddCommand(slices.Concat(
 		data.Commands(a.g, a.console, a.remote), backlog.Commands(a.g, a.console, a.remote),
 		work.Commands(a.g, a.console, a.remote), steer.Commands(a.g, a.console, a.remote),
 		phases.Commands(a.g, a.console, a.remote), transcript.Commands(a.g, a.console, a.remote), team.Commands(a.g, a.console, a.remote),
 		agents.Commands(a.g, a.console, a.remote, version()), boards.Commands(a.g, a.console, a.remote),
 		cluster.Commands(a.g, a.console, a.remote), server.Commands(a.g, a.console, a.remote, version()),
 		access.Commands(a.g, a.console, a.remote), manual.Commands(a.console, version()),
-	) {
-		c.SuggestFor = map[string][]string{"list": {"ls"}, "get": {"read", "show", "cat"}, "set": {"put"}, "delete": {"rm", "remove"},
-			"cancel": {"abort", "kill"}, "retry": {"requeue"}, "edit": {"assign"}, "queue": {"pause", "resume"},
-			"send": {"ask", "reply", "tell"}, "inbox": {"messages", "questions"}, "search": {"find", "grep", "query"}}[c.Name()]
-		root.AddCommand(c)
-	}
+	)...)
 	a.g.DeclareDataDir(root, "invite", "status", "token", "node", "snapshot")
 	cli.CompleteFlag(root, "profile", access.CompleteProfiles)
 	cli.AllowDays(root)

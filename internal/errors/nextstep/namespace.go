@@ -6,21 +6,37 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// newNamespace is the argument of `board settings` that adds a namespace for the key of a refused write, and
-// overlaps none that begins with the same segment. It is "" for a read, or if the namespaces are not known.
+// newNamespace is the argument of `board settings` that adds a namespace for the key of a refused write.
+// It is "" for a read, or if the namespaces are not known.
 func (r refusal) newNamespace() string {
-	mode := map[string]string{"append": "append", "set": "shared", "post": "leased", "claim": "leased", "run": "leased"}[r.Verb]
+	pattern, mode := NewNamespace(r.Verb, r.Key, r.Namespaces)
 	if mode == "" || len(r.Namespaces) == 0 || !ofPlainKey(r) {
 		return ""
 	}
-	head, _, below := strings.Cut(r.Key, "/")
+	return pattern + ":mode=" + mode
+}
+
+// postsToName is true of a post that names a queue where an item's key belongs.
+func postsToName(r refusal) bool {
+	return r.Verb == "post" && ofPlainKey(r) && !strings.Contains(r.Key, "/")
+}
+
+// NewNamespace chooses the namespace that lets a command write a key, and overlaps none that begins with the same
+// segment. The mode is "" for a read.
+func NewNamespace(verb, key string, declared []*boardpb.Namespace) (pattern, mode string) {
+	mode = map[string]string{"append": "append", "set": "shared", "mutate": "shared", "post": "leased", "claim": "leased", "run": "leased"}[verb]
+	if mode == "" {
+		return "", ""
+	}
+	head, _, below := strings.Cut(key, "/")
+	below = below || verb == "post" // or the queue could hold only one item
 	var related []*boardpb.Namespace
-	for _, ns := range r.Namespaces {
+	for _, ns := range declared {
 		if strings.HasPrefix(ns.Pattern, head+"/") {
 			related = append(related, ns)
 		}
 	}
-	pattern := r.Key
+	pattern = key
 	switch {
 	case below && len(related) == 0:
 		pattern = head + "/**"
@@ -30,5 +46,5 @@ func (r refusal) newNamespace() string {
 			mode = strings.ToLower(strings.TrimPrefix(related[0].Mode.String(), "MODE_"))
 		}
 	}
-	return pattern + ":mode=" + mode
+	return pattern, mode
 }

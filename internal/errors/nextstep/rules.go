@@ -223,6 +223,9 @@ var rules = []rule{
 	{after: "wrong_state", when: both(verb("reopen"), field("parked")), step: "look", shell: "reopen takes finished items; for a parked one: {unpark $key}"},
 	{after: "wrong_state", when: field("lost_need"), step: "look",
 		tool: "Post the prerequisite again or do without it. Then call {bb_steer} with the action edit and the item's needs, and retry it"},
+	{after: "wrong_state", when: field("trigger"), step: "look"},
+	{after: "wrong_state", when: both(field("stored"), verb("board settings")), step: "look",
+		shell: "delete them first, or keep their namespace in the table; {board-settings --remove PATTERN} removes a namespace with its keys"},
 	{after: "wrong_state", when: field("max_rounds"), step: "leave_it", tool: "Leave it parked, and tell your user what is still wrong with its result"},
 	{after: "wrong_state", when: field("needed_result"), step: "leave_it", tool: "Leave it until those items are done; to see them, call {bb_claims}"},
 	{after: "wrong_state", when: func(r refusal) bool { return ofPlainKey(r) && r.Field != "full" && r.Field != "stored" }, step: "look",
@@ -232,6 +235,10 @@ var rules = []rule{
 		step: "look", tool: "To see what is there now, " + look},
 
 	// Keys that the board does not take.
+	{after: "undeclared_namespace", when: func(r refusal) bool { return postsToName(r) && r.mayDeclare(r.Key+"/") }, step: "choose_key",
+		shell: "post --to {word $key} gives each item a key of its own; the keys below {word $key} are {word $all_levels}"},
+	{after: "undeclared_namespace", when: postsToName, step: "choose_key",
+		shell: "post --to {word $key} gives each item a key of its own; an operator adds that queue with {board-settings $new_namespace}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return ofPlainKey(r) && !strings.Contains(r.Key, "/") && r.mayDeclare(r.Key+"/") }, step: "choose_key",
 		shell: "{schema} shows the namespaces; the keys below {word $key} are {word $all_levels}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return r.newNamespace() != "" }, step: "choose_key",

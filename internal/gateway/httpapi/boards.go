@@ -31,6 +31,8 @@ func boardAdminRoutes() group {
 			handler: handle(getSettings), answer: "...Settings settings_version:int"},
 		{method: "PUT", path: onBoard + "/settings", id: "replaceSettings", summary: "Replace the limits and namespaces",
 			handler: handle(replaceSettings), answer: "Result"},
+		{method: "POST", path: onBoard + "/namespaces", id: "addNamespace", summary: "Add one namespace, and keep the others",
+			handler: handle(addNamespace), answer: "pattern mode added:bool removed?:[string]"},
 		{method: "POST", path: onBoard + "/close", id: "closeBoard", summary: "Make a board read-only for good",
 			handler: handle(closeBoard), answer: "Result"},
 		{method: "POST", path: onBoard + "/compact", id: "compactBoard", summary: "Discard the history and events before a revision",

@@ -33,7 +33,8 @@ func (in *input) streams() bool {
 
 // decodeBody reads the body as JSON whatever its content type says, because `curl -d` calls it a
 // form. Unlike encoding/json, it refuses repeated members, names in the wrong case and broken text.
-func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
+func (in *input) decodeBody(q *request, into reflect.Value) error {
+	r := q.r
 	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
 		return statusError{badRequest("Content-Encoding", "send it uncompressed", "the body is encoded as %.20q", coding), http.StatusUnsupportedMediaType}
 	}
@@ -41,11 +42,10 @@ func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
 		into.FieldByIndex(in.body[0].index).Set(reflect.ValueOf(r.Body))
 		return nil
 	}
-	body := make([]byte, max(r.ContentLength, 0)) // the gateway has bounded and measured it
-	if _, err := io.ReadFull(r.Body, body); err != nil {
-		return badRequest("body", "send the request again", "the body could not be read: %v", err)
+	body, err := q.readBody()
+	if err != nil {
+		return err
 	}
-	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	trimmed := bytes.Trim(body, " \t\r\n")
 	switch {
 	case len(in.body) > 0 && in.body[0].typ == reflect.TypeFor[verbatim]():
@@ -66,6 +66,18 @@ func (in *input) decodeBody(r *http.Request, into reflect.Value) error {
 		trimmed = body
 	}
 	return f.decodeJSON("", trimmed, into.FieldByIndex(f.index))
+}
+
+// readBody keeps what it has read, because the correction of a refused request needs it again.
+func (q *request) readBody() ([]byte, error) {
+	if q.body == nil {
+		body := make([]byte, max(q.r.ContentLength, 0)) // the gateway has bounded and measured it
+		if _, err := io.ReadFull(q.r.Body, body); err != nil {
+			return nil, badRequest("body", "send the request again", "the body could not be read: %v", err)
+		}
+		q.body = bytes.TrimPrefix(body, []byte("\uFEFF"))
+	}
+	return q.body, nil
 }
 
 func checkJSON(body []byte) error {

@@ -85,7 +85,7 @@ func (in *input) decode(q *request, into reflect.Value) error {
 	if err := in.decodeQuery(q.r.URL.RawQuery, into); err != nil {
 		return err
 	}
-	return in.decodeBody(q.r, into)
+	return in.decodeBody(q, into)
 }
 
 func (in *input) decodeQuery(query string, into reflect.Value) error {

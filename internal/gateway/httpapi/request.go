@@ -55,6 +55,7 @@ type request struct {
 	api      *api
 	endpoint *endpoint
 	segments []string
+	body     []byte // see readBody
 	replay   *caller.Replay
 	lean     leanGrants
 	shown    stamp // the revision that a feed has read, which q.board does not learn of
@@ -190,7 +191,7 @@ func (q *request) sendProblem(err error) {
 	if e, ok := errors.AsType[statusError](err); ok {
 		status = e.status
 	}
-	problem.WriteFor(q.w, q.call(), status, res)
+	problem.WriteWith(q.w, q.call(), status, res, q.correction(res))
 }
 
 // call describes the request to the rules that choose a next step.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
 )
@@ -113,10 +114,11 @@ func (a *api) methodsOf(segments []string) (methods []string) {
 // to mean that a record is absent.
 func (a *api) refuseUnrouted(w http.ResponseWriter, r *http.Request, segments []string) {
 	res := &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST}
+	correction := (&request{r: r, api: a, segments: segments}).correction(res)
 	if allowed := strings.Join(a.methodsOf(segments), ", "); allowed != "" {
 		w.Header().Set("Allow", allowed)
 		res.Field, res.Message, res.Hint = "method", fmt.Sprintf("this route does not take %.20s", r.Method), "use one of: "+allowed
-		problem.WriteStatus(w, http.StatusMethodNotAllowed, res)
+		problem.WriteWith(w, nextstep.Call{}, http.StatusMethodNotAllowed, res, correction)
 		return
 	}
 	res.Field, res.Message, res.Hint = "path", fmt.Sprintf("there is no route %.200q", r.URL.Path), "GET / lists the routes"
@@ -124,5 +126,5 @@ func (a *api) refuseUnrouted(w http.ResponseWriter, r *http.Request, segments []
 	if len(a.methodsOf(tidy)) > 0 {
 		res.Hint = "remove the doubled or trailing slash"
 	}
-	problem.WriteStatus(w, http.StatusNotFound, res)
+	problem.WriteWith(w, nextstep.Call{}, http.StatusNotFound, res, correction)
 }

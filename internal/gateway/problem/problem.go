@@ -23,10 +23,15 @@ func WriteStatus(w http.ResponseWriter, status int, r *boardpb.Result) {
 
 // WriteFor is WriteStatus with a next step that fits the call.
 func WriteFor(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result) {
+	WriteWith(w, call, status, r, nil)
+}
+
+// WriteWith is WriteFor with further members at the end.
+func WriteWith(w http.ResponseWriter, call nextstep.Call, status int, r *boardpb.Result, more jsonform.Object) {
 	if ms := r.GetRetryAfterMs(); ms > 0 {
 		w.Header().Set("Retry-After", strconv.FormatInt((ms+999)/1000, 10))
 	}
-	WriteMembers(w, status, members(call, r))
+	WriteMembers(w, status, append(members(call, r), more...))
 }
 
 // WriteMembers answers with a problem that does not come from a Result.

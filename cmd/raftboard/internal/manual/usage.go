@@ -1,6 +1,7 @@
 package manual
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -10,7 +11,9 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/guess"
 	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/internal/errors/mend"
 )
 
 // UsageHint leads to the command that was meant, or shows how this one is called.
@@ -34,26 +37,40 @@ func UsageHint(cmd *cobra.Command, args []string) string {
 	if !cmd.HasParent() && slices.Contains(args, "join") {
 		return "raftboard serve --join STRING joins a cluster; raftboard invite --node prints the string on one of its nodes"
 	}
-	for distance := 1; distance <= 2; distance++ { // the nearest first
-		cmd.SuggestionsMinimumDistance = distance
-		for _, arg := range cmd.Flags().Args() {
-			if near := cmd.SuggestionsFor(arg); len(near) > 0 {
-				return cmd.CommandPath() + " " + slices.Min(near) + "?"
-			}
-		}
-	}
-	for _, group := range cmd.Commands() {
-		for _, c := range group.Commands() {
-			if slices.Contains(args, c.Name()) {
-				return c.CommandPath() + "?"
-			}
-		}
+	if meant := meantCommand(cmd, strings.ToLower(cli.First(cmd.Flags().Args()))); meant != nil {
+		return meant.CommandPath() + "?"
 	}
 	if plural := pluralOf(cmd); plural != nil {
 		return plural.CommandPath() + "?"
 	}
 	return cmd.CommandPath() + " --help"
 }
+
+// meantCommand returns the command that a word most likely stands for, or nil.
+func meantCommand(parent *cobra.Command, typed string) *cobra.Command {
+	var nested, misspelled, shortened []*cobra.Command
+	for _, c := range cli.Subcommands(parent) {
+		switch {
+		case slices.Contains(c.SuggestFor, typed):
+			return c
+		case mend.IsTypo(typed, c.Name()):
+			misspelled = append(misspelled, c)
+		case isShortFor(typed, c.Name()):
+			shortened = append(shortened, c)
+		}
+		for _, sub := range cli.Subcommands(c) {
+			if sub.Name() == typed {
+				nested = append(nested, sub)
+			}
+		}
+	}
+	if len(nested) > 1 { // nothing tells which group was meant
+		nested = nil
+	}
+	return cmp.Or(slices.Concat(nested, misspelled, shortened)...)
+}
+
+func isShortFor(typed, name string) bool { return len(typed) >= 3 && strings.HasPrefix(name, typed) }
 
 // pluralOf returns the command that has the name of a group of commands and an s, as logs for log, or nil.
 func pluralOf(group *cobra.Command) *cobra.Command {
@@ -80,6 +97,11 @@ func FlagError(cmd *cobra.Command, err error) error {
 			}
 		})
 	}
+	if unknown, is := errors.AsType[*pflag.NotExistError](err); is {
+		if row, known := guess.FlagOf(cmd, unknown.GetSpecifiedName()); known {
+			hint = strings.TrimPrefix(row.Ours+"?   "+cmd.CommandPath()+" --help", "?   ")
+		}
+	}
 	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is && bad.GetFlag().Value.Type() == "duration" {
 		hint = "give --" + bad.GetFlag().Name + " a number with a unit, such as 30s, 5m or 2h"
 	}
@@ -87,23 +109,24 @@ func FlagError(cmd *cobra.Command, err error) error {
 }
 
 // meantFlag guesses which flag an unknown name stands for, or returns "".
-func meantFlag(cmd *cobra.Command, typed string) (meant string) {
+func meantFlag(cmd *cobra.Command, typed string) string {
 	if slices.Contains([]string{"json", "jsonl", "yaml"}, typed) {
 		return "-o " + typed
 	}
 	if other := map[string]string{"state": "status", "status": "state", "reason": "note", "note": "reason"}[typed]; cmd.Flags().Lookup(other) != nil {
 		return "--" + other
 	}
-	// Cobra finds typing errors only in the names of commands, so each flag poses as one.
-	speller := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/4)}
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { // --from for --from-rev, --cites for --cite
-		if strings.Contains(f.Name, typed) || strings.HasPrefix(typed, f.Name) {
-			meant = "--" + f.Name
+	var misspelled, partial string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		sharesWord := strings.HasSuffix(f.Name, "-"+typed) || strings.HasPrefix(f.Name, typed+"-") || strings.HasPrefix(typed, f.Name+"-")
+		isOwn := cmd.Root().Flag(f.Name) != f // a part of a global flag's name, such as wait or file, means something else
+		switch {
+		case f.Hidden:
+		case mend.IsTypo(typed, f.Name):
+			misspelled = "--" + f.Name
+		case isOwn && sharesWord, isShortFor(typed, f.Name):
+			partial = "--" + f.Name
 		}
-		speller.AddCommand(&cobra.Command{Use: f.Name, Hidden: f.Hidden, RunE: cmd.RunE})
 	})
-	if near := speller.SuggestionsFor(typed); meant == "" && len(near) > 0 {
-		return "--" + near[0]
-	}
-	return meant
+	return cmp.Or(misspelled, partial)
 }

@@ -1,6 +1,7 @@
 package userfile
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -96,13 +97,22 @@ func (v Value) Check(data []byte) error {
 	case code == boardpb.Code_CODE_BAD_ENCODING:
 		_, hint = exitcode.Explain(CheckText(v.Field, text))
 	case v.TextFlag && !looksLikeJSON(text):
-		hint = `write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`
+		hint = proseHint
 	default:
 		hint = fmt.Sprintf("correct the JSON in line %d", line)
 	}
 	refused := refuse(code, hint, "%s is no JSON document: %s", v.Field, detail)
 	refused.Result.Field, refused.Result.Offset = v.Field, uint64(at)
 	return refused
+}
+
+const proseHint = `write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`
+
+// RefusesValue tells whether an error refuses the value of a write, and whether --text is the cure.
+func RefusesValue(err error) (invalid, prose bool) {
+	refused, is := errors.AsType[*exitcode.Refused](err)
+	invalid = is && refused.Result.Field == "value"
+	return invalid, invalid && refused.Result.Hint == proseHint
 }
 
 // QuotesHint is for JSON that was typed into a shell without quotes around it.

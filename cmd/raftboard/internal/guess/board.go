@@ -1,0 +1,100 @@
+package guess
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/internal/errors/mend"
+)
+
+// verbs is a constant: what each command does with its first argument.
+var verbs = map[string]mend.Verb{
+	"set": mend.Set, "mutate": mend.Set, "append": mend.Append, "post": mend.Post, "post --to": mend.PostTo, "delete": mend.Delete,
+	"get": mend.Get, "history": mend.Get, "list": mend.List, "dump": mend.List,
+	"work": mend.Queue, "results": mend.Queue, "claims": mend.Queue, "claim --next": mend.Queue, "failures": mend.Queue,
+	"retry": mend.Queue, "cancel": mend.Queue, "purge": mend.Queue,
+	"queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
+}
+
+// Mend clears what stands in the line's way on the board. The console must have been prepared for this line.
+func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, refused error) {
+	verb, known := verbs[strings.TrimSpace(l.verb()+" "+l.lead)]
+	if !known || len(l.args) == 0 || placeholder.MatchString(l.args[0]) {
+		return
+	}
+	if l.is("set", "append", "post") && !l.mendValue(con, refused) {
+		l.cmd = nil
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, mend.Patience)
+	defer cancel()
+	defer remote.Close()
+	b, _ := remote.Board(ctx) // without a node, the form of the line is still worth correcting
+	call := mend.Call{Verb: verb, Key: l.args[0], HasVersion: l.has("if-version") || l.is("mutate")}
+	fix, cleared := mend.Of(ctx, b, call)
+	if !cleared || !l.takes(call, fix) {
+		l.cmd = nil
+		return
+	}
+	l.Notes = append(l.Notes, fix.Notes...)
+	l.apply(call, fix)
+	if fix.Pattern != "" {
+		l.first, l.changed = con.Hint("{board-settings $namespace}", fix.Pattern+":mode="+fix.Mode), true
+	}
+	readsInput := l.is("set", "append", "post") && slices.Contains(l.Words(), userfile.Standard)
+	if l.changed && readsInput {
+		l.note("give " + l.verb() + " the same standard input again")
+	}
+}
+
+// takes rules out the corrections that a command cannot use.
+func (l *Line) takes(call mend.Call, fix mend.Fix) bool {
+	switch {
+	case l.is("mutate"):
+		return fix.Verb == call.Verb
+	case l.is("history"):
+		return !strings.Contains(fix.Key, "*")
+	}
+	return true
+}
+
+func (l *Line) apply(call mend.Call, fix mend.Fix) {
+	l.args[0] = fix.Key
+	sameKey := fix.Key == call.Key || fix.Key == cli.AsPattern(call.Key) && call.Verb == mend.List
+	l.changed = l.changed || !sameKey || fix.Verb != call.Verb
+	if fix.Verb == mend.PostTo {
+		l.lead = "--to"
+	} else if fix.Verb != call.Verb || fix.Key == "" {
+		l.cmd, _ = findCommand(l.cmd.Root(), []string{string(fix.Verb)})
+	}
+	if fix.Key == "" {
+		l.args = nil
+		l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return l.cmd.Root().Flag(o.name) == nil })
+	}
+	if l.is("delete") && fix.Key != call.Key { // the user agreed to delete something else, and must see the matches first
+		l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return o.name == "yes" })
+	}
+	if fix.Version > 0 {
+		l.add("if-version", strconv.FormatUint(fix.Version, 10))
+	}
+}
+
+// mendValue adds --text for prose. It returns false for broken JSON, which that flag would store as a string.
+func (l *Line) mendValue(con *cli.Console, refused error) bool {
+	given := cli.First(l.args[1:])
+	if con.Command.Flag("text").Value.String() == "true" || placeholder.MatchString(given) {
+		return true
+	}
+	if len(l.args) > 1 && given != userfile.Standard && !strings.HasPrefix(given, "@") {
+		refused = userfile.Value{Field: "value", Argument: true, TextFlag: true}.Check([]byte(given))
+	}
+	invalid, prose := userfile.RefusesValue(refused)
+	if prose {
+		l.add("text")
+	}
+	return prose || !invalid
+}

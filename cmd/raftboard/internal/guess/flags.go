@@ -1,0 +1,155 @@
+package guess
+
+import (
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"raftboard/internal/errors/mend"
+)
+
+// scan sorts the words after the command into arguments, flags and a child's command. It returns false if a flag has
+// no counterpart here, and goes on all the same, so that the line keeps the flags that choose its board.
+func (l *Line) scan(words []string) bool {
+	s := scanner{Line: l, rest: words}
+	understood := true
+	for len(s.rest) > 0 {
+		switch word := s.next(); {
+		case word == "--" && strings.Contains(l.cmd.Use, "CMD"):
+			l.child, s.rest = append(l.child, s.rest...), nil
+		case word == "--":
+			l.args, s.rest = append(l.args, s.rest...), nil
+		case s.belongsToChild(word):
+			l.child, l.changed = append(l.child, word), true
+		case isDashed(word) && !number.MatchString(word):
+			understood = s.flag(word) && understood
+		default:
+			l.args = append(l.args, word)
+			l.changed = l.changed || isDashed(word)
+		}
+	}
+	if s.prefix && len(l.args) > 0 {
+		l.args[0] = strings.TrimPrefix(mend.Key(strings.TrimRight(l.args[0], "*"))+"/**", "/")
+	}
+	return understood
+}
+
+type scanner struct {
+	*Line
+	rest   []string
+	prefix bool // the first argument is one
+	inline bool // a child's command has begun without --
+}
+
+func (s *scanner) next() (word string) {
+	if len(s.rest) > 0 {
+		word, s.rest = s.rest[0], s.rest[1:]
+	}
+	return word
+}
+
+// belongsToChild recognizes a command before which the -- was forgotten.
+func (s *scanner) belongsToChild(word string) bool {
+	if s.inline {
+		return !strings.HasPrefix(word, "--") || s.cmd.LocalFlags().Lookup(word[2:]) == nil
+	}
+	if s.is("work", "mutate") && len(s.args) == 1 && !slices.Contains(s.rest, "--") {
+		_, err := exec.LookPath(word)
+		s.inline = err == nil
+	}
+	return s.inline
+}
+
+// splitFlag takes a flag apart. A value is joined to a long one with =, and to a short one with or without.
+func splitFlag(word string) (name, given string, joined bool) {
+	if long, is := strings.CutPrefix(word, "--"); is {
+		return strings.Cut(long, "=")
+	}
+	return word[1:2], strings.TrimPrefix(word[2:], "="), len(word) > 2
+}
+
+func flagOf(cmd *cobra.Command, name string) *pflag.Flag {
+	cmd.InitDefaultHelpFlag() // which also merges the global flags
+	if len(name) == 1 {
+		return cmd.Flags().ShorthandLookup(name)
+	}
+	return cmd.Flags().Lookup(name)
+}
+
+func (s *scanner) flag(word string) bool {
+	name, given, joined := splitFlag(word)
+	f := flagOf(s.cmd, name)
+	switch {
+	case f == nil:
+		return s.foreignFlag(name, given, joined)
+	case f.NoOptDefVal != "":
+		s.flags = append(s.flags, option{f.Name, []string{word}})
+		return true
+	case joined:
+		word = "--" + f.Name
+	case len(s.rest) == 0:
+		return false
+	default:
+		given = s.next()
+	}
+	if slices.Contains([]string{"post to", "claim next"}, s.verb()+" "+f.Name) {
+		s.lead, s.args = word, slices.Insert(s.args, 0, given)
+		return true
+	}
+	lacksUnit := number.MatchString(given) && given != "0"
+	if lacksUnit && f.Value.Type() == "duration" {
+		given, s.changed = given+"s", true
+		s.note("a duration needs a unit, such as ms, s, m or h")
+	}
+	s.flags = append(s.flags, option{f.Name, []string{word, given}})
+	return true
+}
+
+// FlagOf finds the row for a flag that a command lacks.
+func FlagOf(cmd *cobra.Command, name string) (Flag, bool) {
+	for _, row := range Flags {
+		fits := cmd.Parent() == cmd.Root() && slices.Contains(strings.Fields(row.Commands), cmd.Name())
+		if fits && slices.Contains(strings.Fields(row.Theirs), name) {
+			return row, true
+		}
+	}
+	return Flag{}, false
+}
+
+func (s *scanner) foreignFlag(name, given string, joined bool) bool {
+	row, known := FlagOf(s.cmd, name)
+	s.note(row.Note)
+	if !known || row.Takes == noWay {
+		return false
+	}
+	s.changed = true
+	standsAlone := row.Takes == nothing || row.Takes == asPrefix
+	if !joined && !standsAlone {
+		given = s.next()
+	}
+	switch row.Takes {
+	case nothing:
+		return !joined && (row.Ours == "" || s.flag(row.Ours))
+	case retries:
+		n, err := strconv.Atoi(given)
+		return err == nil && s.flag(row.Ours+"="+strconv.Itoa(n+1))
+	case asPrefix:
+		s.prefix = true
+		if joined && len(name) > 1 {
+			s.args = append(s.args, given)
+		}
+	case subject:
+		s.args = slices.Insert(s.args, 0, given)
+	case argument:
+		s.args = append(s.args, given)
+	case script:
+		s.child = []string{"sh", "-c", given}
+	default:
+		return row.Ours == "" || s.flag(row.Ours+"="+given)
+	}
+	return true
+}

@@ -1,0 +1,116 @@
+package guess
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/errors/mend"
+)
+
+// A Line is a command line that has been taken apart.
+type Line struct {
+	Unknown string // the words that name no command of ours, if the table has them
+	Notes   []string
+
+	cmd     *cobra.Command // nil if no line can be suggested
+	lead    string         // --to or --next, if the first argument is that flag's value
+	args    []string
+	flags   []option
+	child   []string // the command after --
+	first   string   // a command that must run before
+	changed bool
+}
+
+// An option is a flag with its value, as it was typed.
+type option struct {
+	name  string
+	words []string
+}
+
+// constant: the words that a user must fill in, and a number.
+var (
+	placeholder = regexp.MustCompile(`^(KEY|VALUE|PATTERN|QUEUE)$`)
+	number      = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+)
+
+func (l *Line) verb() string { return strings.TrimPrefix(l.cmd.CommandPath(), "raftboard ") }
+
+func (l *Line) is(verbs ...string) bool { return slices.Contains(verbs, l.verb()) }
+
+func (l *Line) has(flag string) bool {
+	return slices.ContainsFunc(l.flags, func(o option) bool { return o.name == flag })
+}
+
+func (l *Line) add(flag string, value ...string) {
+	l.flags = append(l.flags, option{flag, append([]string{"--" + flag}, value...)})
+	l.changed = true
+}
+
+func (l *Line) note(text string) {
+	if text != "" && !slices.Contains(l.Notes, text) {
+		l.Notes = append(l.Notes, text)
+	}
+}
+
+// Changed tells whether there is a line that differs from what was typed.
+func (l *Line) Changed() bool { return l.cmd != nil && l.changed }
+
+// Words returns the arguments of the binary, or nil if there is no line.
+func (l *Line) Words() []string {
+	if l.cmd == nil {
+		return nil
+	}
+	words, args := strings.Fields(l.verb()), l.args
+	if l.lead != "" {
+		words, args = append(words, l.lead, args[0]), args[1:]
+	}
+	afterDashes := l.child
+	if i := slices.IndexFunc(args, isDashed); i >= 0 {
+		args, afterDashes = args[:i], slices.Concat(args[i:], l.child)
+	}
+	words = append(words, args...)
+	for _, o := range l.flags {
+		words = append(words, o.words...)
+	}
+	if len(afterDashes) > 0 {
+		words = append(append(words, "--"), afterDashes...)
+	}
+	return words
+}
+
+func isDashed(word string) bool { return len(word) > 1 && word[0] == '-' }
+
+// Quoted words the line for a shell. A word in capitals stands for whatever is secret or too long, and a note says so.
+func (l *Line) Quoted() string {
+	text, before := "raftboard", ""
+	for _, word := range l.Words() {
+		name := before
+		if isOurs := strings.HasPrefix(word, "--") && before != "--token"; isOurs || l.is("token "+word) {
+			name = ""
+		}
+		text += " " + l.shown(name, word)
+		before = word
+	}
+	if l.first != "" {
+		return l.first + " && " + text
+	}
+	return text
+}
+
+func (l *Line) shown(name, word string) string {
+	if flag, given, joined := strings.Cut(word, "="); joined && strings.HasPrefix(flag, "--") {
+		return l.shown(name, flag) + "=" + l.shown(flag, given)
+	}
+	switch {
+	case mend.MayShow(name, word):
+		return hint.Quote(word)
+	case name == "--token":
+		return "TOKEN"
+	}
+	l.note(mend.HiddenNote)
+	return "VALUE"
+}

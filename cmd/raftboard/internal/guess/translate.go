@@ -1,0 +1,157 @@
+package guess
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/cmd/raftboard/internal/cli"
+)
+
+// Translate takes a command line apart, and puts our words in the place of other tools'. It asks no node.
+func Translate(root *cobra.Command, typed []string) *Line {
+	l := &Line{cmd: root}
+	globals, words := cutGlobalFlags(root, typed)
+	cmd, rest := findCommand(root, words)
+	l.cmd = cmd
+	l.changed = l.verb() != strings.Join(words[:len(words)-len(rest)], " ")
+	var form *Line
+	if cmd == root || cli.OnlyGroups(cmd) {
+		word, length := lookUp(words)
+		l.Unknown, rest = strings.Join(words[:length], " "), words[length:]
+		l.note(word.Note)
+		if word.Ours == "" {
+			l.cmd = nil
+			return l
+		}
+		form = parseForm(root, word.Ours)
+		l.cmd, l.changed = form.cmd, true
+	} else if l.changed {
+		l.Unknown = strings.Join(words[:len(words)-len(rest)], " ")
+	}
+	understood := l.scan(slices.Concat(globals, rest))
+	if understood && l.is("set", "append", "post") {
+		understood = l.gatherValue()
+	}
+	switch {
+	case form != nil:
+		l.fill(form, understood)
+	case !understood:
+		l.cmd = nil
+	case l.is("work", "mutate") && len(l.args) == 1 && len(l.child) == 0:
+		l.child, l.changed = []string{"CMD"}, true
+		l.note("CMD is your program, such as cat: it reads a value on standard input, and prints the result")
+	}
+	return l
+}
+
+// Hint answers an unknown command with ours, or says that there is none.
+func (l *Line) Hint() string {
+	if l.cmd == nil {
+		said := strings.Join(l.Notes, "; ")
+		l.Notes = nil
+		return cmp.Or(said, "commands are written in lower case")
+	}
+	return l.cmd.CommandPath() + "?"
+}
+
+func cutGlobalFlags(root *cobra.Command, words []string) (globals, rest []string) {
+	n := 0
+	for n < len(words) && isDashed(words[n]) {
+		name, _, joined := splitFlag(words[n])
+		if f := flagOf(root, name); !joined && (f == nil || f.NoOptDefVal == "") {
+			n++
+		}
+		n = min(n+1, len(words))
+	}
+	return words[:n], words[n:]
+}
+
+// findCommand follows the words as far as they name commands, in any case.
+func findCommand(cmd *cobra.Command, words []string) (*cobra.Command, []string) {
+	for _, sub := range cmd.Commands() {
+		if strings.EqualFold(sub.Name(), cli.First(words)) {
+			return findCommand(sub, words[1:])
+		}
+	}
+	return cmd, words
+}
+
+// lookUp finds the row for the first two words, or else for the first.
+func lookUp(words []string) (row Word, length int) {
+	for length = min(2, len(words)); length > 0; length-- {
+		phrase := strings.ToLower(strings.Join(words[:length], " "))
+		for _, row := range Words {
+			if slices.Contains(strings.Split(row.Theirs, ", "), phrase) {
+				return row, length
+			}
+		}
+	}
+	return Word{}, 0
+}
+
+func parseForm(root *cobra.Command, ours string) *Line {
+	cmd, rest := findCommand(root, strings.Fields(ours))
+	form := &Line{cmd: cmd}
+	form.scan(rest) // a test parses every row
+	return form
+}
+
+// fill puts the user's arguments into a form of the table. If they do not fit, the form keeps its placeholders.
+func (l *Line) fill(form *Line, understood bool) {
+	takesMany := strings.HasSuffix(cli.First(form.args), "…")
+	tooMany := len(l.args) > len(form.args) && !takesMany
+	// These words are followed by a program or a file, where our commands want a queue.
+	otherSubject := form.has("from") || slices.Contains(form.child, "{}")
+	if !understood || tooMany || otherSubject {
+		l.args, l.child = nil, nil
+	}
+	for _, blank := range form.args[min(len(l.args), len(form.args)):] {
+		if !strings.HasPrefix(blank, "[") {
+			l.args = append(l.args, strings.TrimSuffix(blank, "…"))
+		}
+	}
+	if l.is("list", "watch") && cli.First(l.args) == "*" { // which elsewhere matches every key
+		l.args = nil
+	}
+	l.lead = form.lead
+	for _, o := range form.flags {
+		if !l.has(o.name) {
+			l.flags = append(l.flags, o)
+		}
+	}
+	if len(l.child) == 0 || cli.First(form.child) != "CMD" {
+		l.child = form.child
+	}
+}
+
+// gatherValue makes a key and one value of KEY=VALUE, of several words, and of Redis's SET with its options.
+func (l *Line) gatherValue() bool {
+	if key, given, joined := strings.Cut(cli.First(l.args), "="); joined && len(l.args) == 1 {
+		l.args, l.changed = []string{key, given}, true
+	}
+	if len(l.args) <= 2 {
+		return true
+	}
+	l.changed = true
+	options := strings.Fields(strings.ToLower(strings.Join(l.args[2:], " ")))
+	switch {
+	case slices.Contains(options, "nx"):
+		l.note("without --if-version, set only creates a key; for a key that is held for a time, use lock with --ttl")
+		l.add("if-version", "0")
+	case slices.Contains([]string{"ex", "px", "exat", "pxat", "keepttl"}, cli.First(options)):
+		l.note(noExpiry)
+	case cli.First(options) == "xx":
+	case strings.HasPrefix(l.Unknown, "kv ") && len(l.args) == 3: // nats names a bucket first
+		l.args = []string{l.args[0] + "/" + l.args[1], l.args[2]}
+	case l.has("attach") || strings.ContainsAny(strings.Join(l.args[1:], ""), ":{["): // a shell has split files or JSON
+		return false
+	default:
+		l.args[1] = strings.Join(l.args[1:], " ")
+		l.note("the quotes make one value of your words")
+	}
+	l.args = l.args[:2]
+	return true
+}

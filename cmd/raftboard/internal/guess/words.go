@@ -1,0 +1,152 @@
+package guess
+
+// A Word leads from the commands of other tools to ours.
+type Word struct {
+	Theirs string // in lower case, separated by commas
+	Ours   string // the user's arguments replace those in capitals; empty if raftboard has no such thing
+	Note   string
+}
+
+const (
+	noExpiry    = "keys do not expire; a lock does, and the setting keep_done_ms removes finished items"
+	noSchedules = "raftboard has no repeating jobs; let cron run post, or delay one item with --delay"
+)
+
+// Words is a constant: the commands of etcdctl, redis-cli, nats, xargs, Celery and BullMQ, and other usual guesses.
+var Words = []Word{
+	// Keys.
+	{"put, write, store, update, kv put, kv set, kv update", "set KEY VALUE", ""},
+	{"setnx, kv create", "set KEY VALUE --if-version 0", ""},
+	{"read, show, cat, fetch, mget, exists, hgetall, kv get", "get KEY…", ""},
+	{"del, rm, remove, unset, unlink, kv del, kv delete, kv rm, kv purge", "delete KEY", ""},
+	{"ls, keys, scan, kv ls, kv list, kv keys", "list [PATTERN]", ""},
+	{"kv", "list", "set, get, list, delete and watch work on keys; a bucket is the first part of a key, as in config/port"},
+	{"incr, inc, increment, counter", "mutate KEY -- jq .+1", ""},
+	{"decr, decrement", "mutate KEY -- jq .-1", ""},
+	{"incrby, decrby, hincrby, hset, hmset, hdel, getset, cas, patch", "mutate KEY -- jq FILTER", "a filter such as '. + 5' or '.age = 7' makes the new value"},
+	{"hget", "get KEY --raw", "a value is one JSON document, from which jq can pick a field"},
+	{"multi, mset, transaction", "txn --help", ""},
+	{"rename, mv, cp, copy", "", "keys cannot be renamed or copied; get the value, and set the new key"},
+	{"expire, pexpire, expireat, setex, psetex, ttl, pttl, persist", "", noExpiry},
+	{"sadd, srem, smembers, zadd, zrem, zrange", "", "raftboard has no sets; give each member a key, such as tags/red, and list them"},
+	{"eval, evalsha", "", "nodes run no scripts; mutate runs your program on a value, and txn makes several writes at once"},
+	{"find, grep, query", "search TEXT…", ""},
+	{"export", "dump [PATTERN] -o json", "for a backup of the whole cluster, use snapshot save"},
+	{"import, load", "post --to QUEUE --from FILE", "append --from loads findings, and board import loads a board's snapshot"},
+	{"reset, clear, flush, flushall, flushdb, wipe", "delete PATTERN", "this shows what matches, and deletes it with --yes; cancel and purge empty a queue, and retry runs it again"},
+
+	// Streams.
+	{"publish, pub, xadd, emit", "append KEY VALUE", "watch prints each value as it is appended"},
+	{"subscribe, psubscribe, sub, monitor, xread, tail, follow, listen, events, kv watch", "watch [PATTERN] --values", ""},
+	{"xrange, xrevrange, versions, kv history", "history KEY", ""},
+	{"stream, consumer", "", "raftboard has no streams to set up; use append and watch for events, or post and work for a queue"},
+
+	// Queues.
+	{"enqueue, push, lpush, rpush, add, submit, call, queue add, queue push, queue put, queue post, job add", "post --to QUEUE VALUE", ""},
+	{"request, req", "post --to QUEUE VALUE --result", ""},
+	{"queue create, queue new, queue declare", "post --to QUEUE VALUE", "a queue begins with its first item"},
+	{"worker, consume, process, queue work, queue process", "work PATTERN -- CMD", ""},
+	{"xargs, parallel", "work PATTERN -I {} --until-empty -- CMD {}", "post --to QUEUE --from - first makes an item of each line"},
+	{"pop, lpop, rpop, blpop, brpop, dequeue, take, next, queue pop", "claim --next PATTERN", "complete then finishes the item; work does both for each item"},
+	{"ack, done", "complete KEY", ""},
+	{"nack, nak, reject", "fail KEY", ""},
+	{"result, queue results", "results PATTERN", ""},
+	{"jobs, tasks, items, queues, inspect active, inspect, llen, lrange, peek, queue ls, queue status, queue stats, queue info, queue show, queue length, queue size, queue count",
+		"claims [PATTERN] --all", ""},
+	{"failed, dlq, errors", "failures PATTERN", ""},
+	{"abort, kill, revoke", "cancel KEY", ""},
+	{"drain, obliterate, queue drain, queue clear, queue purge, queue delete", "cancel PATTERN", "purge then removes the cancelled items for good"},
+	{"clean, queue clean", "purge PATTERN --state done", ""},
+	{"requeue, rerun", "retry PATTERN", ""},
+	{"assign", "edit KEY --for NAME", ""},
+	{"pause", "queue pause PATTERN", ""},
+	{"resume", "queue resume PATTERN", ""},
+	{"beat, cron, schedule, repeat", "", noSchedules},
+	{"workers, clients", "who", ""},
+
+	// Locks and messages.
+	{"elect, election, campaign", "lock NAME --literal --wait forever -- CMD", "the holder of the lock leads for as long as its command runs"},
+	{"mutex, flock, acquire", "lock NAME --literal -- CMD", ""},
+	{"lease", "lock NAME --literal --ttl 60s", "keys cannot be tied to a lease, but a lock ends unless it is renewed"},
+	{"ask, reply, tell", "send --help", ""},
+	{"messages, questions", "inbox", ""},
+
+	// The cluster.
+	{"ping, info, health, endpoint, cluster, leader, alarm", "status", ""},
+	{"dbsize", "stats", ""},
+	{"nodes, members", "node list", ""},
+	{"member add", "invite --node", ""},
+	{"member remove", "node remove ID", ""},
+	{"move-leader", "node step-down", ""},
+	{"backup, save, bgsave", "snapshot save FILE", ""},
+	{"compaction, defrag", "board compact --help", ""},
+	{"config", "board settings", ""},
+	{"boards, select", "board list", "-b chooses the board of a command"},
+	{"user, role, auth, acl", "invite --help", ""},
+	{"start, server, up", "dev --any-key", "serve runs a node of a production cluster"},
+	{"stop, shutdown, down", "", "a node stops at Ctrl-C or SIGTERM; queue pause stops a queue"},
+	{"ui, dashboard, flower", "", "each node serves the dashboard, by default at http://localhost:8972/ui/"},
+}
+
+// A Flag leads from the flags of other tools to ours.
+type Flag struct {
+	Commands string // of ours, separated by spaces
+	Theirs   string // without dashes, separated by spaces
+	Ours     string // empty if the line does without it
+	Takes    Operand
+	Note     string
+}
+
+// An Operand says what becomes of the word after another tool's flag.
+type Operand int
+
+const (
+	nothing  Operand = iota // the flag stands alone
+	value                   // our flag takes it, or it is dropped
+	retries                 // our flag counts the first attempt too
+	subject                 // it is our first argument
+	argument                // it is our last argument
+	script                  // it is the command to run, for a shell
+	asPrefix                // the flag stands alone, and our first argument becomes a pattern
+	noWay                   // no line does what the flag asks for
+)
+
+// Flags is a constant: the first row that matches counts.
+var Flags = []Flag{
+	{"set append", "ttl ex px expire expires expiry lease", "", value, noExpiry},
+	{"set", "nx create if-absent if-not-exists", "", noWay, "leave it out: without --if-version, set only creates a key"},
+	{"set delete", "force f overwrite replace", "", nothing, ""},
+	{"set delete", "version cas revision expect if-match", "--if-version", value, ""},
+	{"set append post", "string raw", "--text", nothing, ""},
+	{"set append post", "value data d payload body args", "", argument, ""},
+	{"get list watch delete dump", "prefix recursive recurse r", "", asPrefix, ""},
+	{"get list watch delete results claims", "pattern match", "", subject, ""},
+	{"get", "print-value-only value-only value plain", "--text", nothing, ""},
+	{"get list", "keys-only", "--output=name", nothing, ""},
+	{"get list", "rev revision", "--at-rev", value, ""},
+	{"list", "values", "", noWay, "get and dump print the values of a pattern"},
+	{"watch", "rev revision since", "--from", value, ""},
+	{"list search history claims", "n count top max", "--limit", value, ""},
+	{"post", "queue Q", "--to", value, ""},
+	{"post", "countdown in", "--delay", value, ""},
+	{"post", "depends-on depends", "--needs", value, ""},
+	{"post", "sync await", "--result", nothing, ""},
+	{"post", "retries max-retries attempts max-attempts backoff", "", value, "the worker decides on retries, with --max-attempts and --retry-after"},
+	{"post", "id job-id task-id name", "", noWay, "an item's key is its id, as in: post emails/welcome VALUE"},
+	{"post", "ttl expires", "", value, "items do not expire while they wait; cancel withdraws them"},
+	{"post", "cron repeat every at eta", "", noWay, noSchedules},
+	{"work results claims", "queue queues Q", "", subject, ""},
+	{"work", "P c concurrency parallel max-procs workers threads", "--jobs", value, ""},
+	{"work", "retries max-retries retry", "--max-attempts", retries, "--max-attempts counts the first attempt too"},
+	{"work", "attempts tries max-deliver", "--max-attempts", value, ""},
+	{"work", "backoff retry-delay", "--retry-after", value, ""},
+	{"work", "job-timeout soft-time-limit", "--time-limit", value, ""},
+	{"work", "burst drain exit-when-empty", "--until-empty", nothing, ""},
+	{"work", "once", "--until-empty", nothing, "this works off the whole queue; run --next takes a single item"},
+	{"work", "exec cmd command", "", script, ""},
+	{"work", "n L max-args", "", noWay, "each command gets one item, as an argument with -I {}; --batch gives it several on standard input"},
+	{"work", "rate rate-limit limiter", "", noWay, "a rate holds for all workers of a queue, so queue limit sets it, with --rate"},
+	{"results", "f watch", "--follow", nothing, ""},
+	{"results", "failed errors", "--all", nothing, ""},
+	{"dev", "port p listen", "", noWay, "--grpc-addr and --http-addr each take an address, such as 127.0.0.1:9000"},
+}

@@ -1,0 +1,199 @@
+package mend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/keys/keyset"
+)
+
+// Patience bounds the reads behind a correction, which is not worth a long wait.
+const Patience = 3 * time.Second
+
+// A Verb is what a call does with its key.
+type Verb string
+
+// The verbs. Those that write a key have the names of their commands.
+const (
+	Set    Verb = "set"
+	Append Verb = "append"
+	Post   Verb = "post"
+	Delete Verb = "delete"
+	PostTo Verb = "post to" // the key is a queue's name
+	Get    Verb = "get"
+	List   Verb = "list"  // any read of a pattern of keys
+	Queue  Verb = "queue" // any call on a pattern of items
+)
+
+// A Call is what a user tried.
+type Call struct {
+	Verb       Verb
+	Key        string // or pattern
+	HasVersion bool
+}
+
+// A Fix is the call to make instead.
+type Fix struct {
+	Call
+	Pattern, Mode string // of the namespace to add first, if any
+	Version       uint64 // to name, unless it is 0
+	Notes         []string
+}
+
+// Applies tells whether a refusal is of a kind that a corrected call can avoid.
+func Applies(r *boardpb.Result) bool {
+	switch r.GetCode() {
+	case boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_ENCODING, boardpb.Code_CODE_BAD_KEY,
+		boardpb.Code_CODE_UNDECLARED_NAMESPACE, boardpb.Code_CODE_WRONG_MODE:
+		return true
+	default:
+		return r.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT && r.YourVersion == 0 && r.Field == ""
+	}
+}
+
+// Of corrects a call. It returns false if it sees an obstacle that it cannot clear. If the board is nil or does not
+// answer, it corrects only the form of the key.
+func Of(ctx context.Context, b *client.Board, call Call) (Fix, bool) {
+	var spaces namespaces
+	if b != nil {
+		described, _, _ := b.Describe(ctx, client.ReadOptions{})
+		spaces = described.GetHead().GetSettings().GetNamespaces()
+	}
+	f := Fix{Call: call}
+	f.reshape(spaces)
+	writesOneKey := slices.Contains([]Verb{Set, Append, Post, PostTo}, f.Verb)
+	if f.Key == "" || writesOneKey && strings.ContainsAny(f.Key, "*@") {
+		return f, false
+	}
+	if len(spaces) == 0 || f.isPattern() && spaces.mayHaveBelow(f.Key) {
+		return f, true
+	}
+	// Only a read tells whether a namespace is needed, because a node may add them as they are used.
+	got, _, err := b.Get(ctx, f.sampleKey(), client.ReadOptions{})
+	switch {
+	case errors.Is(err, client.ErrBadKey):
+		return f, false
+	case errors.Is(err, client.ErrUndeclaredNamespace):
+		f.declare(spaces)
+		return f, true
+	}
+	mode := spaces.modeOf(f.sampleKey())
+	cleared := f.fitVerb(mode) && f.nameVersion(mode, got.GetEntry())
+	return f, cleared
+}
+
+func (f *Fix) isPattern() bool { return strings.Contains(f.Key, "*") }
+
+// sampleKey is a key that the call may touch.
+func (f *Fix) sampleKey() string {
+	if f.Verb == PostTo {
+		return f.Key + "/x"
+	}
+	return strings.ReplaceAll(f.Key, "*", "x")
+}
+
+// reshape corrects the form of the key, and tells a name for many keys from a key.
+func (f *Fix) reshape(spaces namespaces) {
+	isPrefix := strings.HasSuffix(f.Key, "/") || strings.HasSuffix(f.Key, ":")
+	f.Key = Key(f.Key)
+	mode := spaces.modeOf(f.Key)
+	isName := !strings.ContainsAny(f.Key, "/*@") && mode == boardpb.Mode_MODE_UNSPECIFIED
+	many := isPrefix || isName
+	switch f.Verb {
+	case Post, PostTo:
+		if queue := strings.TrimSuffix(strings.TrimSuffix(f.Key, "/**"), "/*"); many || queue != f.Key {
+			f.Verb, f.Key = PostTo, queue
+		}
+	case Queue, List:
+		if many {
+			f.Key = strings.TrimPrefix(f.Key+"/**", "/")
+		}
+	case Get, Delete:
+		if isPrefix || isName && spaces.mayHaveBelow(f.Key) {
+			f.Key += "/**"
+		}
+	case Set, Append:
+	}
+}
+
+// declare adds the namespace that the verb implies. A read implies none, and its key may well be mistyped.
+func (f *Fix) declare(spaces namespaces) {
+	verb := f.Verb
+	switch verb {
+	case Get, List, Delete:
+		f.Notes = append(f.Notes, "nothing is stored under that name; this lists the keys that exist")
+		f.Verb, f.Key = List, ""
+		return
+	case PostTo, Queue:
+		verb = Post
+	case Set, Append, Post:
+	}
+	f.Pattern, f.Mode = nextstep.NewNamespace(string(verb), f.sampleKey(), spaces)
+	if f.Verb == PostTo && f.Pattern == f.sampleKey() {
+		f.Pattern = f.Key + "/*"
+	}
+}
+
+// fitVerb chooses the write that the key's namespace takes.
+func (f *Fix) fitVerb(mode boardpb.Mode) bool {
+	taken, holds := Set, "one value"
+	switch mode {
+	case boardpb.Mode_MODE_UNSPECIFIED, boardpb.Mode_MODE_LEASED:
+		return true
+	case boardpb.Mode_MODE_OWNED:
+		return !slices.Contains([]Verb{Post, PostTo, Queue}, f.Verb)
+	case boardpb.Mode_MODE_APPEND:
+		taken, holds = Append, "a list"
+	default:
+	}
+	if slices.Contains([]Verb{Set, Append, Post}, f.Verb) && f.Verb != taken {
+		f.Notes = append(f.Notes, fmt.Sprintf("%s holds %s, so it takes no %s", f.Key, holds, f.Verb))
+		f.Verb = taken
+	}
+	return f.Verb != PostTo && f.Verb != Queue
+}
+
+// nameVersion lets a write replace what the key holds now, and says so. A version that the user named is never
+// changed, because the user's value may rest on it.
+func (f *Fix) nameVersion(mode boardpb.Mode, now *boardpb.Entry) bool {
+	if now.GetVersion() == 0 || f.HasVersion {
+		return true
+	}
+	does := "replaces"
+	switch {
+	case f.Verb == Delete && mode == boardpb.Mode_MODE_SHARED:
+		does = "deletes"
+	case f.Verb != Set:
+		return f.Verb != Post
+	case mode == boardpb.Mode_MODE_ONCE, mode == boardpb.Mode_MODE_LEASED:
+		return false
+	}
+	f.Version = now.Version
+	f.Notes = append(f.Notes, fmt.Sprintf("this %s version %d, which %s wrote", does, now.Version, now.Author))
+	return true
+}
+
+type namespaces []*boardpb.Namespace
+
+func (all namespaces) modeOf(key string) boardpb.Mode {
+	for _, ns := range all {
+		if keyset.Match(ns.Pattern, key) {
+			return ns.Mode
+		}
+	}
+	return boardpb.Mode_MODE_UNSPECIFIED
+}
+
+// mayHaveBelow tells whether a namespace may lie below the first segment of a key or pattern.
+func (all namespaces) mayHaveBelow(pattern string) bool {
+	head, _, _ := strings.Cut(pattern, "/")
+	isBelow := func(ns *boardpb.Namespace) bool { return strings.HasPrefix(ns.Pattern, head+"/") }
+	return strings.Contains(head, "*") || slices.ContainsFunc(all, isBelow)
+}

@@ -1,0 +1,64 @@
+package mend
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"raftboard/internal/login/invite"
+)
+
+// maxShownBytes keeps a corrected line short enough to read.
+const maxShownBytes = 300
+
+const secretName = `(?i)(token|secret|password|passwd|api.?key)`
+
+// constant: what other stores put between the parts of a key and inside them, a version after a key, and the looks of secrets.
+var (
+	separators    = regexp.MustCompile(`[:/\\]+`)
+	punctuation   = regexp.MustCompile(`[ @#+,=]+`)
+	versionSuffix = regexp.MustCompile(`@\d+$`)
+	namedSecret   = regexp.MustCompile(secretName + `$`)
+	inlineSecret  = regexp.MustCompile(secretName + `["']?\s*[=:]|bearer |authorization:|\b(rbt_|sk-|ghp_)|://[^/ ]*@`)
+)
+
+// Key rewrites a key in the style of another store, such as user:1 or /config/port. The result may still be malformed.
+func Key(key string) string {
+	version := versionSuffix.FindString(key)
+	key = separators.ReplaceAllString(strings.TrimSuffix(key, version), "/")
+	return punctuation.ReplaceAllString(strings.Trim(key, "/"), "-") + version
+}
+
+// HiddenNote explains the word that stands for what MayShow rules out.
+const HiddenNote = "replace VALUE with what you gave, which is long or may be secret"
+
+// MayShow tells whether a message may repeat what a user gave under a name, such as a flag or a key. Messages end up in logs.
+func MayShow(name, text string) bool {
+	readable := len(text) <= maxShownBytes && utf8.ValidString(text) && !strings.ContainsFunc(text, isInvisible)
+	if !readable || namedSecret.MatchString(name) {
+		return false
+	}
+	return !inlineSecret.MatchString(text) && invite.Redact(text) == text
+}
+
+func isInvisible(r rune) bool { return !unicode.IsPrint(r) }
+
+// IsTypo tells whether one slip makes typed of a name: a letter too many, too few or wrong, or two letters swapped.
+// The first letters must agree, because "fork" is another word than "work".
+func IsTypo(typed, name string) bool {
+	same := 0
+	for same < min(len(typed), len(name)) && typed[same] == name[same] {
+		same++
+	}
+	if same == 0 || len(typed) < 3 {
+		return false
+	}
+	a, b := typed[same:], name[same:]
+	if a == "" || b == "" {
+		return len(a)+len(b) == 1
+	}
+	swapped := len(a) > 1 && a[1:2]+a[:1]+a[2:] == b
+	oneLetter := a[1:] == b || a == b[1:] || a[1:] == b[1:]
+	return swapped || oneLetter
+}

@@ -1,0 +1,144 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/mend"
+	"raftboard/internal/format/jsonform"
+	"raftboard/internal/gateway/caller"
+)
+
+// A guess is a refused request that is being corrected. The node never sends it.
+type guess struct {
+	*request
+	target    *endpoint
+	boardName string
+	given     []given // from the path, the query and the body alike
+	value     []byte  // the body, unless it was taken apart
+	agent     string  // a name that belongs in a header
+	namespace jsonform.Object
+	notes     []string
+	changed   bool
+}
+
+// correction returns the members of a problem that give the caller's own request, corrected.
+func (q *request) correction(refused *boardpb.Result) (members jsonform.Object) {
+	if !mend.Applies(refused) || IsUpload(q.r) {
+		return nil
+	}
+	g := &guess{request: q}
+	usable := g.findRoute() && g.gather() && g.clearObstacles(refused)
+	if g.namespace != nil {
+		members.Add("add_namespace", g.namespace)
+	}
+	line := ""
+	if usable && g.changed {
+		line = g.curl()
+	}
+	members.AddSet("try_note", strings.Join(g.notes, "; "))
+	members.AddSet("try", line)
+	return members
+}
+
+func (g *guess) note(text string) {
+	if text != "" && !slices.Contains(g.notes, text) {
+		g.notes = append(g.notes, text)
+	}
+}
+
+// subject finds what the request works on. It adds an example if the route needs one.
+func (g *guess) subject() (subject, string) {
+	all := subjects[g.target.name()]
+	for _, s := range all {
+		if found := g.find(s.name); found != nil {
+			return s, found.text
+		}
+	}
+	if len(all) == 0 || all[0].example == "" || g.isOpaque() {
+		return subject{}, ""
+	}
+	g.put(all[0].name, all[0].example)
+	g.note(all[0].example + " is an example")
+	if all[0].example == strings.ToUpper(all[0].example) {
+		return subject{}, ""
+	}
+	return all[0], all[0].example
+}
+
+// clearObstacles asks the board, with the caller's rights, what else stands in the way.
+func (g *guess) clearObstacles(refused *boardpb.Result) bool {
+	s, key := g.subject()
+	call := mend.Call{Verb: s.verb, Key: key}
+	call.HasVersion = g.find("if_version") != nil || g.r.Header.Get("If-Match")+g.r.Header.Get("If-None-Match") != ""
+	takesItems := g.target.id == "postItems" || g.target.name() == "POST /claims"
+	inList := s.verb == "" && takesItems && refused.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE
+	if inList {
+		call = mend.Call{Verb: mend.Post, Key: refused.Key}
+	}
+	lostRace := call.HasVersion && refused.Outcome == boardpb.Outcome_OUTCOME_CONFLICT
+	endsInSegment := s.name == "prefix" && strings.TrimRight(key, "/:") == key
+	if call.Verb == "" || lostRace || endsInSegment {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(g.r.Context(), mend.Patience)
+	defer cancel()
+	var b *client.Board
+	if who := caller.From(ctx); who != nil && who.Client != nil {
+		b = who.Client.BoardOf(g.boardName, "")
+	}
+	fix, cleared := mend.Of(ctx, b, call)
+	if fix.Pattern != "" {
+		g.namespace, g.changed = jsonform.Obj("pattern", fix.Pattern, "mode", fix.Mode), true
+	}
+	if inList && fix.Verb == mend.PostTo {
+		g.note("an item's key lies below the name of its queue, as in " + fix.Key + "/1; the member to of POST /items, and next of POST /claims, need no key")
+	}
+	if inList || !cleared {
+		return cleared && fix.Call == call
+	}
+	g.notes = append(g.notes, fix.Notes...)
+	g.apply(s, call, fix)
+	return true
+}
+
+func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
+	if fix.Version > 0 {
+		g.put("if_version", strconv.FormatUint(fix.Version, 10))
+	}
+	namesMany := g.target.openEnd && strings.Contains(fix.Key, "*")
+	switch {
+	case fix.Key == "":
+		g.given, g.value = nil, nil
+		g.lead("GET /keys")
+	case namesMany && call.Verb == mend.Queue:
+		*g.find(s.name) = given{name: "pattern", text: fix.Key}
+		g.lead("GET /results")
+	case namesMany:
+		g.given, g.value = nil, nil
+		g.put("pattern", fix.Key)
+		if g.target.method == http.MethodDelete {
+			g.note("no route deletes a pattern: this lists the keys, and DELETE /keys/KEY?if_version=N deletes each; the command raftboard delete takes a pattern")
+		} else {
+			g.put("values", "")
+		}
+		g.lead("GET /keys")
+	case fix.Verb == mend.PostTo && call.Verb == mend.Post:
+		*g.find(s.name), g.changed = given{name: "to", text: fix.Key}, true
+	case fix.Verb != call.Verb:
+		g.put("key", fix.Key)
+		g.lead(map[mend.Verb]string{mend.Set: "PUT /keys/{key}", mend.Append: "POST /append/{key}"}[fix.Verb])
+		g.moveValueToBody()
+	case s.name == "prefix": // which takes no pattern
+		if tidy := mend.Key(call.Key); tidy != strings.TrimSuffix(call.Key, "/") {
+			*g.find(s.name), g.changed = given{name: "pattern", text: fix.Key}, true
+		}
+	case fix.Key != call.Key:
+		g.put(s.name, fix.Key)
+	}
+}

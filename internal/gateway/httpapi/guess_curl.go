@@ -1,0 +1,125 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/errors/mend"
+	"raftboard/internal/format/jsonform"
+)
+
+// curl words the corrected request for a shell, or returns "" if the route would not accept it.
+func (g *guess) curl() string {
+	in := g.target.handler.input
+	path := g.target.documentedPath()
+	var query, members []string
+	for _, v := range g.given {
+		switch member := indexOf(in.members, v.name); {
+		case !g.accepts(v):
+			return ""
+		case indexOf(in.path, v.name) >= 0:
+			path = strings.Replace(path, "{"+v.name+"}", escapeInURL(g.shown(v.name, v.text)), 1)
+		case member >= 0:
+			members = append(members, `"`+v.name+`":`+g.shown(v.name, compact(v.asJSON(&in.members[member]))))
+		default:
+			query = append(query, strings.TrimSuffix(v.name+"="+escapeInURL(g.shown(v.name, v.text)), "="))
+		}
+	}
+	for _, f := range slices.Concat(in.query, in.members) {
+		if f.required && g.find(f.name) == nil && !g.isOpaque() {
+			g.note(g.target.name() + " also needs " + f.name)
+			return ""
+		}
+	}
+	if g.isOpaque() && len(members) > 0 {
+		g.note("send " + g.target.name() + ", whose body GET /openapi.json describes")
+		return ""
+	}
+	if len(query) > 0 {
+		path += "?" + strings.Join(query, "&")
+	}
+	line := g.command(g.target.method, path, g.data(members))
+	for _, f := range in.header {
+		line += g.headerFlag(f.name, strings.Join(g.r.Header.Values(f.name), ", "))
+	}
+	if g.namespace != nil {
+		body := string(jsonform.AppendJSON(nil, g.namespace, false))
+		return g.command(http.MethodPost, onBoard+"/namespaces", " -d "+quoteInJSON(body)) + " && " + line
+	}
+	return line
+}
+
+// data returns the flag of curl that sends the body.
+func (g *guess) data(members []string) string {
+	value, key := string(g.value), cmp.Or(g.find("key"), &given{}).text
+	switch {
+	case len(members) > 0:
+		return " -d " + quoteInJSON("{"+strings.Join(members, ",")+"}")
+	case value == "":
+		return ""
+	case value[0] == '@' || !mend.MayShow(key, value):
+		g.note("FILE holds your body")
+		return " --data-binary @FILE"
+	}
+	return " -d " + quoteInJSON(value)
+}
+
+func (g *guess) command(method, path, data string) string {
+	line, origin := "curl ", "http://"
+	implied := method == http.MethodGet && data == "" || method == http.MethodPost && data != ""
+	if !implied {
+		line += "-X " + method + " "
+	}
+	if g.r.TLS != nil || g.r.Header.Get("X-Forwarded-Proto") == "https" {
+		origin = "https://"
+	}
+	line += hint.Quote(origin+g.r.Host+strings.Replace(path, "{board}", url.PathEscape(g.shown("", g.boardName)), 1)) + data
+	if g.r.Header.Get("Authorization") != "" {
+		line += " -H 'Authorization: Bearer TOKEN'"
+	}
+	line += g.headerFlag(headerAgent, cmp.Or(g.r.Header.Get(headerAgent), g.agent))
+	for _, name := range []string{"Raftboard-As", headerIncarnation, headerItem, headerJob} {
+		line += g.headerFlag(name, g.r.Header.Get(name))
+	}
+	return line
+}
+
+func (g *guess) headerFlag(name, text string) string {
+	if text == "" {
+		return ""
+	}
+	return " -H " + quoteInJSON(name+": "+g.shown(name, text))
+}
+
+func (g *guess) shown(name, text string) string {
+	if mend.MayShow(name, text) {
+		return text
+	}
+	g.note(mend.HiddenNote)
+	return "VALUE"
+}
+
+func compact(valid []byte) string {
+	var out bytes.Buffer
+	_ = json.Compact(&out, valid)
+	return out.String()
+}
+
+func escapeInURL(text string) string {
+	return strings.NewReplacer("%2F", "/", "%2A", "*", "%40", "@", "+", "%20").Replace(url.QueryEscape(text))
+}
+
+// quoteInJSON quotes a word for a command that people copy out of a JSON string, where each " has become \".
+// Inside $'…', a shell reads both alike.
+func quoteInJSON(word string) string {
+	if strings.Contains(word, `"`) && !strings.ContainsAny(word, `\'`) {
+		return "$'" + word + "'"
+	}
+	return hint.Quote(word)
+}

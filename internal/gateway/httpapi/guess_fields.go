@@ -1,0 +1,222 @@
+package httpapi
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"raftboard/internal/errors/mend"
+	"raftboard/internal/format/jsonform"
+)
+
+// maxGuessBytes bounds the body and the query that a correction takes apart.
+const maxGuessBytes = 16 << 10
+
+// A given is one thing that the caller named.
+type given struct {
+	name, text string
+	raw        []byte // if it was a member of the body
+}
+
+// asJSON returns it in the form that a member takes.
+func (v given) asJSON(f *field) []byte {
+	raw := v.raw
+	if raw == nil {
+		raw = []byte(v.text)
+		if f.typ == reflect.TypeFor[string]() || f.typ == reflect.TypeFor[*string]() || !json.Valid(raw) {
+			raw = jsonform.AppendString(nil, v.text)
+		}
+	}
+	if f.typ == reflect.TypeFor[[]string]() && raw[0] == '"' {
+		return []byte("[" + string(raw) + "]")
+	}
+	return raw
+}
+
+func (g *guess) find(name string) *given {
+	if i := slices.IndexFunc(g.given, func(v given) bool { return v.name == name }); i >= 0 {
+		return &g.given[i]
+	}
+	return nil
+}
+
+func (g *guess) put(name, text string) {
+	if g.find(name) == nil {
+		g.given = append(g.given, given{name: name})
+	}
+	*g.find(name), g.changed = given{name: name, text: text}, true
+}
+
+func (g *guess) takesValue() bool { return g.target.id == "setKey" || g.target.id == "appendItem" }
+
+// isOpaque tells whether the body has members that are passed on unread.
+func (g *guess) isOpaque() bool { return len(g.value) > 0 && !g.takesValue() }
+
+// gather collects the parameters and the members under the names that the route has for them.
+func (g *guess) gather() bool {
+	query, malformed := url.ParseQuery(g.r.URL.RawQuery)
+	body, unread := g.readBody()
+	if malformed != nil || unread != nil || len(g.r.URL.RawQuery) > maxGuessBytes {
+		return false
+	}
+	in := g.target.handler.input
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		g.changed = g.changed || indexOf(in.query, name) < 0
+		for _, text := range query[name] {
+			g.take(given{name: name, text: text})
+		}
+	}
+	members, isObject := membersOf(body)
+	keyInBody := g.takesValue() && g.find("key") == nil && isObject
+	switch {
+	case len(body) > maxGuessBytes, len(in.body) > 0 && !keyInBody:
+		g.value = body
+	case g.target.id == "postItems" && g.isBareValue(body, members):
+		g.put("value", string(bytes.TrimSpace(body)))
+		return json.Valid(body) || isProse(body)
+	case !isObject && len(body) > 0:
+		return false
+	default:
+		for _, member := range members {
+			g.changed = g.changed || indexOf(in.members, member.name) < 0
+			g.take(member)
+		}
+	}
+	return g.completeValue()
+}
+
+func membersOf(body []byte) (members []given, isObject bool) {
+	body = bytes.TrimSpace(body)
+	if len(body) > maxGuessBytes || !json.Valid(body) || body[0] != '{' {
+		return nil, false
+	}
+	err := eachElement("", body, func(_, name string, raw []byte) error {
+		text := string(raw)
+		_ = json.Unmarshal(raw, &text) // anything but a string keeps its JSON
+		members = append(members, given{name, text, raw})
+		return nil
+	})
+	return members, err == nil
+}
+
+// isBareValue tells an item's input from a body that describes the item.
+func (g *guess) isBareValue(body []byte, members []given) bool {
+	wrappers := "value data payload input items key queue"
+	if g.find("key") != nil || g.find("to") != nil {
+		wrappers = "value"
+	} else if g.endpoint != nil {
+		wrappers += " to"
+	}
+	return len(body) > 0 && !slices.ContainsFunc(members, func(v given) bool { return hasWord(wrappers, v.name) })
+}
+
+// isProse is false of broken JSON, which must not be stored as a string.
+func isProse(body []byte) bool {
+	text := bytes.TrimSpace(body)
+	return len(text) > 0 && utf8.Valid(text) && !bytes.ContainsAny(text[:1], `{["'`)
+}
+
+// completeValue gives a write a value that it accepts.
+func (g *guess) completeValue() bool {
+	needsOne := g.takesValue() || g.target.id == "postItems" && g.find("items") == nil
+	hasOne := len(g.value) > 0 || g.find("value") != nil
+	if needsOne && !hasOne {
+		g.put("value", "hello")
+		g.note("hello is an example")
+	}
+	if !g.takesValue() {
+		return true
+	}
+	g.moveValueToBody()
+	if json.Valid(g.value) || g.find("text") != nil {
+		return true
+	}
+	g.put("text", "")
+	return isProse(g.value) && g.find("envelope") == nil
+}
+
+func (g *guess) moveValueToBody() {
+	if v := g.find("value"); v != nil {
+		g.value = v.asJSON(&field{})
+		g.given = slices.DeleteFunc(g.given, func(v given) bool { return v.name == "value" })
+	}
+}
+
+// take keeps something under the first name that the route accepts it by. If there is none, it keeps its own, and
+// there will be no corrected request.
+func (g *guess) take(v given) {
+	for _, name := range g.namesFor(v.name) {
+		renamed := given{name, v.text, v.raw}
+		if name != v.name && strings.HasSuffix(name, "_ms") && !strings.HasSuffix(v.name, "_ms") {
+			renamed = given{name: name, text: inMillis(v.text)}
+		}
+		if g.accepts(renamed) || name == "value" && g.takesValue() {
+			if name != v.name && strings.HasSuffix(name, "_ms") {
+				g.note(name + " counts milliseconds")
+			}
+			g.given = append(g.given, renamed)
+			return
+		}
+	}
+	for _, row := range needlessFields {
+		if hasWord(row.ids, g.target.id) && hasWord(row.theirs, v.name) {
+			g.note(row.note)
+			return
+		}
+	}
+	if hasWord("as agent author worker", v.name) {
+		g.agent = v.text
+		return
+	}
+	g.given = append(g.given, v)
+}
+
+func (g *guess) namesFor(typed string) []string {
+	in, lower := g.target.handler.input, strings.ToLower(typed)
+	known := slices.Concat(in.query, in.members)
+	names := []string{lower}
+	if indexOf(known, lower) >= 0 {
+		return names
+	}
+	for _, row := range fieldWords {
+		if hasWord(row.theirs, lower) {
+			names = append(names, strings.Fields(row.ours)...)
+		}
+	}
+	for _, f := range known {
+		if mend.IsTypo(lower, f.name) {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
+// inMillis reads a duration with its unit. Without one, a small number most likely counts seconds.
+func inMillis(text string) string {
+	if n, err := strconv.Atoi(text); err == nil && n < 1000 {
+		text += "s"
+	}
+	if d, err := time.ParseDuration(text); err == nil {
+		return strconv.FormatInt(d.Milliseconds(), 10)
+	}
+	return text
+}
+
+// accepts asks the route's own decoder.
+func (g *guess) accepts(v given) bool {
+	in := g.target.handler.input
+	if i := indexOf(in.members, v.name); i >= 0 {
+		f := &in.members[i]
+		return string(v.raw) == "null" || f.decodeJSON(v.name, bytes.TrimSpace(v.asJSON(f)), reflect.New(f.typ).Elem()) == nil
+	}
+	inURL := slices.Concat(in.path, in.query)
+	i := indexOf(inURL, v.name)
+	return i >= 0 && inURL[i].parse(v.name, v.text, reflect.New(inURL[i].typ).Elem()) == nil
+}

@@ -1,0 +1,124 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"raftboard/internal/errors/mend"
+)
+
+// name is how the tables of guesses refer to a route.
+func (e *endpoint) name() string {
+	return e.method + " " + strings.TrimPrefix(e.documentedPath(), onBoard)
+}
+
+func hasWord(list, word string) bool { return slices.Contains(strings.Fields(list), word) }
+
+// lead makes the guess one for another route.
+func (g *guess) lead(name string) bool {
+	i := slices.IndexFunc(g.api.endpoints, func(e *endpoint) bool { return e.name() == name })
+	if i >= 0 {
+		g.target, g.changed = g.api.endpoints[i], true
+	}
+	return i >= 0
+}
+
+// findRoute chooses the route that was meant, and takes its subject from the path.
+func (g *guess) findRoute() bool {
+	words, namesBoard := g.cutBoard()
+	if len(words) == 0 || g.endpoint != nil && !namesBoard {
+		return false
+	}
+	g.changed = g.endpoint == nil
+	if g.takeRoute(g.r.Method, words) {
+		if g.target.name() == "GET /search" && (g.r.URL.Query().Has("q") || g.r.URL.Query().Has("query")) {
+			g.note("/find searches what the board knows, and /search filters the items of a queue")
+			g.lead("GET /find")
+		}
+		return !g.target.handler.input.streams()
+	}
+	if row, rest := g.lookUpPath(words); row != nil {
+		g.note(row.note)
+		return g.leadWith(row.route, rest)
+	}
+	if g.takeRoute(http.MethodGet, words) { // a method that writes is never a safe guess
+		return true
+	}
+	return namesBoard && g.takeAsKey(words)
+}
+
+// cutBoard returns the words after /v1/boards/NAME, or after whatever part of that the caller sent.
+func (g *guess) cutBoard() (words []string, namesBoard bool) {
+	words = slices.DeleteFunc(slices.Clone(g.segments), func(s string) bool { return s == "" })
+	for len(words) > 0 && hasWord("api v1 v2 v3 default", words[0]) {
+		words = words[1:]
+	}
+	g.boardName = "default"
+	if len(words) > 1 && hasWord("boards board", words[0]) {
+		g.boardName = words[1]
+		return words[2:], true
+	}
+	return words, false
+}
+
+// takeRoute accepts words that are the path of a route, on the board or beside it.
+func (g *guess) takeRoute(method string, words []string) bool {
+	for _, start := range [][]string{{"", "v1", "boards", g.boardName}, {"", "v1"}} {
+		for _, e := range g.api.byMethod[method] {
+			routed := request{endpoint: e, segments: slices.Concat(start, words)}
+			if !e.matches(routed.segments) {
+				continue
+			}
+			if e == g.endpoint {
+				routed.segments = g.segments // with the empty ones, which may be why the key was refused
+			}
+			g.target = e
+			for _, f := range e.handler.input.path {
+				g.given = append(g.given, given{name: f.name, text: routed.pathValue(f.name)})
+			}
+			return true
+		}
+	}
+	return false
+}
+
+// lookUpPath finds the row for the word that says what to do. It comes first, or last as in /queues/emails/results.
+func (g *guess) lookUpPath(words []string) (row *pathWord, rest []string) {
+	last := len(words) - 1
+	endsInVerb := last > 1 && hasWord(queueWords, words[0]) || last > 0 && words[0] == "claims"
+	if row := g.rowFor(words[last]); row != nil && endsInVerb {
+		return row, words[1:last]
+	}
+	return g.rowFor(words[0]), words[1:]
+}
+
+func (g *guess) rowFor(word string) *pathWord {
+	for i, row := range pathWords {
+		if hasWord(row.words, strings.ToLower(word)) && (row.methods == "" || hasWord(row.methods, g.r.Method)) {
+			return &pathWords[i]
+		}
+	}
+	return nil
+}
+
+func (g *guess) leadWith(route string, subject []string) bool {
+	if len(subject) > 0 && len(subjects[route]) > 0 {
+		g.put(subjects[route][0].name, strings.Join(subject, "/"))
+	}
+	return g.lead(route)
+}
+
+// takeAsKey reads the whole path as a key, unless it begins with the name of a route, perhaps misspelled.
+func (g *guess) takeAsKey(words []string) bool {
+	for _, e := range g.api.endpoints {
+		first := strings.Split(e.name()+"/", "/")[1]
+		if mend.IsTypo(words[0], first) && g.takeRoute(g.r.Method, slices.Concat([]string{first}, words[1:])) {
+			return !g.target.handler.input.streams()
+		}
+		if words[0] == first && first != "claims" { // which also begins the keys of the default queue
+			return false
+		}
+	}
+	return g.leadWith(g.rowFor("keys").route, words)
+}

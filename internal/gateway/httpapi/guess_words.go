@@ -1,0 +1,107 @@
+package httpapi
+
+import "raftboard/internal/errors/mend"
+
+// A pathWord leads from the first word of a guessed path to a route.
+type pathWord struct {
+	methods string // "" is any
+	words   string
+	route   string // "" if there is none
+	note    string
+}
+
+const (
+	writeMethods = "POST PUT PATCH"
+	keyWords     = "keys key kv values value data store"
+	queueWords   = "queues queue jobs job tasks task items item"
+	noExpiry     = "keys do not expire; a lock does"
+)
+
+// pathWords is a constant: the first row that matches counts.
+var pathWords = []pathWord{
+	{"", "set put write", "PUT /keys/{key}", ""},
+	{writeMethods, keyWords, "PUT /keys/{key}", ""},
+	{"DELETE", keyWords, "DELETE /keys/{key}", ""},
+	{"", "get read " + keyWords, "GET /keys/{key}", ""},
+	{"", "delete del remove", "DELETE /keys/{key}", ""},
+	{"", "list ls scan dump export range", "GET /keys", ""},
+	{"", "incr decr increment mutate", "GET /keys/{key}", "no route computes a value: read the key, PUT the new value with ?if_version=, and repeat both after a conflict"},
+	{"", "expire ttl", "", noExpiry},
+	{"GET", "append versions", "GET /history/{key}", ""},
+	{"", "append publish", "POST /append/{key}", ""},
+	{"", "search find query", "GET /find", ""},
+	{"", "watch subscribe stream events", "GET /events", ""},
+	{"", "post post_to post-to enqueue push add submit", "POST /items", ""},
+	{writeMethods, queueWords, "POST /items", ""},
+	{"DELETE", queueWords, "POST /items/cancel", "this withdraws unfinished items, and POST /purge removes finished ones"},
+	{"", queueWords, "GET /queue", ""},
+	{"", "results result", "GET /results", ""},
+	{"", "claim next pop dequeue take work", "POST /claims", ""},
+	{"", "complete ack done finish fail nack", "", `take the member lease from the answer of POST /claims, and send POST /claims/LEASE/complete with a result, or /claims/LEASE/fail with a reason`},
+	{"", "cancel", "POST /items/cancel", ""},
+	{"", "retry", "POST /items/retry", ""},
+	{"GET", "lock locks", "GET /locks", ""},
+	{"DELETE", "lock locks", "POST /locks/release", ""},
+	{"", "lock locks", "POST /locks", ""},
+	{"", "unlock", "POST /locks/release", ""},
+	{"GET", "namespaces namespace", "GET /schema", ""},
+	{writeMethods, "namespaces namespace schema", "POST /namespaces", ""},
+	{"", "health healthz readyz livez ping status cluster", "GET /v1/cluster", ""},
+}
+
+// A subject is what a route works on. The rest of a guessed path goes there.
+type subject struct {
+	name    string
+	example string // stands in if the caller names none; "" if the route needs none
+	verb    mend.Verb
+}
+
+// subjects is a constant. Where a route has several, the first is the usual one.
+var subjects = map[string][]subject{
+	"GET /keys/{key}":     {{"key", "KEY", mend.Get}},
+	"GET /history/{key}":  {{"key", "KEY", mend.Get}},
+	"PUT /keys/{key}":     {{"key", "KEY", mend.Set}},
+	"DELETE /keys/{key}":  {{"key", "KEY", mend.Delete}},
+	"POST /append/{key}":  {{"key", "KEY", mend.Append}},
+	"GET /keys":           {{"pattern", "", mend.List}, {"prefix", "", mend.List}},
+	"GET /events":         {{"pattern", "", ""}},
+	"GET /find":           {{"text", "WORDS", ""}},
+	"POST /items":         {{"key", "claims", mend.Post}, {"to", "", mend.PostTo}, {"items", "", ""}},
+	"POST /items/cancel":  {{"pattern", "PATTERN", mend.Queue}, {"key", "", ""}, {"keys", "", ""}},
+	"POST /items/retry":   {{"pattern", "PATTERN", mend.Queue}, {"key", "", ""}, {"keys", "", ""}},
+	"GET /queue":          {{"pattern", "claims/**", mend.Queue}},
+	"GET /results":        {{"pattern", "claims/**", mend.Queue}},
+	"GET /results/{key}":  {{"key", "KEY", mend.Queue}},
+	"GET /claims":         {{"pattern", "", mend.Queue}},
+	"POST /claims":        {{"next", "claims/**", mend.Queue}, {"key", "", ""}, {"keys", "", ""}},
+	"POST /claims/batch":  {{"next", "claims/**", mend.Queue}},
+	"GET /locks":          {{"path", "", ""}},
+	"POST /locks":         {{"paths", "NAME", ""}},
+	"POST /locks/release": {{"paths", "", ""}},
+	"POST /namespaces":    {{"pattern", "PATTERN", ""}},
+}
+
+// fieldWords is a constant: guessed names of parameters and members, and ours. The first that the route has counts.
+var fieldWords = []struct{ theirs, ours string }{
+	{"q query search term", "text"},
+	{"queue to topic", "to next pattern"},
+	{"prefix pattern match glob", "pattern next"},
+	{"key name id path", "key pattern paths"},
+	{"data payload body input args job value output", "value result"},
+	{"version if-version ifversion cas expected_version", "if_version"},
+	{"n count max top size", "limit"},
+	{"delay countdown", "delay_ms"},
+	{"wait timeout timeout_ms", "wait_ms result"},
+	{"ttl", "ttl_ms"},
+	{"attempts", "max_attempts"},
+	{"depends_on", "needs"},
+	{"error", "reason"},
+	{"text plain", "raw"},
+}
+
+// needlessFields is a constant: guessed names that a corrected request does without, and why.
+var needlessFields = []struct{ ids, theirs, note string }{
+	{"setKey appendItem", "ttl ttl_ms ex expire expires", noExpiry},
+	{"setKey deleteKey", "force overwrite", "a write names the version that it replaces"},
+	{"postItems", "retries attempts max_attempts", "the worker limits the attempts, with max_attempts in POST /claims"},
+}
