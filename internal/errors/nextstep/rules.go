@@ -281,6 +281,7 @@ var rules = []rule{
 		shell: "add --loop with the id that {loop-open} prints", http: "send the header Raftboard-Agent with your name, or name a loop from {loop-open}"},
 
 	// Input. The node names the fields of its protocol, and a person needs the flags.
+	badFlag(both(verb("txn"), field("if_version", "for_claim", "generation", "retry_after_ms", "ttl_ms")), "add or correct $field in that operation; {txn-help} shows the form"),
 	badFlag(field("if_version"), "--if-version N names the version you read; {get KEY -o json} shows it"),
 	badFlag(field("duration_ms"), "a lease lasts at most 24h, and at least 1ms; leave its duration out for the default"),
 	badFlag(field("ttl_ms"), "a loop may be silent for at most 24h: --ttl"),
