@@ -31,7 +31,7 @@ ATTRIBUTES = {
         "remove rm unlink delete_prefix delete_many clear reset flushdb flushall": (
             "`board.delete_all(pattern)` deletes a key, or all that match a pattern such as 'cache/**'"
         ),
-        "purge": "write `board.request('POST', 'purge', {'pattern': pattern, 'state': 'done'})`",
+        "purge": "`board.request('POST', 'purge', {'pattern': pattern})` removes the done items",
         "expire setex ttl persist lease": _EXPIRY,
         "enqueue delay apply_async send_task submit push lpush rpush add add_job queue": _POST,
         "post_many enqueue_many post_batch map": "write `[board.post_to(queue, value) for value in values]`",

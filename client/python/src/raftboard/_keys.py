@@ -128,15 +128,22 @@ class KeyCalls(Client):
         return self._checked(answer, delete_hint(key) if answer["outcome"] == "conflict" else "")
 
     async def add_namespace(
-        self, /, pattern: str, mode: Literal["shared", "append", "leased", "owned", "single", "once"], **settings: Any
+        self,
+        pattern: str,
+        mode: Literal["shared", "append", "leased", "owned", "single", "once"],
+        *,
+        writer: str | None = None,
+        purpose: str | None = None,
     ) -> None:
         """Declare keys, such as "emails/**". This takes the role operator, and a repeat changes nothing.
 
         The mode is "shared" for `set`, "append" for `append`, and "leased" for a queue.
-        `settings` are other fields of a namespace, such as `max_attempts=5` or `writer="ann"`.
+        `writer` names who may write under "single" and "once", or post under "leased". Agents are shown the `purpose`.
         """
         with needs_new_node("0.6.0", "a node that adds namespaces over HTTP"):
-            await self._send(post("namespaces", pattern=pattern, mode=mode, **settings))
+            answer = await self._send(post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose))
+        if removed := answer.get("removed"):
+            log.warning("%s has replaced the default namespaces that it overlaps: %s", pattern, ", ".join(removed))
 
     async def txn(
         self,
