@@ -107,6 +107,9 @@ def test_the_code_for_each_foreign_word_runs(prompt, strict):
         key = "facts/a" if "append" in code else f"{queue}/a" if re.search(r"post\(|cancel|retry", code) else None
         prompt.names |= {"key": key or f"keys/{number}", "queue": f"{queue}/", "pattern": f"{queue}/*", "version": 1}
         strict.post(f"{queue}/a", 7)
+        if "retry" in code:
+            with strict.claim(key) as lease:
+                lease.fail("bad", park=True)
         if "version" in code:
             strict.set(prompt.names["key"], 1)
         if not re.search(r"post_and_wait|board\.result\(", code):  # These need a worker, and have their own tests.
