@@ -65,7 +65,14 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 	}}
 	var last *wirepb.QueueAnswer
 	explain := a.triggerExplainer()
-	opts.Counted = func(queue *wirepb.QueueAnswer) { last = queue; explain(queue) }
+	opts.Counted = func(queue *wirepb.QueueAnswer) {
+		notDone, _ := jsonform.Unfinished(queue.GetCounts())
+		if notDone+queue.GetCounts().GetDone() == 0 && !f.untilEmpty { // without it, there is only one count
+			a.console.Warn("waiting: no item matches %s yet", pattern)
+		}
+		last = queue
+		explain(queue)
+	}
 	printed, missed, withheld := 0, 0, 0
 	for item, failure := range b.FollowResults(ctx, pattern, opts) {
 		if err = failure; err == nil {

@@ -32,6 +32,9 @@ func (l *Line) scan(words []string) bool {
 			l.changed = l.changed || isDashed(word)
 		}
 	}
+	if l.is("post") {
+		understood = l.mendWait() && understood
+	}
 	if s.prefix && len(l.args) > 0 {
 		l.args[0] = strings.TrimPrefix(mend.Key(strings.TrimRight(l.args[0], "*"))+"/**", "/")
 	}
@@ -86,6 +89,10 @@ func (s *scanner) flag(word string) bool {
 	switch {
 	case f == nil:
 		return s.foreignFlag(name, given, joined)
+	case !joined && s.isBareWait(f):
+		s.changed = true
+		s.askForResult()
+		return true
 	case f.NoOptDefVal != "":
 		s.flags = append(s.flags, option{f.Name, []string{word}})
 		return true
