@@ -290,7 +290,7 @@ export class Board {
   async #postTo(queue: string, value: unknown, options: PostToOptions, more?: api.Answer): Promise<api.Answer> {
     checkText(queue, 'postTo("emails", value)');
     encode(value); // The body would leave out an undefined value.
-    const { lease = this.#leaseOfJob(), signal, idempotencyKey, ...rest } = options;
+    const { lease = await this.#leaseOfJob(options.signal), signal, idempotencyKey, ...rest } = options;
     const item = { ...itemJson({ ...rest, value }), to: queue };
     const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
     this.#warnOfGetters(queue, value);
@@ -449,7 +449,12 @@ export class Board {
     return this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"));
   }
 
-  #leaseOfJob(): string | undefined {
+  async #leaseOfJob(signal?: AbortSignal): Promise<string | undefined> {
+    const session = this.#session;
+    const isInJob = currentAttempt.getStore() ?? setting("LEASE") ?? setting("BATCH_ITEM");
+    // A new client does not know yet whether its board is the job's, or has the same name on another cluster.
+    if (isInJob) session.incarnation ??= (await session.send("GET", `/v1/boards/${session.board}`, { signal })).incarnation || undefined;
+    if (!session.incarnation) return undefined;
     return this.#attempt()?.lease.grant.lease ?? (this.#isInherited() ? inheritedLease() : undefined);
   }
 

@@ -301,7 +301,7 @@ export class Worker {
     const queue = await countQueue(this.session, this.pattern, 0, call).finally(() => (this.#counting = false));
     if (queue.left > (queue.for_others ?? 0) || queue.open) return this.#explainWait(queue.counts.held);
     await this.#noteNearMiss();
-    const matchesNothing = !this.#hadJob() && !Object.values(queue.counts).some(Boolean);
+    const matchesNothing = !this.#hadJob() && !Object.values(queue.counts).some((count) => typeof count === "number" && count > 0);
     if (matchesNothing)
       this.session.warnSeldom(`empty ${this.pattern}`, `no item matches "${this.pattern}", so the worker has done nothing`);
     if (queue.feeders?.note) this.session.warn(`${this.pattern} is not complete: ${queue.feeders.note}`);

@@ -31,6 +31,14 @@ describe("generated keys and results", { concurrency: true, timeout: 120_000 }, 
     assert.deepEqual(await board.result("claims/parent"), await board.keys("claims/child/*"));
   });
 
+  test("a job can post to a board of the same name on another cluster", async () => {
+    const [here, there] = await Promise.all([node, await startNode("other")].map(({ url }) => connect({ url, timeoutMs: 60_000 })));
+    assert.ok(here && there);
+    await here.post("claims/parent", 1);
+    await here.work("claims/*", () => there.postTo("claims", 1), draining);
+    assert.deepEqual(await there.keys(), [await here.result("claims/parent")]);
+  });
+
   test("the processes of a job under raftboard work count their posts together", async () => {
     const { board, options } = await freshBoard(node);
     await board.post("claims/parent", 1);
