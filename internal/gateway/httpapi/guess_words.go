@@ -56,7 +56,7 @@ type subject struct {
 	verb    mend.Verb
 }
 
-// subjects is a constant. Where a route has several, the first is the usual one.
+// subjects is a constant: where a route has several, the first is the usual one.
 var subjects = map[string][]subject{
 	"GET /keys/{key}":     {{"key", "KEY", mend.Get}},
 	"GET /history/{key}":  {{"key", "KEY", mend.Get}},
