@@ -41,6 +41,9 @@ func (q *request) correction(refused *boardpb.Result) (members jsonform.Object) 
 	if usable && g.changed {
 		line = g.curl()
 	}
+	if line != "" && q.r.Header.Get(headerIdempotencyKey) != "" { // the board may remember the refusal under the old one
+		g.note("send it with a new Idempotency-Key")
+	}
 	members.AddSet("try_note", strings.Join(g.notes, "; "))
 	members.AddSet("try", line)
 	return members
@@ -93,6 +96,12 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 		b = who.Client.BoardOf(g.boardName, "")
 	}
 	fix, cleared := mend.Of(ctx, b, call)
+	if name := g.target.name(); name == "POST /items/cancel" || name == "POST /items/retry" {
+		if fix.Pattern != "" { // a new namespace would have no items
+			return false
+		}
+		g.previewIfWidened(call.Key, fix.Key)
+	}
 	if fix.Pattern != "" {
 		g.namespace, g.changed = jsonform.Obj("pattern", fix.Pattern, "mode", fix.Mode), true
 	}
@@ -105,6 +114,15 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	g.notes = append(g.notes, fix.Notes...)
 	g.apply(s, call, fix)
 	return true
+}
+
+// previewIfWidened keeps a pasted line from changing items that the caller did not name.
+// An empty shell variable makes emails/ of emails/$ID, and that must not cancel the whole queue.
+func (g *guess) previewIfWidened(typed, pattern string) {
+	if strings.Count(pattern, "*") > strings.Count(typed, "*") {
+		g.put("dry_run", "true")
+		g.note("with dry_run, nothing changes; leave it out if you mean all items that match " + pattern)
+	}
 }
 
 func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {

@@ -72,8 +72,11 @@ func (g *guess) data(members []string) string {
 
 func (g *guess) command(method, path, data string) string {
 	line, origin := "curl ", "http://"
-	implied := method == http.MethodGet && data == "" || method == http.MethodPost && data != ""
-	if !implied {
+	implied := http.MethodGet
+	if data != "" {
+		implied = http.MethodPost
+	}
+	if method != implied {
 		line += "-X " + method + " "
 	}
 	if g.r.TLS != nil || g.r.Header.Get("X-Forwarded-Proto") == "https" {

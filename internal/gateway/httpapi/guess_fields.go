@@ -89,6 +89,10 @@ func (g *guess) gather() bool {
 			g.take(member)
 		}
 	}
+	postsOne := g.target.id == "postItems" && g.find("items") == nil
+	if postsOne && g.find("wait_ms") != nil && g.find("result") == nil {
+		g.put("result", "true") // a post has nothing else to wait for
+	}
 	return g.completeValue()
 }
 

@@ -86,7 +86,9 @@ func (g *guess) takeRoute(method string, words []string) bool {
 // lookUpPath finds the row for the word that says what to do. It comes first, or last as in /queues/emails/results.
 func (g *guess) lookUpPath(words []string) (row *pathWord, rest []string) {
 	last := len(words) - 1
-	endsInVerb := last > 1 && hasWord(queueWords, words[0]) || last > 0 && words[0] == "claims"
+	belowQueue := last > 1 && hasWord(queueWords, words[0])
+	belowClaims := last > 0 && words[0] == "claims"
+	endsInVerb := belowQueue || belowClaims
 	if row := g.rowFor(words[last]); row != nil && endsInVerb {
 		return row, words[1:last]
 	}

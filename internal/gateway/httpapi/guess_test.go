@@ -61,6 +61,10 @@ func TestAGuessedRequestIsAnsweredWithOneThatWorks(t *testing.T) {
 			{"GET /queues/emails", "", `GET /queue?pattern=emails/**`},
 			{"GET /results/emails", "", `GET /results?pattern=emails/**`},
 			{"GET /results?prefix=emails/", "", `GET /results?pattern=emails/**`},
+			{"POST /items/cancel", `{"pattern":""}`, `POST /items/cancel {"pattern":"**","dry_run":true}`},
+			{"DELETE /jobs/emails/", "", `POST /items/cancel {"pattern":"emails/**","dry_run":true}`},
+			{"POST /retry/emails", "", `POST /items/retry {"pattern":"emails/**","dry_run":true}`},
+			{"DELETE /jobs/a/1", "", `POST /items/cancel {"pattern":"a/1"}`},
 			{"POST /claim", "", `POST /claims {"next":"claims/**"}`},
 			{"POST /claims", `{"queue":"emails"}`, `POST /claims {"next":"emails/**"}`},
 			{"POST /lock/deploy?ttl=30", "", `POST /locks {"paths":"deploy","ttl_ms":30000}`},
@@ -79,7 +83,7 @@ func TestACorrectedRequestDoesNoHarmAndRepeatsNoSecret(t *testing.T) {
 		c.call(200, "PUT /keys/draft", "1")
 		for line, body := range map[string]string{
 			"PUT /keys/plan/a": `{"broken":`, "PUT /keys/draft?if_version=7": "2", "PUT /keys/draft?if_version=0": "2",
-			"GET /close": "", "POST /purge": `{"pattern":"claims/*","only_mine":true}`, "POST /expire/draft": "",
+			"GET /close": "", "POST /purge": `{"pattern":"claims/*","only_mine":true}`, "POST /expire/draft": "", "DELETE /jobs/17": "",
 		} {
 			c.call(0, line, body).want(`{"try":null}`)
 		}
@@ -87,6 +91,14 @@ func TestACorrectedRequestDoesNoHarmAndRepeatsNoSecret(t *testing.T) {
 			c.call(400, "PUT /keys/plan/a", body).want(`{"try":"~ --data-binary @FILE"}`)
 		}
 		c.call(409, "PUT /keys/new/a", "1").want(`{"code":"undeclared_namespace","add_namespace":{"pattern":"new/**","mode":"shared"}}`)
+	})
+}
+
+func TestACorrectedPostWaitsForItsResultAndAsksForANewIdempotencyKey(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(400, "POST /items", `{"to":"claims","value":1,"wait":5}`, "Idempotency-Key: a").
+			want(`{"try":"~\"wait_ms\":5000,\"result\":true}","try_note":"~a new Idempotency-Key"}`)
 	})
 }
 
