@@ -42,7 +42,7 @@ func queueRoutes() group {
 			handler: handle(getQueue), answer: "rev:int counts:Counts stuck:int parked:[Claim] open?:bool for_others?:int rules?:[Rule] sums?:{number} owed?:int feeders?:Feeders"},
 		{method: "GET", path: onBoard + "/results", id: "listResults", summary: "List done items with their inputs and results",
 			handler: handle(listResults), answer: "rev:int results:[ItemResult] unfinished?:[UnfinishedItem] next? removed?:int removed_at_most?:int removed_incomplete?:bool" +
-				" all_done?:bool counts?:Counts feeders?:Feeders"},
+				" all_done?:bool counts?:Counts feeders?:Feeders note?"},
 		{method: "GET", path: onBoard + "/results/{key...}", id: "getResult", summary: "Wait for the result of one item",
 			handler: handle(getResult), answer: "...ItemResult warnings?:[string]"},
 		{method: "POST", path: onBoard + "/purge", id: "purgeItems", summary: "Remove finished items for good",
@@ -208,7 +208,20 @@ func listResults(q *request, in *struct {
 		o.Add("unfinished", jsonform.Each(unfinished, jsonform.ItemWithStatus))
 	}
 	o.AddSet("next", page.Next)
+	if showsOnlyDone := !in.Unfinished && in.WaitMs == nil; showsOnlyDone && page.Next == "" {
+		o.AddSet("note", q.noteOnUnfinished(in.Pattern, q.readOptions(in.reading)))
+	}
 	return slices.Concat(o, jsonform.Removed(page.Removed), ended), nil
+}
+
+// noteOnUnfinished keeps a short list of results from looking complete.
+func (q *request) noteOnUnfinished(pattern string, opts client.ReadOptions) string {
+	queue, _, _ := q.board.Queue(q.ctx, pattern, opts) // without an answer there is no note
+	total, statuses := jsonform.Unfinished(queue.GetCounts())
+	if total == 0 {
+		return ""
+	}
+	return "some items are not done (" + statuses + "); the parameter wait_ms=60000 waits for them, and unfinished lists them"
 }
 
 // purgeItems takes its steps under keys that follow from the caller's, which Board.Purge cannot do. A

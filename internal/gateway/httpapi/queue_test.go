@@ -127,3 +127,14 @@ func TestResultsListTheUnfinishedItemsOnRequest(t *testing.T) {
 			"unfinished":[{"input":2,"status":"parked","reason":"~no model"},{"input":3,"status":"blocked","blocked_by":["claims/b"]}]}`)
 	})
 }
+
+func TestAListOfResultsSaysThatItemsAreNotDone(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		const list = "GET /results?pattern=claims/*"
+		c.call(200, list, "").want(`{"note":null}`)
+		c.call(200, "POST /items", `{"to":"claims","value":1}`)
+		c.call(200, list, "").want(`{"results":[],"note":"~not done (1 ready)"}`)
+		c.call(200, list+"&unfinished", "").want(`{"note":null}`)
+	})
+}
