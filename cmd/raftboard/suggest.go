@@ -27,10 +27,14 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) {
 	}
 	corrected := ""
 	if line.Changed() {
+		line.MendChild()
 		if preparedFor(ctx, line.Words()) == nil {
 			return
 		}
 		corrected = line.Quoted()
+		if _, advice := exitcode.Explain(err); strings.HasSuffix(advice, corrected) { // the hint has the line already
+			corrected = ""
+		}
 	}
 	if len(line.Notes) > 0 {
 		a.console.Warn("note: %s", strings.Join(line.Notes, "; "))

@@ -65,7 +65,7 @@ func (a *app) deleteKey(ctx context.Context, op *boardpb.Delete, yes bool) error
 	}
 	err := a.write(ctx, "deleted", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: op}})
 	if refusalIn(err).GetField() == "if_version" {
-		return cli.Hinted(err, a.console.Hint("give --if-version the version that you read, or delete the current one: {delete $key --yes}", op.Key))
+		return cli.Hinted(err, "add --if-version, or --yes for whichever version is current")
 	}
 	return err
 }

@@ -27,6 +27,9 @@ import (
 // errEnough ends a stream that has shown what was asked for.
 var errEnough = errors.New("enough")
 
+// maxNotedKeys bounds the reads that noteSingleKeys may cost before the first event is printed.
+const maxNotedKeys = 3
+
 type watchFlags struct {
 	from     string
 	kinds    []string
@@ -148,6 +151,9 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 	for _, pattern := range w.Unmatched() {
 		a.console.Warn("warning: no namespace of the board can match %s", pattern)
 	}
+	if len(patterns) <= maxNotedKeys {
+		a.noteSingleKeys(ctx, b, patterns)
+	}
 	for begun, reached := false, uint64(0); ; {
 		m, err := w.Next(ctx)
 		if err == io.EOF {
@@ -173,6 +179,24 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 		}
 		if err != nil {
 			return err
+		}
+	}
+}
+
+// noteSingleKeys speaks up if a missing key seems to be meant as the name of the keys below it.
+// It runs once the watch is open, so that no change is missed meanwhile.
+func (a *app) noteSingleKeys(ctx context.Context, b *client.Board, patterns []string) {
+	for _, key := range patterns {
+		if isPattern(key) {
+			continue
+		}
+		below, _, err := b.List(ctx, key+"/**", 1, "", client.ReadOptions{}) // a board without such keys refuses
+		seemsPrefix := len(below.GetItems()) > 0 || !strings.Contains(key, "/")
+		if err != nil || !seemsPrefix {
+			continue
+		}
+		if own, _, _ := b.List(ctx, key, 1, "", client.ReadOptions{}); len(own.GetItems()) == 0 {
+			a.console.Suggest("note: $key is a single key, which does not exist now; for the keys below it: {watch $pattern}", key, key+"/**")
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/cmd/raftboard/internal/itemarg"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/mend"
 )
@@ -106,6 +107,8 @@ func (l *Line) shown(name, word string) string {
 		return l.shown(name, flag) + "=" + l.shown(flag, given)
 	}
 	switch {
+	case word == itemarg.Usual:
+		return word
 	case mend.MayShow(name, word):
 		return hint.Quote(word)
 	case name == "--token":

@@ -144,6 +144,7 @@ func (l *Line) gatherValue() bool {
 	case slices.Contains([]string{"ex", "px", "exat", "pxat", "keepttl"}, cli.First(options)):
 		l.note(noExpiry)
 	case cli.First(options) == "xx":
+		l.note("set has no XX, so this line also creates a key that is missing")
 	case strings.HasPrefix(l.Unknown, "kv ") && len(l.args) == 3: // nats names a bucket first
 		l.args = []string{l.args[0] + "/" + l.args[1], l.args[2]}
 	case l.has("attach") || strings.ContainsAny(strings.Join(l.args[1:], ""), ":{["): // a shell has split files or JSON

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/cmd/raftboard/internal/work/internal/itemarg"
+	"raftboard/cmd/raftboard/internal/itemarg"
 )
 
 const replaceFlag = "replace"
@@ -82,10 +82,10 @@ func (l commandLine) fixed(m *itemarg.Mistake) commandLine {
 	return l.without("batch")
 }
 
-// advise ends some advice with the call that lacks a mistake. It marks an example, which would complete the items without doing their work.
+// advise ends some advice with the call that lacks a mistake.
 func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
 	if m != nil && m.IsExample {
-		advice += "; this example only prints the input, so put your own code in it"
+		advice += "; " + itemarg.FillIn
 	}
 	return advice + ": " + l.fixed(m).String()
 }
@@ -99,6 +99,8 @@ func (l commandLine) check() (path string, err error) {
 	case l.a.g.Typed(replaceFlag) && l.command.Placeholder == "":
 		l.command.Placeholder = itemarg.Usual
 		return "", exitcode.Usagef(l.advise("give it a word", l.command.Refusal(path)), "-I is empty")
+	case l.command.HasBlank():
+		return "", exitcode.Usagef(itemarg.FillIn, "the command is an example that is not filled in")
 	case err != nil && strings.ContainsAny(argv[0], " \t\n|;="):
 		l.command.Argv = []string{"sh", "-c", strings.TrimSpace(argv[0] + " " + itemarg.Line(argv[1:]...))}
 		return "", exitcode.Usagef(l.advise("a line of shell needs sh -c", cmp.Or(l.command.Refusal(""), l.command.Doubt())), "%v", err)

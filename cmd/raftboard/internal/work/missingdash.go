@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
-	"raftboard/cmd/raftboard/internal/work/internal/itemarg"
+	"raftboard/cmd/raftboard/internal/itemarg"
 )
 
 // refuseShape refuses a call of work that lacks its pattern, its -- or its command.

@@ -2,12 +2,14 @@ package work
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -27,15 +29,12 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 		return false
 	}
 	own, _, err := b.Queue(ctx, key, client.ReadOptions{})
-	if err != nil && client.CodeOf(err) != boardpb.Code_CODE_UNDECLARED_NAMESPACE { // the first claim reports it
+	isBareName, isItem := !strings.Contains(key, "/"), itemsIn(own) > 0
+	if err != nil || !isItem && !a.isDeclared(ctx, key) { // a refusal of the first claim brings its own advice
 		return false
 	}
 	line.pattern += "/**"
-	below, _, errBelow := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
-	if err != nil && errBelow != nil {
-		return false
-	}
-	isBareName, isItem := !strings.Contains(key, "/"), itemsIn(own) > 0
+	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
 	warn := a.console.WarnOfLoss
 	if isItem && !isBareName { // a script may well run one item that has others below it
 		warn = a.console.Warn
@@ -50,6 +49,13 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 	}
 	a.console.Warn("hint: to work on the queue: %s", line)
 	return true
+}
+
+// isDeclared looks at the settings, because dev --any-key answers a read of an undeclared key too.
+func (a *app) isDeclared(ctx context.Context, key string) bool {
+	described, _ := a.remote.Describe(ctx) // the first claim reports any trouble
+	covers := func(ns *boardpb.Namespace) bool { return keyset.Match(ns.GetPattern(), key) }
+	return slices.ContainsFunc(described.GetHead().GetSettings().GetNamespaces(), covers)
 }
 
 // noteUnusedPattern tells a mistyped pattern from a queue that is finished, since both end --until-empty with 0.

@@ -7,6 +7,18 @@ import (
 	"strings"
 )
 
+const (
+	// Blank stands for the caller's code in an example. One that ran as it is would complete items without doing their work.
+	Blank = "YOUR_CODE"
+	// FillIn is the advice that goes with an example.
+	FillIn = "write your own code in place of " + Blank
+)
+
+// HasBlank tells that an example was pasted unchanged.
+func (c Command) HasBlank() bool {
+	return c.Placeholder != "" && strings.Contains(strings.Join(c.Argv, " "), Blank)
+}
+
 // Mistake says what is wrong with a command, and what to run instead.
 type Mistake struct {
 	Cause  string
@@ -14,7 +26,7 @@ type Mistake struct {
 	Fix    Command
 	Stdin  bool // Fix reads the input on standard input
 
-	IsExample bool // Fix has lost the caller's own code, which could not be rewritten
+	IsExample bool // Fix has Blank in place of the caller's own code, which could not be rewritten
 }
 
 // Refusal returns why -I cannot serve a command, or nil. The path is the file that its program resolves to, if any.
@@ -42,7 +54,7 @@ func (c Command) firstRefusal(path string) *Mistake {
 			Advice: "put it where the input belongs", Fix: c.withInput()}
 	}
 	if c.mentions(c.Argv[program]) {
-		return c.showExample("the program", c.with([]string{"echo", c.Placeholder}))
+		return c.showExample("the program", c.with([]string{Blank, c.Placeholder}))
 	}
 	if name, from := joinedFrom(c.Argv); c.mentions(c.Argv[from:]...) {
 		return c.refuseJoined(name, from)
@@ -92,7 +104,7 @@ func (c Command) refuseJoined(name string, from int) *Mistake {
 	if name == "ssh" && !c.mentions(c.Argv[:from]...) {
 		code := strings.Join(c.Argv[from:], " ")
 		if !passesAsData(code, c.Placeholder) {
-			code, m.IsExample = "echo "+c.Placeholder, true
+			code, m.IsExample = Blank+" "+c.Placeholder, true
 		}
 		m.Fix.Argv = append(slices.Clone(c.Argv[:from]), "input=$(cat); "+withVariable(code, c.Placeholder, "input"))
 	}
@@ -104,7 +116,7 @@ func (c Command) refuseScript(s script) *Mistake {
 	code := c.Argv[s.at]
 	switch {
 	case s.example == nil:
-		m.Fix = c.with([]string{"echo", c.Placeholder})
+		m.Fix = c.with([]string{Blank, c.Placeholder})
 	case s.shell && s.isCode && passesAsData(code, c.Placeholder):
 		m.Advice, m.Fix, m.IsExample = "pass the input as an argument of the script", c.withInput(), false
 		m.Fix.Argv[s.at] = withVariable(code, c.Placeholder, strconv.Itoa(len(m.Fix.Argv)-s.at-2))

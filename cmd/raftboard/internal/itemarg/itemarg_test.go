@@ -61,9 +61,6 @@ func TestAFixPassesAnAwkwardInputUnchanged(t *testing.T) {
 		`sh -c echo~{}~"a{}b"~'c{}'`: "{} a{}b c{}",
 		`sh -c echo~"$(echo~{})"`:    "{}",
 		"sh -c echo~$1~{} sh first":  "first {}",
-		"sh -c eval~echo~{}":         "{}",
-		`sh -c true;sh~-c~"echo~{}"`: "{}",
-		"env sh -ec {}":              "{}",
 	} {
 		argv, err := command(line, Usual).Refusal("").Fix.Filler()([]byte(strconv.Quote(input)))
 		if err != nil {
@@ -72,6 +69,15 @@ func TestAFixPassesAnAwkwardInputUnchanged(t *testing.T) {
 		out, err := exec.Command(argv[0], argv[1:]...).Output()
 		if err != nil || string(out) != strings.ReplaceAll(want, Usual, input)+"\n" {
 			t.Errorf("%s: %q printed %q, %v", line, argv, out, err)
+		}
+	}
+}
+
+func TestAFixThatLosesTheCallersCodeHasABlank(t *testing.T) {
+	for _, line := range []string{"{}", "sh -c eval~echo~{}", `sh -c true;sh~-c~"echo~{}"`, "env sh -ec {}", "fish -c {}", "python -c f({})",
+		"node -e {}", "perl -e {}", "ruby -e {}", "php -r {}", "awk {}", "sed s/a/{}/"} {
+		if m := command(line, Usual).Refusal(""); !m.IsExample || !m.Fix.HasBlank() {
+			t.Errorf("%s: %+v", line, m)
 		}
 	}
 }

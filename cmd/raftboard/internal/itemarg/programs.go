@@ -89,32 +89,32 @@ type language struct {
 	inline   string   // matches an option that announces code
 	attached string   // matches an option that contains the script
 	repeats  bool     // more code may follow the first
-	example  []string // arguments that print the argument after them
+	example  []string // arguments that hand the argument after them to Blank
 }
 
 func languageOf(program string) (language, bool) {
 	switch nameOf(program) {
 	case "sh", "bash", "dash", "ash", "zsh", "ksh", "mksh":
 		return language{syntax: syntax{short: "oO", long: "--rcfile --init-file"}, shell: true, inline: `-[a-zA-Z]*c[a-zA-Z]*`,
-			example: []string{"-c", `echo "$1"`, "sh"}}, true
+			example: []string{"-c", Blank + ` "$1"`, "sh"}}, true
 	case "fish", "csh", "tcsh":
-		return language{inline: `-[a-z]*c|--command`, example: []string{"-c", `echo "$argv[1]"`}}, true
+		return language{inline: `-[a-z]*c|--command`, example: []string{"-c", Blank + ` "$argv[1]"`}}, true
 	case "python", "pypy", "py":
 		return language{syntax: syntax{short: "WX"}, inline: `-[a-zA-Z]*c`, attached: `-[cm].+`,
-			example: []string{"-c", "import sys; print(sys.argv[1])"}}, true
+			example: []string{"-c", "import sys; item = sys.argv[1]; " + Blank}}, true
 	case "node", "nodejs", "bun", "tsx":
 		return language{syntax: syntax{short: "rC", long: "--require --import --loader --input-type --env-file"}, repeats: true,
-			inline: `-e|-p|-pe|--eval|--print`, attached: `--eval=.+`, example: []string{"-e", "console.log(process.argv[1])"}}, true
+			inline: `-e|-p|-pe|--eval|--print`, attached: `--eval=.+`, example: []string{"-e", "const item = process.argv[1]; " + Blank}}, true
 	case "perl":
 		return language{syntax: syntax{short: "I"}, inline: `-[0-9a-z]*[eE]`, attached: `-[lnpw]*[eE].+`, repeats: true,
-			example: []string{"-e", "print $ARGV[0]"}}, true
+			example: []string{"-e", "my $item = $ARGV[0]; " + Blank}}, true
 	case "ruby":
 		return language{syntax: syntax{short: "IrC"}, inline: `-[a-z]*e`, attached: `-[lnpw]*e.+`, repeats: true,
-			example: []string{"-e", "puts ARGV[0]"}}, true
+			example: []string{"-e", "item = ARGV[0]; " + Blank}}, true
 	case "php":
-		return language{syntax: syntax{short: "cd"}, inline: `-r`, example: []string{"-r", "echo $argv[1];"}}, true
+		return language{syntax: syntax{short: "cd"}, inline: `-r`, example: []string{"-r", "$item = $argv[1]; " + Blank}}, true
 	case "awk", "gawk", "mawk":
-		return language{syntax: syntax{short: "Fv"}, inline: `-e|-f`, repeats: true, example: []string{"BEGIN { print ARGV[1] }"}}, true
+		return language{syntax: syntax{short: "Fv"}, inline: `-e|-f`, repeats: true, example: []string{"BEGIN { item = ARGV[1]; " + Blank + " }"}}, true
 	case "sed", "lua", "rscript", "julia", "osascript":
 		return language{inline: `-[a-zA-Z]*e|-f|--expression`, attached: `--(expression|file)=.+`, repeats: true}, true
 	}

@@ -1,0 +1,37 @@
+package guess
+
+import (
+	"cmp"
+	"slices"
+
+	"raftboard/cmd/raftboard/internal/itemarg"
+)
+
+// MendChild lets a worker's command get its input. Otherwise a line that was corrected for another reason
+// would complete each item with the result of "echo {}".
+func (l *Line) MendChild() {
+	if !l.is("work") || len(l.child) == 0 || l.has("batch") {
+		return
+	}
+	isReplace := func(o option) bool { return o.name == "replace" }
+	command := itemarg.Command{Argv: l.child}
+	if i := slices.IndexFunc(l.flags, isReplace); i >= 0 {
+		words := l.flags[i].words
+		if words[1] == "--" { // -I lacked its word
+			words[1] = itemarg.Usual
+		}
+		command.Placeholder = words[1]
+	}
+	m := cmp.Or(command.Refusal(""), command.Doubt())
+	if m == nil {
+		return
+	}
+	l.note(m.Cause)
+	if m.IsExample {
+		l.note(itemarg.FillIn)
+	}
+	l.child, l.flags = m.Fix.Argv, slices.DeleteFunc(l.flags, isReplace)
+	if m.Fix.Placeholder != "" {
+		l.flags = append(l.flags, option{"replace", []string{"-I", m.Fix.Placeholder}})
+	}
+}
