@@ -26,6 +26,10 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	if !known || len(l.args) == 0 || placeholder.MatchString(l.args[0]) {
 		return
 	}
+	if verb == mend.Queue && l.args[0] == "" { // an empty variable must not become every queue
+		l.cmd = nil
+		return
+	}
 	if l.is("set", "append", "post") && !l.mendValue(con, refused) {
 		l.cmd = nil
 		return
@@ -77,6 +81,11 @@ func (l *Line) apply(call mend.Call, fix mend.Fix) {
 	}
 	if l.is("delete") && fix.Key != call.Key { // the user agreed to delete something else, and must see the matches first
 		l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return o.name == "yes" })
+	}
+	newPattern := fix.Key != call.Key && strings.Contains(fix.Key, "*")
+	if newPattern && l.is("cancel", "retry", "purge") && !l.has("dry-run") { // these commands do not ask
+		l.add("dry-run")
+		l.note("this only shows what matches; leave out --dry-run to go ahead")
 	}
 	if fix.Version > 0 {
 		l.add("if-version", strconv.FormatUint(fix.Version, 10))
