@@ -1,16 +1,16 @@
 import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
-import { deleteMatching } from "./deleting.js";
+import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
 import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { describeLostGetters } from "./getters.js";
-import { guidedEntry, guidedHits, withoutValue } from "./guesses.js";
+import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
 import { inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
-import { listing, refusing, resultListing } from "./listing.js";
+import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
 import { checkOptions, refuseUnknownOptions } from "./options.js";
@@ -34,7 +34,6 @@ const LONGEST_WAIT_MS = 3_600_000;
 type Abortable = { signal?: AbortSignal };
 type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
 type DeleteOptions = api.CallOptions & { ifVersion?: number; lease?: string };
-type Results<Row> = api.Listing<Row, Row[] & AsyncGenerator<Row>>;
 type PostToOptions = api.ItemOptions & api.WriteOptions;
 type PostOptions = PostToOptions & { acceptIdentical?: boolean };
 
@@ -176,16 +175,13 @@ export class Board {
     }
   }
 
-  /** Deletes what `keys(pattern)` lists, except keys that change meanwhile. If a key's rules forbid that, it deletes the others and throws. */
-  async deleteAll(pattern: string, options: Abortable = {}): Promise<api.Deleted> {
+  /** Deletes and counts what `keys(pattern)` lists. If a key changes meanwhile or may not be deleted, it deletes the others and throws. */
+  async deleteAll(pattern: string, options: Abortable = {}): Promise<number> {
     checkText(pattern, 'deleteAll("cache/**")');
     refuseUnknownOptions("deleteAll", options);
     if (!pattern.includes("*")) throw new TypeError(`give a pattern, as in \`await board.deleteAll("${pattern.replace(/\/$/, "")}/**")\``);
-    const outcome = await deleteMatching((...request) => this.#send(...request), pattern, options.signal);
-    const { changed } = outcome;
-    if (changed.length)
-      this.#session.warn(`deleteAll has spared ${changed.length} of the keys, such as ${changed[0]}, which changed meanwhile`);
-    return outcome;
+    await warnOfKeysBelow(this.#session, pattern, options.signal);
+    return deleteMatching((...request) => this.#send(...request), pattern, options.signal);
   }
 
   #write(method: string, path: string, value: unknown, options: api.WriteOptions, more: Call["query"]): Promise<api.Written> {
@@ -376,11 +372,11 @@ export class Board {
   results<Result = unknown, Input = unknown>(
     pattern: string,
     options: Abortable & { waitMs?: number } = {},
-  ): Results<api.ItemResult<Result, Input>> {
+  ): AsyncGenerator<api.ItemResult<Result, Input>> {
     checkOptions(this.#session, "results", options);
     const { waitMs, signal } = options;
     const rows = readResults<api.ItemResult<Result, Input>>(this.#session, pattern, { waitMs, signal, headers: this.#origin() });
-    return resultListing(`board.results("${pattern}")`, rows);
+    return guidedResults(this.#session, pattern, rows);
   }
 
   /** Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages. */

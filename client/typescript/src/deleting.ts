@@ -1,7 +1,7 @@
 // Deletes the keys of a pattern, each only in the version that was listed.
-import { hasCode, RaftboardError } from "./errors.js";
-import type { Send } from "./session.js";
-import type { Answer, Deleted } from "./types.js";
+import { failure, hasCode, RaftboardError } from "./errors.js";
+import type { Send, Session } from "./session.js";
+import type { Answer } from "./types.js";
 
 const TXN_OPS = 64;
 const TXNS_AT_ONCE = 16;
@@ -9,47 +9,68 @@ const TXNS_AT_ONCE = 16;
 /** These refusals may concern only one key, so the others are still tried. */
 const OF_ONE_KEY = ["conflict", "not_found", "forbidden", "held", "no_lease", "not_holder", "wrong_state", "wrong_mode", "limit_txn"];
 
-export async function deleteMatching(send: Send, pattern: string, signal?: AbortSignal): Promise<Deleted> {
-  const outcome: Deleted = { deleted: 0, changed: [] };
-  const refused: string[] = [];
-  let firstRefusal: Answer | undefined;
+type Listed = { key: string; version: number };
 
-  const remove = async (rows: Answer[]): Promise<void> => {
+/** In Redis, * matches keys of any depth. */
+export async function warnOfKeysBelow(session: Session, pattern: string, signal?: AbortSignal): Promise<void> {
+  if (pattern.endsWith("**")) return;
+  // The board refuses the question if no namespace has such keys.
+  const page = await session.send("GET", "keys", { query: { pattern: `${pattern}/**`, limit: 1 }, signal }).catch(() => undefined);
+  for (const { key } of page?.keys ?? []) session.warn(`${pattern} leaves out nested keys, such as ${key}; ${pattern}/** matches them`);
+}
+
+export async function deleteMatching(send: Send, pattern: string, signal?: AbortSignal): Promise<number> {
+  let deleted = 0;
+  const spared = new Map<string, string>();
+
+  const remove = async (rows: Listed[]): Promise<void> => {
     const ops = rows.map(({ key, version }) => ({ delete: { key, if_version: version } }));
     try {
       await send("POST", "txn", { body: { ops }, signal });
-      outcome.deleted += rows.length;
+      deleted += rows.length;
     } catch (error) {
       if (!hasCode(error, ...OF_ONE_KEY)) throw error;
-      if (rows.length > 1) await allEnded(rows.map((row) => remove([row])));
-      else if (error.code === "conflict") outcome.changed.push(rows[0]?.key);
-      else if (error.code !== "not_found") {
-        refused.push(rows[0]?.key);
-        firstRefusal ??= error.details;
-      }
+      if (rows.length > 1) return allEnded(rows.map((row) => remove([row])));
+      if (error.code === "not_found") return;
+      for (const { key } of rows) spared.set(key, error.code === "conflict" ? "it changed after it was listed" : error.details.message);
     }
   };
 
-  // Listing everything first spares a key that is written while the earlier ones are deleted.
-  const batches: Answer[][] = [];
+  // A prerequisite can go only after the items that need it, so the rest is tried again in reverse.
+  let rest = await listVersions(send, pattern, signal);
+  try {
+    while (rest.length) {
+      spared.clear();
+      for (const group of chunks(chunks(rest, TXN_OPS), TXNS_AT_ONCE)) await allEnded(group.map(remove));
+      if (spared.size === rest.length) break;
+      rest = rest.filter(({ key }) => spared.has(key)).reverse();
+    }
+  } catch (error) {
+    if (!(error instanceof RaftboardError)) throw error;
+    const hint = `at least ${deleted} of the keys are deleted: mend the cause, and call deleteAll again for the rest`;
+    throw new RaftboardError({ ...error.details, deleted, hint, proposed: "unknown" });
+  }
+  const [first] = [...spared.keys()].sort();
+  if (first === undefined) return deleted;
+  const message = `${deleted} of ${deleted + spared.size} keys were deleted; the first that stays is ${first}: ${spared.get(first)}`;
+  const hint = "details.spared has each key's reason: look at those keys before you repeat the call";
+  throw failure("conflict", message, hint, { deleted, spared: Object.fromEntries(spared) });
+}
+
+/** Listing everything first spares a key that is written while the earlier ones are deleted. */
+async function listVersions(send: Send, pattern: string, signal?: AbortSignal): Promise<Listed[]> {
+  const listed: Listed[] = [];
   let cursor: string | undefined;
   do {
     const page = await send("GET", "keys", { query: { pattern, cursor, limit: 1000 }, signal });
-    const rows = page.keys.map(({ key, version }: Answer) => ({ key, version }));
-    while (rows.length) batches.push(rows.splice(0, TXN_OPS));
+    listed.push(...page.keys.map(({ key, version }: Answer) => ({ key, version })));
     cursor = page.cursor;
   } while (cursor);
+  return listed;
+}
 
-  try {
-    while (batches.length) await allEnded(batches.splice(0, TXNS_AT_ONCE).map(remove));
-  } catch (error) {
-    if (!(error instanceof RaftboardError)) throw error;
-    const hint = `at least ${outcome.deleted} of the keys are deleted: mend the cause, and call deleteAll again for the rest`;
-    throw new RaftboardError({ ...error.details, ...outcome, hint, proposed: "unknown" });
-  }
-  if (!firstRefusal) return outcome;
-  const message = `the board deleted ${outcome.deleted} of the keys and refused ${refused.length}, such as ${refused[0]}: ${firstRefusal.message}`;
-  throw new RaftboardError({ ...firstRefusal, ...outcome, refused, message, hint: "details.refused lists the keys that stay" });
+function chunks<T>(list: T[], size: number): T[][] {
+  return Array.from({ length: Math.ceil(list.length / size) }, (_, i) => list.slice(i * size, (i + 1) * size));
 }
 
 /** No delete may still be on its way when the caller gets an error. */

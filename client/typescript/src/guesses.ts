@@ -1,4 +1,5 @@
 // Plain JavaScript gives undefined or "[object Object]" to a program that mistakes one of our objects. These work or say why not.
+import { inspect } from "node:util";
 import { ARRAY_METHODS, withHidden } from "./listing.js";
 import type { Session } from "./session.js";
 import type { Entry, Hits, Job } from "./types.js";
@@ -53,9 +54,22 @@ export function guidedEntry<T>(session: Session, entry: Entry<T>): Entry<T> {
 
 /** Warns a program that reads `value` of something that has none, such as a promise or a row of the results. */
 export function withoutValue<T extends object>(session: Session, target: T, subject: string, advice: string): T {
-  const get = () => session.warnSeldom(subject, advice);
-  const set = (value: unknown) => Object.defineProperty(target, "value", { value, writable: true, enumerable: true });
-  return withHidden(target, Object.defineProperty({}, "value", { get, set, configurable: true }));
+  return withWarning(target, "value", () => session.warnSeldom(subject, advice));
+}
+
+/** The member stays undefined, so code that only probes for it goes on working. */
+function withWarning<T extends object>(target: T, name: PropertyKey, warn: () => void): T {
+  const set = (value: unknown) => Object.defineProperty(target, name, { value, writable: true, enumerable: true });
+  return withHidden(target, Object.defineProperty({}, name, { get: () => void warn(), set, configurable: true }));
+}
+
+/** Unlike a listing, the results have no `then`: an async function of a 0.5.0 program that returns them would wait for every row. */
+export function guidedResults<Row>(session: Session, pattern: string, rows: AsyncGenerator<Row>): AsyncGenerator<Row> {
+  const advice = `the results are not an array: write \`const rows = []; for await (const row of board.results("${pattern}")) rows.push(row)\``;
+  for (const name of [Symbol.iterator, 0, "length", "toJSON", ...ARRAY_METHODS]) {
+    if (!(name in rows)) withWarning(rows, name, () => session.warnSeldom("results", advice));
+  }
+  return withHidden(rows, { [inspect.custom]: () => `[${advice}]` });
 }
 
 /** Lets the answer of a search stand in for the array of its hits. */

@@ -50,15 +50,16 @@ export function withValidKey(error: RaftboardError, method: string, path: string
   const key = route === "items" ? (body?.key ?? body?.to) : segments.join("/");
   if (typeof key !== "string") return error;
   if (key.includes(":")) return withHint(error, `write "${key.replaceAll(":", "/")}", because ${error.details.hint}`);
+  const pattern = key.endsWith("/") ? `${key}**` : key;
   const calls: Answer = {
-    "GET keys": `list("${key}")`,
-    "GET history": `list("${key}")`,
-    "GET results": `results("${key}", { waitMs: Infinity })`,
-    "DELETE keys": `deleteAll("${key}")`,
-    "POST items": body?.key && `postTo("${key}", value)`,
+    "GET keys": `await board.list("${key}")`,
+    "GET history": `await board.list("${key}")`,
+    "GET results": `for await (const row of board.results("${pattern}", { waitMs: Infinity })) console.log(row.result)`,
+    "DELETE keys": `await board.deleteAll("${pattern}")`,
+    "POST items": body?.key && `await board.postTo("${key}", value)`,
   };
   const call = /\*|\/$/.test(key) && calls[`${method} ${route}`];
-  return call ? withHint(error, `for a pattern, write \`await board.${call}\``) : error;
+  return call ? withHint(error, `for a pattern, write \`${call}\``) : error;
 }
 
 /** Clears every obstacle to a request for an undeclared key: its namespace, and a queue's name in the place of a key or pattern. */
@@ -68,12 +69,10 @@ export function withDeclaration(error: RaftboardError, board: string, path: stri
   const mode = MODE_OF_ROUTE[route] ?? "shared";
   const namesQueue = mode === "leased" && !/[/*]/.test(key);
   const meant = namesQueue ? `${key}/*` : key;
-  const calls: Answer = {
-    items: `board.postTo("${key}", value)`,
-    results: `board.results("${meant}")`,
-    queue: `board.results("${meant}")`,
-  };
-  const correction = `the items of a queue lie below its name, so write \`await ${calls[route] ?? exampleWorker(meant)}\``;
+  const reading = `for await (const row of board.results("${meant}")) console.log(row.result)`;
+  const calls: Answer = { items: `await board.postTo("${key}", value)`, results: reading, queue: reading };
+  const corrected = calls[route] ?? `await ${exampleWorker(meant)}`;
+  const correction = `the items of a queue lie below its name, so write \`${corrected}\``;
   if (namesQueue && namespaces?.some((space) => matcher(space.pattern).test(meant))) return withHint(error, correction);
 
   const pattern = (!namesQueue && suggested?.pattern) || (namespaces ? freePattern(meant, namespaces) : meant);

@@ -1,4 +1,5 @@
 // Lets a caller take rows with `for await`, or all at once with `await`.
+import { inspect } from "node:util";
 import type { Listing } from "./types.js";
 
 export const ARRAY_METHODS = ["at", "every", "filter", "find", "flatMap", "forEach", "map", "reduce", "slice", "some", "sort"] as const;
@@ -39,25 +40,12 @@ export function awaitable<T extends object, Value>(target: T, start: () => Promi
 /** `call` is how the caller has asked for the rows. */
 export function listing<T>(call: string, rows: AsyncGenerator<T>): Listing<T> {
   const advice = `the rows have yet to arrive: write \`const rows = await ${call}\`, or \`for await (const row of ${call})\``;
-  withHidden(rows, { [Symbol.for("nodejs.util.inspect.custom")]: () => `[${advice}]` });
+  withHidden(rows, { [inspect.custom]: () => `[${advice}]` });
   return awaitable(refusing(rows, [Symbol.iterator, ...ARRAY_METHODS], advice), async () => {
     const all: T[] = [];
     for await (const row of rows) all.push(row);
     return all;
   });
-}
-
-/** In 0.5.0, awaiting the results, or returning them from an async function, gave a generator. So their array is one too. */
-export function resultListing<T>(call: string, rows: AsyncGenerator<T>): Listing<T, T[] & AsyncGenerator<T>> {
-  const plain = listing(call, rows);
-  const whenRead = plain.then.bind(plain);
-  return awaitable(rows, () =>
-    whenRead((all) => {
-      const again = generate(all.values());
-      const steps = { next: again.next.bind(again), return: again.return.bind(again), throw: again.throw.bind(again) };
-      return withHidden(all, { ...steps, [Symbol.asyncIterator]: () => generate(all.values()) } as AsyncGenerator<T>);
-    }),
-  );
 }
 
 export async function* generate<T>(rows: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T> {

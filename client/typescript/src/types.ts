@@ -108,13 +108,7 @@ export interface Entry<T> extends Written, Marks, Provenance {
 export type Version<T> = Entry<T | undefined> & { deleted?: boolean };
 
 /** `await` gives all rows as an array. `for await` reads them page by page, which needs little memory. Use only one of the two. */
-export type Listing<Row, All = Row[]> = AsyncGenerator<Row> & Promise<All>;
-
-export interface Deleted {
-  deleted: number;
-  /** These keys stay, because they were written after they had been listed. */
-  changed: string[];
-}
+export type Listing<Row> = AsyncGenerator<Row> & Promise<Row[]>;
 
 export interface ViewOptions {
   /** Patterns whose entries come first. */

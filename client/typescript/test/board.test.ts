@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { connect } from "raftboard";
-import { execute, freeAddress, freshBoard, resultsOf, startNode, startRelay } from "./nodes.js";
+import { execute, freeAddress, freshBoard, resultsOf, startAnyKeyNode, startNode, startRelay } from "./nodes.js";
 
 const node = await startNode();
 const fromRoot = (path: string) => readFileSync(`${process.env.TEST_ROOT}/${path}`, "utf8");
@@ -21,6 +21,12 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
       assert.match(`${row?.result}`, /facts\/tides/);
       assert.deepEqual([row?.sums, (await board.get("facts/tides"))?.value], [{ tokens: 20 }, "the moon"]);
     }
+  });
+
+  test("the worker of the README can run twice", async (t) => {
+    const program = ["--input-type=module", "-e", /```js\n(.*?)```/s.exec(fromRoot("README.md"))?.[1] ?? ""];
+    const env = { RAFTBOARD_URL: await startAnyKeyNode(t) };
+    for (const _ of [1, 2]) assert.deepEqual({ ...(await execute(process.execPath, program, { env })) }, { stdout: "HELLO\n", stderr: "" });
   });
 
   test("a missing key is undefined, but a missing board and a conflict are errors", async () => {

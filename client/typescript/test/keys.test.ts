@@ -16,7 +16,7 @@ describe("reading and deleting keys", { concurrency: true, timeout: 120_000 }, (
       values.add(value);
     }
     assert.deepEqual(values, new Set(count(1010)));
-    assert.deepEqual(await board.deleteAll("claims/n*"), { deleted: 1010, changed: [] });
+    assert.equal(await board.deleteAll("claims/n*"), 1010);
     assert.deepEqual(await board.keys(), ["claims/z"]);
   });
 
@@ -59,8 +59,15 @@ describe("reading and deleting keys", { concurrency: true, timeout: 120_000 }, (
       return !changed && "refuse";
     });
     const { details } = await (await connect({ ...options, url })).deleteAll("**").catch((error) => error);
-    assert.deepEqual([details.deleted, details.changed.sort(), details.refused], [1, ["draft", "facts/a"], ["claims/a"]]);
+    assert.deepEqual([details.deleted, Object.keys(details.spared).sort()], [1, ["claims/a", "draft", "facts/a"]]);
+    assert.match(details.spared.draft, /changed/);
     assert.deepEqual(await board.keys(), ["claims/a", "draft", "facts/a"]);
+  });
+
+  test("deleteAll deletes prerequisites after the items that need them", async () => {
+    const { board } = await freshBoard(node);
+    await board.postAll(count(6).map((value) => ({ key: `claims/${value}`, value, needs: value ? [`claims/${value - 1}`] : [] })));
+    assert.equal(await board.deleteAll("claims/*"), 6);
   });
 
   test("a watch begins before the next write, outlasts lost answers, and resumes inside a revision", async (t) => {

@@ -60,6 +60,17 @@ export async function startNode(name = "n0", secure: string[] = [], ...more: str
   return { url: `${secure.length ? "https" : "http"}://${http}`, grpc, dir, process: child };
 }
 
+/** Starts the node of the README, and returns its URL. */
+export async function startAnyKeyNode(t: TestContext): Promise<string> {
+  const [http, grpc] = [await freeAddress(), await freeAddress()];
+  const child = spawn(binary, ["dev", "--any-key", `--http-addr=${http}`, `--grpc-addr=${grpc}`], { stdio: "ignore" });
+  t.after(() => child.kill());
+  const url = `http://${http}`;
+  const board = await connect({ url, timeoutMs: 60_000 });
+  await until(async () => (await board.request("GET", "/v1/boards")).boards.length);
+  return url;
+}
+
 export async function freshBoard(node: Node, ...settings: string[]) {
   const warnings: string[] = [];
   const name = `test-${randomUUID().slice(0, 8)}`;
