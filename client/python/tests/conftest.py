@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from cluster import Cluster, forget_environment, program
+from cluster import Cluster, forget_environment, free_addresses, program
 from relay import Relay
 
 import raftboard
@@ -33,6 +33,20 @@ def binary(tmp_path_factory):
 def node(binary, tmp_path_factory):
     with Cluster(binary, tmp_path_factory.mktemp("node"), size=1, secure=False) as cluster:
         yield cluster
+
+
+@pytest.fixture(scope="session")
+def any_key_url(binary):
+    """The node of the README. Its tests share the default board."""
+    http, grpc = free_addresses(2)
+    with subprocess.Popen([binary, "dev", "--any-key", f"--http-addr={http}", f"--grpc-addr={grpc}"]) as node:
+        try:
+            with raftboard.connect(f"http://{http}", name="alice", timeout=60) as board:
+                while not board.request("GET", "/v1/boards")["boards"]:
+                    pass
+            yield f"http://{http}"
+        finally:
+            node.terminate()
 
 
 @pytest.fixture

@@ -50,9 +50,9 @@ def claim_by_mcp(curl, options):
     return claim
 
 
-def test_the_worker_of_the_readme_can_run_twice(node):
+def test_the_worker_of_the_readme_can_run_twice(any_key_url):
     program = re.search(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
-    environment = os.environ | {"PYTHONPATH": "client/python/src", "RAFTBOARD_URL": node.urls[0], "no_proxy": "*"}
+    environment = os.environ | {"PYTHONPATH": "client/python/src", "RAFTBOARD_URL": any_key_url, "no_proxy": "*"}
     for _ in range(2):
         assert output(sys.executable, "-c", program, cwd=ROOT, env=environment, check=True) == "3\n"
 

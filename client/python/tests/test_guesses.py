@@ -177,6 +177,29 @@ def test_a_misspelt_queue_is_not_empty_in_silence(strict, caplog, start_script):
     assert "write claims/emails/**" in worker.stderr.readline()
 
 
+def test_a_watch_of_a_name_has_the_keys_below_it(any_key_url):
+    with raftboard.connect(any_key_url, timeout=60) as board:
+        watch = board.watch("letters", "cache/", "motto", timeout=0)
+        keys = [board.post_to("letters", 1), board.set("cache/a/b", 1).key, board.set("motto", 1).key]
+        assert [event.key for event in watch] == keys
+
+
+def test_a_board_that_is_not_strict_says_that_a_watched_name_is_one_key(any_key_url, caplog):
+    with raftboard.Board(any_key_url, timeout=60) as board:
+        board.watch("parcels")
+        board.post_to("parcels", 1)
+        board.watch("parcels")
+        assert caplog.text.count("NAME/**") == 2
+        with pytest.raises(raftboard.Error):
+            board.watch("parcels/")
+
+
+def test_delete_all_says_that_it_leaves_nested_keys(strict, caplog):
+    strict.post("claims/a/b", 1)
+    assert strict.delete_all("claims/*") == strict.delete_all("claims/a") == 0
+    assert caplog.text.count("such as claims/a/b") == 2
+
+
 def test_an_address_gets_its_url(node):
     for address, url in (node.http[0], node.urls[0]), ("localhost:8970", "http://localhost:8972"):
         with pytest.raises(ValueError, match=f"write it like '{url}'"):

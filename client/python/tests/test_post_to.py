@@ -1,11 +1,9 @@
 """Items whose keys the board chooses, and the wait for one result."""
 
 import asyncio
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cluster import free_addresses
 
 import raftboard
 from raftboard import _waiting
@@ -104,21 +102,14 @@ def test_a_wait_that_ends_in_an_outage_does_not_invite_another_post(relay, conne
         connect(url=relay.url, timeout=0.05).result("claims/a", timeout=0.2)
 
 
-def test_any_key_needs_no_namespaces(binary):
-    http, grpc = free_addresses(2)
-    with subprocess.Popen([binary, "dev", "--any-key", f"--http-addr={http}", f"--grpc-addr={grpc}"]) as node:
-        try:
-            with raftboard.connect(f"http://{http}", name="alice", timeout=60) as board:
-                while not board.request("GET", "/v1/boards")["boards"]:
-                    pass
-                assert board.get("count") is None
-                assert board.mutate("count", lambda n: n + 1, default=0).value == 1
-                assert board.post_all(raftboard.Item(f"jobs/{n}", n) for n in range(300)).posted == 300
-                assert board.work("sms", str, until_empty=True).done == 0
-                with pytest.raises(raftboard.Error, match=r"\(add an item .*post_to\('emails', value\)"):
-                    board.post("emails", 1)
-                for queue in "emails", "sms":
-                    board.post_to(queue, 1)
-                    assert board.work(queue, str, until_empty=True).done == 1
-        finally:
-            node.terminate()
+def test_any_key_needs_no_namespaces(any_key_url):
+    with raftboard.connect(any_key_url, name="alice", timeout=60) as board:
+        assert board.get("count") is None
+        assert board.mutate("count", lambda n: n + 1, default=0).value == 1
+        assert board.post_all(raftboard.Item(f"jobs/{n}", n) for n in range(300)).posted == 300
+        assert board.work("sms", str, until_empty=True).done == 0
+        with pytest.raises(raftboard.Error, match=r"\(add an item .*post_to\('emails', value\)"):
+            board.post("emails", 1)
+        for queue in "emails", "sms":
+            board.post_to(queue, 1)
+            assert board.work(queue, str, until_empty=True).done == 1

@@ -72,6 +72,7 @@ class AsyncBoard(
     ) -> AsyncWatch:
         """Iterate over changes in order, from now on or after a revision or cursor.
 
+        On a strict board, a name without * stands for that key and all keys below it.
         The watch resumes after a failure without a gap or a repeat, or raises Gone if the board has
         dropped its events. It ends once `timeout` seconds pass without an event.
         """

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from ._client import Client
 from ._errors import Error, Gone, RateLimited, Refused, Unavailable, UnknownOutcome
-from ._nested import warn_of_nested_keys
+from ._nested import warn_of_keys_below
 from ._session import get, post
 
 TXN_OPERATIONS = 64
@@ -19,7 +19,7 @@ class DeleteCalls(Client):
         """
         if not pattern:  # A node lists all keys for an empty pattern.
             raise ValueError("delete_all needs a key, or a pattern such as 'cache/**'")
-        await self._run(warn_of_nested_keys(self._session, pattern))
+        await self._run(warn_of_keys_below(self._session, pattern))
         rows = self._rows(get("keys", pattern=pattern, limit=1000), "keys", "cursor", "cursor")
         listed = [(row["key"], row["version"]) async for row in rows]
         try:

@@ -29,7 +29,12 @@ async def warn_of_nested(session: Session, pattern: str, *, found_any: bool, wai
 
 async def warn_of_nested_keys(session: Session, pattern: str) -> None:
     """In Redis, "*" and "user*" match keys of any depth."""
-    if not (session.config.strict and re.fullmatch(r"[^/*]*\*", pattern)):
+    if session.config.strict and re.fullmatch(r"[^/*]*\*", pattern):
+        await warn_of_keys_below(session, pattern)
+
+
+async def warn_of_keys_below(session: Session, pattern: str) -> None:
+    if pattern.endswith("**"):
         return
     with suppress(Error, TimeoutError):
         async with asyncio.timeout(TIMEOUT):

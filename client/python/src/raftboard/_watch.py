@@ -2,17 +2,27 @@
 
 import asyncio
 import math
+import re
 from collections import deque
 from collections.abc import Generator
+from contextlib import suppress
 from typing import Any, Self
 
 from ._client import Client
 from ._engine import log, now
-from ._errors import RateLimited, Unavailable
+from ._errors import Error, RateLimited, Unavailable
+from ._patterns import may_overlap
 from ._records import Event, Object, millis
-from ._session import Request
+from ._session import Request, get
 
 POLL_TIME = 20.0
+
+
+def _with_keys_below(pattern: str) -> list[str]:
+    """A colon names something other than a key."""
+    if not re.fullmatch(r"[^/*:][^*:]*", pattern):
+        return [pattern]
+    return [f"{pattern}**"] if pattern.endswith("/") else [pattern, f"{pattern}/**"]
 
 
 class AsyncWatch:
@@ -25,6 +35,7 @@ class AsyncWatch:
         self._client, self._query, self._position = client, query, start
         self._timeout = math.inf if timeout is None else timeout
         self._events: deque[Event] = deque()
+        self._asked: list[str] = []
         self._begun = False
 
     def __await__(self) -> Generator[Any, None, Self]:
@@ -51,16 +62,42 @@ class AsyncWatch:
 
     async def _begin(self) -> Self:
         if not self._begun:  # A long poll that broke off would lose the starting point.
-            await self._fetch(0)
+            await self._open()
             self._begun = True
         return self
 
-    async def _fetch(self, wait: float) -> None:
-        query = self._query | self._position | {"wait_ms": millis(wait), "limit": 1000}
+    async def _open(self) -> None:
+        names, strict = self._query["pattern"], self._client._config.strict
+        meant = {name: _with_keys_below(name) if strict else [name] for name in names}
+        self._asked = [pattern for patterns in meant.values() for pattern in patterns]
+        try:
+            page = await self._fetch(0)
+        except Error as error:
+            if error.code not in ("forbidden", "bad_request") or len(self._asked) == len(meant):
+                raise
+            # The token may reach only the key itself, or the key may be too long to have others below it.
+            self._asked = [patterns[0] for patterns in meant.values()]
+            page = await self._fetch(0)
+        matched = set(self._asked).difference(page.get("unmatched", ()))
+        if not strict:
+            matched -= await self._undeclared_names(matched)
+        if unmatched := [name for name, patterns in meant.items() if matched.isdisjoint(patterns)]:
+            advice = "check the patterns of the watch; NAME/** matches the keys below a name"
+            log.warning("no namespace of the board matches %s: %s", unmatched, advice)
+
+    async def _undeclared_names(self, patterns: set[str]) -> set[str]:
+        """Under `dev --any-key`, the node accepts an unused name, which may become a queue and never a key."""
+        if names := {name for name in patterns if re.fullmatch(r"[^/*:]+", name)}:
+            with suppress(Error):  # The watch has begun, and must not fail for a warning.
+                namespaces = (await self._client._send(get("schema")))["namespaces"]
+                return {name for name in names if not any(may_overlap(name, space["pattern"]) for space in namespaces)}
+        return set()
+
+    async def _fetch(self, wait: float) -> Object:
+        query = self._query | self._position | {"pattern": self._asked, "wait_ms": millis(wait), "limit": 1000}
         page = await self._client._send(Request("GET", "wait", query=query, wait=wait))
-        if not self._begun and page.get("unmatched"):
-            log.warning("no namespace of the board matches %s: check the patterns of the watch", page["unmatched"])
         incarnation = page["cursor"].rpartition("-")[0]
         events = [Event.parse({"cursor": f"{incarnation}-{e['rev']}.{e['sub']}", **e}) for e in page["events"]]
         self._events.extend(events)
         self._position = {"cursor": page["cursor"]}
+        return page
