@@ -75,7 +75,12 @@ func run(ctx context.Context, args []string) error {
 		err = exitcode.Usagef(manual.UsageHint(cmd, args), "%s", text)
 	}
 	err = cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, a.console.HideSplitString(args, err))
-	a.suggest(ctx, line, err)
+	answered := a.suggest(ctx, line, err) || line.Unknown != "" || cli.StringHint(args...) != ""
+	if !answered && a.console.Command == nil && exitcode.From(err) == exitcode.Usage {
+		for _, choice := range manual.Choices(cmd, line.Stray) {
+			a.console.Warn("%s", choice)
+		}
+	}
 	return err
 }
 

@@ -8,17 +8,18 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/guess"
+	"raftboard/cmd/raftboard/internal/work"
 	"raftboard/internal/errors/mend"
 )
 
-// suggest follows an error with the user's own line, corrected.
-func (a *app) suggest(ctx context.Context, line *guess.Line, err error) {
+// suggest follows an error with the user's own line, corrected. It returns false if it had nothing to say.
+func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 	refused, byBoard := errors.AsType[*exitcode.Refused](err)
 	mendable := byBoard && mend.Applies(refused.Result)
 	own, byCommand := errors.AsType[*exitcode.Error](err) // and not by a child, whose status a command passes on
 	misused := byCommand && own.Status == exitcode.Usage
 	if a.g.Quiet || !mendable && !misused {
-		return
+		return false
 	}
 	if mendable || line.Changed() {
 		if trial := preparedFor(ctx, line.Words()); trial != nil {
@@ -29,7 +30,7 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) {
 	if line.Changed() {
 		line.MendChild()
 		if preparedFor(ctx, line.Words()) == nil {
-			return
+			return false
 		}
 		corrected = line.Quoted()
 		if _, advice := exitcode.Explain(err); strings.HasSuffix(advice, corrected) { // the hint has the line already
@@ -42,6 +43,7 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) {
 	if corrected != "" {
 		a.console.Warn("try: %s", corrected)
 	}
+	return corrected != "" || len(line.Notes) > 0 && line.Stray == ""
 }
 
 // preparedFor returns a silent app that has accepted a command line without running it, or nil.

@@ -50,7 +50,7 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 		l.first, l.changed = con.Hint("{board-settings $namespace}", fix.Pattern+":mode="+fix.Mode), true
 	}
 	readsInput := l.is("set", "append", "post") && slices.Contains(l.Words(), userfile.Standard)
-	if l.changed && readsInput {
+	if l.changed && readsInput && l.feed == nil {
 		l.note("give " + l.verb() + " the same standard input again")
 	}
 }
@@ -80,7 +80,7 @@ func (l *Line) apply(call mend.Call, fix mend.Fix) {
 		l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return l.cmd.Root().Flag(o.name) == nil })
 	}
 	if l.is("delete") && fix.Key != call.Key { // the user agreed to delete something else, and must see the matches first
-		l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return o.name == "yes" })
+		l.drop("yes")
 	}
 	newPattern := fix.Key != call.Key && strings.Contains(fix.Key, "*")
 	if newPattern && l.is("cancel", "retry", "purge") && !l.has("dry-run") { // these commands do not ask

@@ -25,7 +25,7 @@ func (l *Line) scan(words []string) bool {
 			l.args, s.rest = append(l.args, s.rest...), nil
 		case s.belongsToChild(word):
 			l.child, l.changed = append(l.child, word), true
-		case isDashed(word) && !number.MatchString(word):
+		case isDashed(word) && !number.MatchString(word), word == "-0" && l.is("post", "work"):
 			understood = s.flag(word) && understood
 		default:
 			l.args = append(l.args, word)
@@ -127,8 +127,25 @@ func FlagOf(cmd *cobra.Command, name string) (Flag, bool) {
 	return Flag{}, false
 }
 
+// commonFlag finds a row that holds for every command that has our flag.
+func commonFlag(cmd *cobra.Command, name string) (Flag, bool) {
+	for _, row := range commonFlags {
+		ours, _, _ := splitFlag(row.Ours)
+		if slices.Contains(strings.Fields(row.Theirs), name) && flagOf(cmd, ours) != nil {
+			return row, true
+		}
+	}
+	return Flag{}, false
+}
+
 func (s *scanner) foreignFlag(name, given string, joined bool) bool {
 	row, known := FlagOf(s.cmd, name)
+	if !known {
+		row, known = commonFlag(s.cmd, name)
+	}
+	if !known && s.Stray == "" {
+		s.Stray = name
+	}
 	s.note(row.Note)
 	if !known || row.Takes == noWay {
 		return false
@@ -141,6 +158,8 @@ func (s *scanner) foreignFlag(name, given string, joined bool) bool {
 	switch row.Takes {
 	case nothing:
 		return !joined && (row.Ours == "" || s.flag(row.Ours))
+	case state:
+		return given != name && s.flag("--"+given)
 	case retries:
 		n, err := strconv.Atoi(given)
 		return err == nil && s.flag(row.Ours+"="+strconv.Itoa(n+1))

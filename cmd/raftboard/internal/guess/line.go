@@ -15,6 +15,7 @@ import (
 // A Line is a command line that has been taken apart.
 type Line struct {
 	Unknown string // the words that name no command of ours, if the table has them
+	Stray   string // the first flag that neither the command nor a table has
 	Notes   []string
 
 	cmd     *cobra.Command // nil if no line can be suggested
@@ -23,6 +24,7 @@ type Line struct {
 	flags   []option
 	child   []string // the command after --
 	first   string   // a command that must run before
+	feed    []string // a command whose output is piped into ours
 	changed bool
 }
 
@@ -32,10 +34,11 @@ type option struct {
 	words []string
 }
 
-// constant: the words that a user must fill in, and a number.
+// constant: the words that a user must fill in, a number, and a flag that picks items by their state.
 var (
 	placeholder = regexp.MustCompile(`^(KEY|VALUE|PATTERN|QUEUE)$`)
 	number      = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+	stateFlag   = regexp.MustCompile(`^--(state|status|failed|parked|done|completed|pending|waiting)(=|$)`)
 )
 
 func (l *Line) verb() string { return strings.TrimPrefix(l.cmd.CommandPath(), "raftboard ") }
@@ -49,6 +52,19 @@ func (l *Line) has(flag string) bool {
 func (l *Line) add(flag string, value ...string) {
 	l.flags = append(l.flags, option{flag, append([]string{"--" + flag}, value...)})
 	l.changed = true
+}
+
+func (l *Line) drop(flag string) {
+	l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return o.name == flag })
+}
+
+func (l *Line) valueOf(flag string) (given string) {
+	for _, o := range l.flags {
+		if o.name == flag {
+			given = cli.First(o.words[1:])
+		}
+	}
+	return given
 }
 
 func (l *Line) note(text string) {
@@ -95,6 +111,13 @@ func (l *Line) Quoted() string {
 		}
 		text += " " + l.shown(name, word)
 		before = word
+	}
+	if len(l.feed) > 0 {
+		var feed []string
+		for _, word := range l.feed {
+			feed = append(feed, l.shown(cli.First(l.args), word))
+		}
+		text = strings.Join(feed, " ") + " | " + text
 	}
 	if l.first != "" {
 		return l.first + " && " + text

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/errors/mend"
 )
 
 // Translate takes a command line apart, and puts our words in the place of other tools'. It asks no node.
@@ -18,7 +19,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	l.cmd = cmd
 	l.changed = l.verb() != strings.Join(words[:len(words)-len(rest)], " ")
 	var form *Line
-	if cmd == root || cli.OnlyGroups(cmd) {
+	if (cmd == root || cli.OnlyGroups(cmd)) && !l.namesQueue(rest) {
 		word, length := lookUp(words)
 		l.Unknown, rest = strings.Join(words[:length], " "), words[length:]
 		l.note(word.Note)
@@ -31,20 +32,39 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	} else if l.changed {
 		l.Unknown = strings.Join(words[:len(words)-len(rest)], " ")
 	}
+	if l.is("list") && slices.ContainsFunc(rest, stateFlag.MatchString) {
+		l.cmd, _ = findCommand(root, []string{"claims"})
+		l.changed = true
+	}
 	understood := l.scan(slices.Concat(globals, rest))
 	if understood && l.is("set", "append", "post") {
 		understood = l.gatherValue()
 	}
 	switch {
 	case form != nil:
+		l.absorb(form)
 		l.fill(form, understood)
 	case !understood:
 		l.cmd = nil
+	case l.is("status", "stats", "queue") && len(l.args) == 1:
+		l.askAbout()
 	case l.is("work", "mutate") && len(l.args) == 1 && len(l.child) == 0:
 		l.child, l.changed = []string{"CMD"}, true
 		l.note("CMD is your program, such as cat: it reads a value on standard input, and prints the result")
 	}
 	return l
+}
+
+// namesQueue tells whether a queue's name follows the command queue, in place of a subcommand.
+func (l *Line) namesQueue(rest []string) bool {
+	if !l.is("queue") || len(rest) == 0 {
+		return false
+	}
+	_, length := lookUp([]string{"queue", rest[0]})
+	isSlip := func(c *cobra.Command) bool {
+		return mend.IsTypo(rest[0], c.Name()) || slices.Contains(c.SuggestFor, rest[0])
+	}
+	return length == 0 && !slices.ContainsFunc(l.cmd.Commands(), isSlip)
 }
 
 // Hint answers an unknown command with ours, or says that there is none.
@@ -109,7 +129,7 @@ func (l *Line) fill(form *Line, understood bool) {
 		l.args, l.child = nil, nil
 	}
 	for _, blank := range form.args[min(len(l.args), len(form.args)):] {
-		if !strings.HasPrefix(blank, "[") {
+		if !strings.HasPrefix(blank, "[") && l.feed == nil {
 			l.args = append(l.args, strings.TrimSuffix(blank, "…"))
 		}
 	}
@@ -118,7 +138,8 @@ func (l *Line) fill(form *Line, understood bool) {
 	}
 	l.lead = form.lead
 	for _, o := range form.flags {
-		if !l.has(o.name) {
+		isNarrowed := o.name == "all" && slices.ContainsFunc([]string{"parked", "done", "free", "cancelled"}, l.has)
+		if !l.has(o.name) && !isNarrowed {
 			l.flags = append(l.flags, o)
 		}
 	}
@@ -138,6 +159,8 @@ func (l *Line) gatherValue() bool {
 	l.changed = true
 	options := strings.Fields(strings.ToLower(strings.Join(l.args[2:], " ")))
 	switch {
+	case l.is("post") && l.feedValues():
+		return true
 	case slices.Contains(options, "nx"):
 		l.note("without --if-version, set only creates a key; for a key that is held for a time, use lock with --ttl")
 		l.add("if-version", "0")
@@ -152,6 +175,9 @@ func (l *Line) gatherValue() bool {
 	default:
 		l.args[1] = strings.Join(l.args[1:], " ")
 		l.note("the quotes make one value of your words")
+		if l.is("post") {
+			l.note(`for an item each, use: printf '%s\n' A B C | raftboard post --to QUEUE --from -`)
+		}
 	}
 	l.args = l.args[:2]
 	return true

@@ -23,8 +23,8 @@ var Words = []Word{
 	{"kv", "list", "set, get, list, delete and watch work on keys; a bucket is the first part of a key, as in config/port"},
 	{"incr, inc, increment, counter", "mutate KEY -- jq .+1", ""},
 	{"decr, decrement", "mutate KEY -- jq .-1", ""},
-	{"incrby, decrby, hincrby, hset, hmset, hdel, getset, cas, patch", "mutate KEY -- jq FILTER", "a filter such as '. + 5' or '.age = 7' makes the new value"},
-	{"hget", "get KEY --raw", "a value is one JSON document, from which jq can pick a field"},
+	{"incrby, incrbyfloat, decrby, hincrby, hset, hmset, hdel, getset, cas, patch", "mutate KEY -- jq FILTER", "a filter such as '. + 5' or '.age = 7' makes the new value"},
+	{"hget, hmget, hexists, hkeys, hvals", "get KEY --raw", "a value is one JSON document, from which jq can pick a field"},
 	{"multi, mset, transaction", "txn --help", ""},
 	{"rename, mv, cp, copy", "", "keys cannot be renamed or copied; get the value, and set the new key"},
 	{"expire, pexpire, expireat, setex, psetex, ttl, pttl, persist", "", noExpiry},
@@ -50,17 +50,19 @@ var Words = []Word{
 	{"pop, lpop, rpop, blpop, brpop, dequeue, take, next, queue pop", "claim --next PATTERN", "complete then finishes the item; work does both for each item"},
 	{"ack, done", "complete KEY", ""},
 	{"nack, nak, reject", "fail KEY", ""},
-	{"result, queue results", "results PATTERN", ""},
+	{"result, output, job result, task result, queue results", "results PATTERN", ""},
+	{"count, len, length, size, depth, pending, ps, job list, job ls, queue len, queue depth, queue peek, queue jobs", "claims [PATTERN] --all", "list shows the keys that are not items"},
+	{"describe, explain, state, job, task, item, job status, job get, job show, task status", "why KEY", "results KEY --text prints the result of an item"},
 	{"jobs, tasks, items, queues, inspect active, inspect, llen, lrange, peek, queue ls, queue status, queue stats, queue info, queue show, queue length, queue size, queue count",
 		"claims [PATTERN] --all", ""},
-	{"failed, dlq, errors", "failures PATTERN", ""},
-	{"abort, kill, revoke", "cancel KEY", ""},
-	{"drain, obliterate, queue drain, queue clear, queue purge, queue delete", "cancel PATTERN", "purge then removes the cancelled items for good"},
+	{"failed, queue failed, dead, parked, dlq, errors", "failures PATTERN", ""},
+	{"job cancel, job remove, abort, kill, revoke", "cancel KEY", ""},
+	{"empty, queue empty, queue flush, queue rm, queue remove, drain, obliterate, queue drain, queue clear, queue purge, queue delete", "cancel PATTERN", "purge then removes the cancelled items for good"},
 	{"clean, queue clean", "purge PATTERN --state done", ""},
-	{"requeue, rerun", "retry PATTERN", ""},
+	{"queue retry, job retry, requeue, rerun", "retry PATTERN", ""},
 	{"assign", "edit KEY --for NAME", ""},
 	{"pause", "queue pause PATTERN", ""},
-	{"resume", "queue resume PATTERN", ""},
+	{"resume, unpause", "queue resume PATTERN", ""},
 	{"beat, cron, schedule, repeat", "", noSchedules},
 	{"workers, clients", "who", ""},
 
@@ -104,12 +106,27 @@ const (
 	nothing  Operand = iota // the flag stands alone
 	value                   // our flag takes it, or it is dropped
 	retries                 // our flag counts the first attempt too
+	state                   // it is the name of our flag
 	subject                 // it is our first argument
 	argument                // it is our last argument
 	script                  // it is the command to run, for a shell
 	asPrefix                // the flag stands alone, and our first argument becomes a pattern
 	noWay                   // no line does what the flag asks for
 )
+
+// commonFlags is a constant: the rows for any command that has our flag, and no row in Flags.
+var commonFlags = []Flag{
+	{Theirs: "format fmt write-out output-format", Ours: "--output", Takes: value},
+	{Theirs: "json", Ours: "--output=json"},
+	{Theirs: "jsonl ndjson", Ours: "--output=jsonl"},
+	{Theirs: "yaml", Ours: "--output=yaml"},
+	{Theirs: "csv", Ours: "--output=csv"},
+	{Theirs: "f follow", Ours: "--watch"},
+	{Theirs: "w watch", Ours: "--follow"},
+	{Theirs: "a A", Ours: "--all"},
+	{Theirs: "y", Ours: "--yes"},
+	{Theirs: "n limit", Ours: "--count", Takes: value},
+}
 
 // Flags is a constant: the first row that matches counts.
 var Flags = []Flag{
@@ -148,5 +165,24 @@ var Flags = []Flag{
 	{"work", "rate rate-limit limiter", "", noWay, "a rate holds for all workers of a queue, so queue limit sets it, with --rate"},
 	{"results", "f watch", "--follow", nothing, ""},
 	{"results", "failed errors", "--all", nothing, ""},
+	{"results", "state status", "", noWay, "results prints the done items, and with --all the others too; claims --parked lists the failed ones"},
+	{"results", "limit n head tail last", "", value, "results prints all items; pipe it into head or tail for fewer"},
+	{"results", "raw value values plain", "", noWay, "--text prints the bare result of one key; for several, use -o jsonl and jq -r .result"},
+	{"retry", "failed parked all dead", "", nothing, "retry takes the failed items, which are called parked, unless --status names others"},
+	{"claims", "state status", "", state, ""},
+	{"claims", "failed dead errors", "--parked", nothing, ""},
+	{"claims", "pending waiting ready queued delayed blocked", "--free", nothing, ""},
+	{"claims", "completed finished succeeded", "--done", nothing, ""},
+	{"claims", "active running held", "", nothing, ""},
+	{"purge", "failed parked", "--state=parked", nothing, ""},
+	{"purge", "done completed", "--state=done", nothing, ""},
+	{"cancel purge retry", "force f yes y", "", nothing, ""},
+	{"cancel", "all", "", nothing, ""},
+	{"watch", "f follow", "", nothing, ""},
+	{"logs", "tail n lines", "", value, "pipe the log into tail for its last lines"},
+	{"lock", "n nonblock no-wait", "", nothing, "lock waits only with --wait"},
+	{"post work", "0 null", "", noWay, `post reads lines, so put this in your pipe: tr '\0' '\n' | raftboard post --to QUEUE --from -`},
+	{"work", "to then next output-queue", "", noWay, "a job can post to the next queue, as in: " +
+		"work 'a/*' -- sh -c 'out=$(CMD) && raftboard post --to b --text -- \"$out\"'; trigger posts an item for each result"},
 	{"dev", "port p listen", "", noWay, "--grpc-addr and --http-addr each take an address, such as 127.0.0.1:9000"},
 }

@@ -1,0 +1,113 @@
+package guess
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"raftboard/cmd/raftboard/internal/cli"
+)
+
+// theirs tells whether the user typed one of these commands of other tools.
+func (l *Line) theirs(names string) bool {
+	return slices.Contains(strings.Fields(names), strings.ToLower(l.Unknown))
+}
+
+// absorb finds a place for the arguments that another tool's command has after its key.
+func (l *Line) absorb(form *Line) {
+	if len(l.args) < 2 {
+		return
+	}
+	rest := l.args[1:]
+	allNumbers := !slices.ContainsFunc(rest, func(word string) bool { return !number.MatchString(word) })
+	isAmount := allNumbers && len(rest) == 1
+	jq := func(words ...string) { form.child, l.Notes = append([]string{"jq"}, words...), nil }
+	switch {
+	case isAmount && l.theirs("incr inc increment counter incrby incrbyfloat"):
+		jq(". + " + rest[0])
+	case isAmount && l.theirs("decr decrement decrby"):
+		jq(". - " + rest[0])
+	case l.theirs("hincrby") && len(rest) == 2 && number.MatchString(rest[1]):
+		jq(".[" + strconv.Quote(rest[0]) + "] += " + rest[1])
+	case l.theirs("hdel") && len(rest) == 1:
+		jq("del(.[" + strconv.Quote(rest[0]) + "])")
+	case l.theirs("hset hmset") && len(rest)%2 == 0:
+		var fields []string
+		for pair := range slices.Chunk(rest, 2) {
+			fields = append(fields, "--arg", pair[0], pair[1])
+		}
+		jq(append(fields, ". + $ARGS.named")...)
+	case l.theirs("hget hmget hexists"): // the row's note says how to pick the field
+	case l.theirs("lrange xrange xrevrange"):
+		l.note("this takes no range, but --limit shortens the list")
+	case isAmount && l.theirs("blpop brpop"):
+		l.note("with --wait and a duration, claim waits for an item")
+	default:
+		return
+	}
+	l.args = l.args[:1]
+}
+
+// feedValues makes an item of each value of a post, if they are clearly not the words of one text.
+func (l *Line) feedValues() bool {
+	values := l.args[1:]
+	allJSON := !slices.ContainsFunc(values, func(v string) bool { return !json.Valid([]byte(v)) })
+	areItems := l.theirs("lpush rpush") || l.lead != "" && allJSON
+	fitLines := !slices.ContainsFunc(values, func(v string) bool { return v == "" || strings.Contains(v, "\n") })
+	takesOneValue := slices.ContainsFunc([]string{"result", "text", "attach", "from"}, l.has)
+	if !areItems || !fitLines || takesOneValue {
+		return false
+	}
+	format := "lines"
+	if allJSON {
+		format = "jsonl"
+	}
+	l.feed, l.args = append([]string{"printf", `%s\n`}, values...), l.args[:1]
+	l.add("from", "-")
+	l.add("format", format)
+	return true
+}
+
+// askAbout turns a command that takes no queue or item, and was given one, into the command that describes it.
+func (l *Line) askAbout() {
+	subject := cli.First(l.args)
+	isItem := strings.Contains(strings.Trim(subject, "/"), "/") && !strings.Contains(subject, "*")
+	name := "claims"
+	if isItem {
+		name = "why"
+	}
+	l.cmd, _ = findCommand(l.cmd.Root(), []string{name})
+	l.changed = true
+	if !isItem {
+		l.add("all")
+	}
+	l.note("claims lists and counts the items of a queue, and why KEY explains one item")
+}
+
+// A ChildMender returns a worker's command and the word of its -I as work would correct them, and why.
+type ChildMender func(argv []string, word string) (mended []string, mendedWord, note string)
+
+// Finish adds to a corrected line what its command would otherwise say in a second message.
+func (l *Line) Finish(mendChild ChildMender) {
+	if l.is("delete") && strings.Contains(cli.First(l.args), "*") && !l.has("yes") {
+		l.note("this only shows what matches; add --yes to delete it")
+	}
+	if !l.is("work") || len(l.child) == 0 {
+		return
+	}
+	if l.has("timeout") && !l.has("time-limit") {
+		l.add("time-limit", l.valueOf("timeout"))
+		l.drop("timeout")
+		l.note("--time-limit limits the command, and --timeout only each call to the board")
+	}
+	child, word, note := mendChild(l.child, l.valueOf("replace"))
+	l.child = child
+	l.note(note)
+	if word != l.valueOf("replace") {
+		l.drop("replace")
+		if word != "" {
+			l.flags = append(l.flags, option{"replace", []string{"-I", word}})
+		}
+	}
+}
