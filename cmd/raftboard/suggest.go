@@ -6,9 +6,10 @@ import (
 	"io"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/guess"
-	"raftboard/cmd/raftboard/internal/work"
 	"raftboard/internal/errors/mend"
 )
 
@@ -26,24 +27,39 @@ func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 			line.Mend(ctx, trial.console, trial.remote, err)
 		}
 	}
-	corrected := ""
+	corrected, works := "", false
 	if line.Changed() {
-		line.MendChild()
-		if preparedFor(ctx, line.Words()) == nil {
+		line.Finish()
+		works = preparedFor(ctx, line.Words()) != nil
+		if works {
+			corrected = line.Quoted()
+		} else if second := badValueIn(line.Words()); second != "" {
+			line.Notes = append(line.Notes, second)
+		} else {
 			return false
-		}
-		corrected = line.Quoted()
-		if _, advice := exitcode.Explain(err); strings.HasSuffix(advice, corrected) { // the hint has the line already
-			corrected = ""
 		}
 	}
 	if len(line.Notes) > 0 {
 		a.console.Warn("note: %s", strings.Join(line.Notes, "; "))
 	}
-	if corrected != "" {
+	if _, advice := exitcode.Explain(err); works && !strings.HasSuffix(advice, corrected) { // the hint may have the line already
 		a.console.Warn("try: %s", corrected)
 	}
-	return corrected != "" || len(line.Notes) > 0 && line.Stray == ""
+	return works || len(line.Notes) > 0 && line.Stray == ""
+}
+
+// badValueIn describes a flag whose value still spoils a corrected line, or returns "".
+func badValueIn(words []string) string {
+	cmd, rest, err := newApp().root().Find(words)
+	if err != nil {
+		return ""
+	}
+	bad, is := errors.AsType[*pflag.InvalidValueError](cmd.ParseFlags(rest))
+	if !is {
+		return ""
+	}
+	_, usage := pflag.UnquoteUsage(bad.GetFlag())
+	return "correct the value of --" + bad.GetFlag().Name + ": " + usage
 }
 
 // preparedFor returns a silent app that has accepted a command line without running it, or nil.

@@ -85,11 +85,8 @@ func (l *Line) askAbout() {
 	l.note("claims lists and counts the items of a queue, and why KEY explains one item")
 }
 
-// A ChildMender returns a worker's command and the word of its -I as work would correct them, and why.
-type ChildMender func(argv []string, word string) (mended []string, mendedWord, note string)
-
 // Finish adds to a corrected line what its command would otherwise say in a second message.
-func (l *Line) Finish(mendChild ChildMender) {
+func (l *Line) Finish() {
 	if l.is("delete") && strings.Contains(cli.First(l.args), "*") && !l.has("yes") {
 		l.note("this only shows what matches; add --yes to delete it")
 	}
@@ -101,13 +98,5 @@ func (l *Line) Finish(mendChild ChildMender) {
 		l.drop("timeout")
 		l.note("--time-limit limits the command, and --timeout only each call to the board")
 	}
-	child, word, note := mendChild(l.child, l.valueOf("replace"))
-	l.child = child
-	l.note(note)
-	if word != l.valueOf("replace") {
-		l.drop("replace")
-		if word != "" {
-			l.flags = append(l.flags, option{"replace", []string{"-I", word}})
-		}
-	}
+	l.mendChild()
 }

@@ -11,13 +11,15 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
+const dryRunNote = "this only shows what matches; leave out --dry-run to go ahead"
+
 // verbs is a constant: what each command does with its first argument.
 var verbs = map[string]mend.Verb{
 	"set": mend.Set, "mutate": mend.Set, "append": mend.Append, "post": mend.Post, "post --to": mend.PostTo, "delete": mend.Delete,
 	"get": mend.Get, "history": mend.Get, "list": mend.List, "dump": mend.List,
 	"work": mend.Queue, "results": mend.Queue, "claims": mend.Queue, "claim --next": mend.Queue, "failures": mend.Queue,
 	"retry": mend.Queue, "cancel": mend.Queue, "purge": mend.Queue,
-	"queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
+	"queue list": mend.Queue, "queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
 }
 
 // Mend clears what stands in the line's way on the board. The console must have been prepared for this line.
@@ -33,6 +35,11 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	if l.is("set", "append", "post") && !l.mendValue(con, refused) {
 		l.cmd = nil
 		return
+	}
+	name, isPrefix := strings.CutSuffix(l.args[0], "*")
+	if isWord := name != "" && !strings.ContainsAny(name, "/:*"); isWord && isPrefix && l.is("list") {
+		l.args[0], l.changed = name+"*/**", true
+		l.note("* stops at a slash, and ** does not")
 	}
 	ctx, cancel := context.WithTimeout(ctx, mend.Patience)
 	defer cancel()
@@ -85,7 +92,7 @@ func (l *Line) apply(call mend.Call, fix mend.Fix) {
 	newPattern := fix.Key != call.Key && strings.Contains(fix.Key, "*")
 	if newPattern && l.is("cancel", "retry", "purge") && !l.has("dry-run") { // these commands do not ask
 		l.add("dry-run")
-		l.note("this only shows what matches; leave out --dry-run to go ahead")
+		l.note(dryRunNote)
 	}
 	if fix.Version > 0 {
 		l.add("if-version", strconv.FormatUint(fix.Version, 10))

@@ -7,9 +7,9 @@ import (
 	"raftboard/cmd/raftboard/internal/itemarg"
 )
 
-// MendChild lets a worker's command get its input. Otherwise a line that was corrected for another reason
+// mendChild lets a worker's command get its input. Otherwise a line that was corrected for another reason
 // would complete each item with the result of "echo {}".
-func (l *Line) MendChild() {
+func (l *Line) mendChild() {
 	if !l.is("work") || len(l.child) == 0 || l.has("batch") {
 		return
 	}

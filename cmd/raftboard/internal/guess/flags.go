@@ -25,6 +25,8 @@ func (l *Line) scan(words []string) bool {
 			l.args, s.rest = append(l.args, s.rest...), nil
 		case s.belongsToChild(word):
 			l.child, l.changed = append(l.child, word), true
+		case l.is("history", "list") && isDashed(word) && number.MatchString(word): // as in git log -5
+			l.add("limit", word[1:])
 		case isDashed(word) && !number.MatchString(word), word == "-0" && l.is("post", "work"):
 			understood = s.flag(word) && understood
 		default:
@@ -109,8 +111,12 @@ func (s *scanner) flag(word string) bool {
 	}
 	lacksUnit := number.MatchString(given) && given != "0"
 	if lacksUnit && f.Value.Type() == "duration" {
-		given, s.changed = given+"s", true
 		s.note("a duration needs a unit, such as ms, s, m or h")
+		unit := "s"
+		if strings.HasSuffix(given, "000") && f.Name == "delay" { // as BullMQ counts it
+			unit = "ms"
+		}
+		given, s.changed = given+unit, true
 	}
 	s.flags = append(s.flags, option{f.Name, []string{word, given}})
 	return true

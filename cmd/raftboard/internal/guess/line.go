@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/itemarg"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/mend"

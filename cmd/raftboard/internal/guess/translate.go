@@ -46,6 +46,15 @@ func Translate(root *cobra.Command, typed []string) *Line {
 		l.fill(form, understood)
 	case !understood:
 		l.cmd = nil
+	case l.is("purge") && !l.has("state") && len(l.args) == 1:
+		l.cmd, _ = findCommand(root, []string{"cancel"})
+		l.drop("dry-run")
+		l.add("dry-run")
+		l.note("purge removes items that have ended, and cancel withdraws those that wait")
+		l.note(dryRunNote)
+	case l.is("retry", "cancel") && l.changed && len(l.args) == 0:
+		l.args = []string{"PATTERN"}
+		l.note("PATTERN names a queue's items, as in 'emails/*'")
 	case l.is("status", "stats", "queue") && len(l.args) == 1:
 		l.askAbout()
 	case l.is("work", "mutate") && len(l.args) == 1 && len(l.child) == 0:
@@ -125,6 +134,9 @@ func (l *Line) fill(form *Line, understood bool) {
 	tooMany := len(l.args) > len(form.args) && !takesMany
 	// These words are followed by a program or a file, where our commands want a queue.
 	otherSubject := form.has("from") || slices.Contains(form.child, "{}")
+	if tooMany && l.is("delete") {
+		l.note("delete takes one key at a time, or a pattern such as 'cache/*' with --yes")
+	}
 	if !understood || tooMany || otherSubject {
 		l.args, l.child = nil, nil
 	}

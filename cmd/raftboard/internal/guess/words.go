@@ -125,7 +125,6 @@ var commonFlags = []Flag{
 	{Theirs: "w watch", Ours: "--follow"},
 	{Theirs: "a A", Ours: "--all"},
 	{Theirs: "y", Ours: "--yes"},
-	{Theirs: "n limit", Ours: "--count", Takes: value},
 }
 
 // Flags is a constant: the first row that matches counts.
@@ -143,6 +142,7 @@ var Flags = []Flag{
 	{"get list", "rev revision", "--at-rev", value, ""},
 	{"list", "values", "", noWay, "get and dump print the values of a pattern"},
 	{"watch", "rev revision since", "--from", value, ""},
+	{"list claims", "count", "", noWay, "to count, use -o name and wc -l, with a --limit above their number; queue list counts the items of each queue"},
 	{"list search history claims", "n count top max", "--limit", value, ""},
 	{"post", "queue Q", "--to", value, ""},
 	{"post", "countdown in", "--delay", value, ""},
@@ -177,8 +177,9 @@ var Flags = []Flag{
 	{"purge", "failed parked", "--state=parked", nothing, ""},
 	{"purge", "done completed", "--state=done", nothing, ""},
 	{"cancel purge retry", "force f yes y", "", nothing, ""},
-	{"cancel", "all", "", nothing, ""},
+	{"cancel purge", "all", "", nothing, ""},
 	{"watch", "f follow", "", nothing, ""},
+	{"watch", "n lines tail", "", value, "watch prints what comes next; history KEY --limit N prints the last values"},
 	{"logs", "tail n lines", "", value, "pipe the log into tail for its last lines"},
 	{"lock", "n nonblock no-wait", "", nothing, "lock waits only with --wait"},
 	{"post work", "0 null", "", noWay, `post reads lines, so put this in your pipe: tr '\0' '\n' | raftboard post --to QUEUE --from -`},
