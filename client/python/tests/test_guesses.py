@@ -104,7 +104,7 @@ def test_the_code_for_each_foreign_word_runs(prompt, strict):
     tables = ATTRIBUTES["Client"], *KEYWORDS.values()
     for number, code in enumerate(sorted({code for table in tables for code in quoted(" ".join(table.values()))})):
         queue = f"claims/{number}"
-        key = "facts/a" if "append" in code else f"{queue}/a" if re.search(r"post\(|cancel|retry", code) else None
+        key = "facts/a" if "append" in code else f"{queue}/a" if re.search(r"post\(|cancel|retry|why", code) else None
         prompt.names |= {"key": key or f"keys/{number}", "queue": f"{queue}/", "pattern": f"{queue}/*", "version": 1}
         strict.post(f"{queue}/a", 7)
         if "retry" in code:
@@ -123,6 +123,9 @@ def test_a_guessed_method_or_keyword_names_ours(prompt):
         "board.enqueue('emails', 1)": f"`{wait}board.post_to(",
         "board.list()": "async for" if prompt.is_async else "[key for key in board.keys(",
         "board.serach('a')": "are search",
+        "board.frobnicate()": "everyday calls are get(key)",
+        "board.status('a/1')": "why/{key}",
+        "board.lock('a', timeout=10)": "wait=10 limits the wait for the lock, and ttl=10",
         "board.get('a', 0)": "else default",
         "board.set('a', 1, ttl=60)": "keys do not expire",
         "board.set('a', 1, cite='b', name='ann')": "use cites= instead; a client acts under one name",
@@ -198,6 +201,29 @@ def test_delete_all_says_that_it_leaves_nested_keys(strict, caplog):
     strict.post("claims/a/b", 1)
     assert strict.delete_all("claims/*") == strict.delete_all("claims/a") == 0
     assert caplog.text.count("such as claims/a/b") == 2
+
+
+def test_the_counts_of_a_misspelt_queue_warn_once(strict, board, caplog):
+    board.counts("claims/emials/*")
+    assert not caplog.text
+    assert strict.counts("claims/emials/") == strict.counts("claims/emials/")
+    assert caplog.text.count("no item matches claims/emials/**") == 1
+
+
+def test_progress_takes_a_number_or_a_dict(strict, caplog):
+    for key, state in ("claims/a", 50), ("claims/b", {"page": 1}):
+        strict.post(key, state)
+        assert strict.work(key, lambda lease: lease.progress(lease.input), until_empty=True).done == 1
+        assert strict.logs(key).attempts[0].progress == str(state)
+    assert caplog.text.count("only as text") == 1
+
+
+def test_an_answer_taken_for_a_dict_or_a_list_says_what_to_write(strict):
+    strict.set("draft", {"a": 1})
+    with pytest.raises(TypeError, match=re.escape("`.value['a']`")):
+        strict.get("draft")["a"]
+    with pytest.raises(TypeError, match=re.escape("pass it to list()")):
+        len(strict.keys())
 
 
 def test_an_address_gets_its_url(node):

@@ -14,7 +14,7 @@ import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
 import { checkOptions, refuseUnknownOptions } from "./options.js";
-import { refuseOtherWords } from "./other-words.js";
+import { refuseOtherWords, warnOfUnknownWords } from "./other-words.js";
 import { readHistory, readKeys, readNames } from "./pages.js";
 import { readResults } from "./queue.js";
 import { awaitResult, deadlineAfter } from "./result.js";
@@ -61,6 +61,9 @@ export class Board {
 
   static {
     refuseOtherWords(Board.prototype);
+    warnOfUnknownWords(Board.prototype, (board, subject, message) => {
+      if (#session in board) board.#session.warnSeldom(subject, message);
+    });
   }
 
   constructor(options: api.ConnectOptions = {}) {

@@ -16,6 +16,7 @@ const JOB_MEMBERS = new Map<PropertyKey, keyof Job>([
   ["input_warnings", "inputWarnings"],
   ["result_of", "resultOf"],
 ]);
+const JOB_ARGUMENTS: Partial<Record<keyof Job, string>> = { progress: "(50)", resultOf: "(key)" };
 const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attemptsMade", "write job.attempt - 1"],
   ["attempts", "write job.attempt"],
@@ -36,7 +37,10 @@ export function guidedJob(job: Job<never>, session: Session, complain: (message:
     else if (JOB_ADVICE.has(name))
       session.warnSeldom(`job ${String(name)}`, `a job has no member ${String(name)}: ${JOB_ADVICE.get(name)}`);
     else if (meant) {
-      session.warnSeldom(`job ${String(name)}`, `job.${String(name)} has another name here: write job.${meant}`);
+      session.warnSeldom(
+        `job ${String(name)}`,
+        `job.${String(name)} has another name here: write job.${meant}${JOB_ARGUMENTS[meant] ?? ""}`,
+      );
       return job[meant];
     }
     return undefined;

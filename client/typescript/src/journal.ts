@@ -50,8 +50,8 @@ export class Journal {
     this.#changed();
   }
 
-  progress(text: string): void {
-    this.#progress = this.line(text);
+  progress(state: unknown): void {
+    this.#progress = this.line(typeof state === "string" ? state : inspect(state, { breakLength: Infinity, compact: true }));
     this.#changed();
   }
 

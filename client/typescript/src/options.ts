@@ -80,10 +80,9 @@ const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) =
 
 /** For a call that changes the board, where an option such as dryRun must not be ignored. Released calls only warn. */
 export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
-  const refuse = (_subject: string, message: string) => {
-    throw new TypeError(`nothing was done, because ${message}`);
-  };
-  checkOptions({ warnSeldom: refuse }, call, options);
+  const problems: string[] = [];
+  checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options);
+  if (problems.length) throw new TypeError(`nothing was done, because ${problems.join("; ")}`);
 }
 
 export function checkOptions(session: Pick<Session, "warnSeldom">, call: keyof typeof OPTIONS, options: unknown): void {
@@ -93,10 +92,14 @@ export function checkOptions(session: Pick<Session, "warnSeldom">, call: keyof t
     session.warnSeldom(`options ${call}`, `${call} takes no ${typeof options} in the place of its options: ${fix}`);
     return;
   }
+  const namesByFix = new Map<string, string[]>();
   for (const [name, value] of Object.entries(options ?? {})) {
     if (value === undefined || known.includes(name)) continue;
     const meant = known.find((option) => stem(option) === stem(name) || SYNONYMS[option]?.includes(stem(name)));
     const fix = meant ? `write ${meant}` : (adviceFor(call, name) ?? `it takes ${known.join(", ")}`);
-    session.warnSeldom(`option ${call} ${name}`, `${call} has no option ${name}: ${fix}`);
+    namesByFix.set(fix, [...(namesByFix.get(fix) ?? []), name]);
+  }
+  for (const [fix, names] of namesByFix) {
+    session.warnSeldom(`option ${call} ${names}`, `${call} has no option ${names.join(" or ")}: ${fix}`);
   }
 }

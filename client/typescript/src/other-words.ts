@@ -2,6 +2,7 @@
 
 import { exampleWorker } from "./hints.js";
 import { withHidden } from "./listing.js";
+import { ROUTE_WORDS } from "./route-words.js";
 import { loopAdvice } from "./watch.js";
 
 type Advice = (key: string, second: unknown) => string;
@@ -30,35 +31,53 @@ const ADVICE: Record<string, Advice> = {
         ? `await board.deleteAll("${key}")`
         : `await board.delete("${key}", { ifVersion: (await board.get("${key}"))?.version })`,
     ),
-  "entries scan getAll lrange lRange": (key) => write(`await board.list("${key}")`),
+  "entries dump scan getAll lrange lRange": (key) => write(`await board.list("${key}")`),
   "mget mGet": () => write("await Promise.all(keys.map((key) => board.get(key)))"),
   "add enqueue push lpush lPush rpush rPush queue": (queue) => write(`await board.postTo("${queue}", value)`),
   addBulk: (queue) => write(`await Promise.all(values.map((value) => board.postTo("${queue}", value)))`),
-  "process worker consume claim lpop rpop blpop brpop": (queue) => write(`await ${exampleWorker(items(queue))}`),
+  "process worker consume lpop rpop blpop brpop": (queue) => write(`await ${exampleWorker(items(queue))}`),
   "wait waitFor waitUntilFinished getResult": (key) => write(`await board.result("${key}")`),
-  getJobCounts: () => write('(await board.request("GET", "queue", { query: { pattern: "**" } })).counts'),
   "publish xadd": (key) => write(`await board.append("${key}", value)`),
   "subscribe psubscribe": loopAdvice,
   on: () => `calls throw their errors, and ${loopAdvice("**")}`,
   "acquire unlock withLock elect election": (key) => write(`await board.lock("${key}", async () => { /* your work */ })`),
-  "multi txn": () => write('await board.request("POST", "txn", { body: { ops: [{ set: { key, value } }] } })'),
   "quit disconnect": () => write("await board.close()"),
   connect: () => "it connects by itself, so leave this call out",
-  post_to: () => "write board.postTo",
-  post_all: () => "write board.postAll",
-  post_and_wait: () => "write board.postAndWait",
-  add_namespace: () => "write board.addNamespace",
-  delete_all: () => "write board.deleteAll",
+  post_to: (queue) => write(`await board.postTo("${queue}", value)`),
+  post_all: () => write("await board.postAll([{ key, value }])"),
+  post_and_wait: (queue) => write(`await board.postAndWait("${queue}", value)`),
+  add_namespace: (pattern, mode) => write(`await board.addNamespace("${pattern}", "${typeof mode === "string" ? mode : "shared"}")`),
+  delete_all: (pattern) => write(`await board.deleteAll("${pattern}")`),
 };
 
+const EVERYDAY_CALLS =
+  "get(key), set(key, value), mutate(key, fn), append(key, value), list(pattern), deleteAll(pattern), watch(pattern), search(text), " +
+  "lock(name, fn), postTo(queue, value), postAndWait(queue, value), work(pattern, fn), results(pattern) and request(method, path)";
+
+/** Promises, printers and test frameworks look for these on any object. */
+const PROBED = /^([^a-z]|(to|is)[A-Z]|(then|inspect|href|length|name|nodeType|tagName|asymmetricMatch)$)/;
+
+const snakeCase = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+
 export function refuseOtherWords(prototype: object): void {
-  for (const [names, advice] of Object.entries(ADVICE)) {
+  const add = (names: string, advice: Advice) => {
     for (const name of names.split(" ")) {
       const refuse = (first: unknown, second: unknown) => {
-        const key = typeof first === "string" ? first.replaceAll(":", "/") : "name";
-        throw new TypeError(`the board has no method ${name}: ${advice(key, second)}`);
+        throw new TypeError(`the board has no method ${name}: ${advice(typeof first === "string" ? first : "", second)}`);
       };
       withHidden(prototype, { [name]: refuse });
     }
-  }
+  };
+  for (const [names, advice] of Object.entries(ADVICE)) add(names, (key, second) => advice(key.replaceAll(":", "/") || "name", second));
+  for (const [names, code] of Object.entries(ROUTE_WORDS)) add(`${names} ${snakeCase(names)}`, (...given) => write(code(...given)));
+}
+
+/** A name that no table knows stays undefined, so that a check for a feature still works. */
+export function warnOfUnknownWords(prototype: object, warn: (board: object, subject: string, message: string) => void): void {
+  const get = (base: object, name: string | symbol, board: object) => {
+    const isGuess = typeof name === "string" && !(name in base) && !PROBED.test(name);
+    if (isGuess) warn(board, `member ${name}`, `the board has no member ${name}: its everyday calls are ${EVERYDAY_CALLS}`);
+    return Reflect.get(base, name, board);
+  };
+  Object.setPrototypeOf(prototype, new Proxy({}, { get }));
 }

@@ -28,6 +28,10 @@ const WORKING: [line: string, answer: unknown][] = [
   ],
   ['return (await board.mutate("cache/n", (n) => n + 1, { default: 0 })).value', 1],
   ['return board.lock("deploy", () => 7, { waitMs: Infinity })', 7],
+  [
+    `${worker("(job) => { job.progress({ page: 1 }); job.progress(50); }")} return (await board.request("GET", "logs", { query: { key: "claims/b" } })).attempts[0].progress`,
+    "50",
+  ],
 ];
 
 /** The last column is true once the code of the message has run. */
@@ -49,6 +53,8 @@ const PASTED: [line: string, proof: string][] = [
   ['await board.incr("draft")', '(await board.get("draft")).value === 2'],
   ['await board.get("cache/*")', "pasted.length === 1"],
   ['await board.delete("cache/")', '!(await board.get("cache/a"))'],
+  ['await board.postTo("claims", 1); await board.counts("claims")', "pasted.ready === 1"],
+  ['await board.post_to("claims", value)', '(await board.keys("claims/*")).length === 1'],
   ["await board.getJobCounts()", "pasted.ready === 0"],
   ['board.get("draft").value', "pasted === 1"],
   ['(await board.get("draft")) + 1', "pasted === 1"],
@@ -71,6 +77,9 @@ const TOLD: [line: string, message: string][] = [
   ['await board.mutate("cache/b", (list) => [...list, 1])', "default:"],
   ['await board.mutate("cache/b", (text) => text + "!")', "default:"],
   ['await board.postTo("claims", 1, { attempts: 5 })', "maxAttempts: 5"],
+  ['await board.postTo("claims", 1, { delay: 1, attempts: 5, backoff: 1 })', "delayMs; postTo has no option attempts or backoff"],
+  ["if (board.frobnicate) board.frobnicate()", "everyday calls are get(key)"],
+  [worker("(job) => job.updateProgress(50)"), "write job.progress(50)"],
   ['await board.post_to("claims", 1)', "board.postTo"],
   ['await board.view("facts/*", { limit_tokens: 100 })', "write limitTokens"],
   [worker("(job) => job.data.to"), "write job.input"],
@@ -87,6 +96,14 @@ const TOLD: [line: string, message: string][] = [
   ['await board.post("claims/", 1)', 'board.postTo("claims/"'],
   [worker("({ to }) => to"), "write job.input.to"],
 ];
+
+/** These run in order on one board. */
+const REQUESTED = `status("claims/a") why("claims/a") edit("claims/a") cancel("claims/a") retry("claims/a") pause("claims")
+  resume_queue("claims") limit("claims") openQueue("claims") finishQueue("claims") rules() failures("claims") claims() sums() removed()
+  claim("claims") logs("claims/a") steps("claims/a") claimBatch("claims") cancel("claims") retry("claims") reopen("claims") purge("claims")
+  trace("facts/a") whoRead("facts/a@1") invalidate("facts/a@1") send("all","hi") ask("Now?") addTrigger() removeTrigger() say("hi")
+  inbox() questions() news() who() locks() triggers() files() phases() transcript() workers() standings() directory() bids()
+  planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(/\s+/);
 
 async function newcomer() {
   const { board, options, warnings } = await freshBoard(node);
@@ -120,6 +137,18 @@ describe("a guess", { concurrency: 8, timeout: 120_000 }, () => {
       assert.ok(await run(`return ${proof}`, pasted), message);
     });
   }
+
+  test("at a method that only other clients have gets a request that works", async () => {
+    const { run } = await newcomer();
+    await run('await board.post("claims/a", 1); await board.post("claims/b", 1)');
+    const failures: string[] = [];
+    for (const call of REQUESTED) {
+      const message = await run(`board.${call}`).catch(String);
+      const code = /`(.*board.request.*)`/.exec(message)?.[1] ?? assert.fail(message);
+      await run(code).catch((error: Error) => failures.push(`${code}: ${error}`));
+    }
+    assert.deepEqual(failures, []);
+  });
 
   for (const [line, expected] of TOLD) {
     test(`is told what to write: ${line}`, async () => {

@@ -70,6 +70,10 @@ class _Iterator(Generic[T]):
             raise StopIteration from None
 
 
+# Python's errors for len() and [0] quote this name. A __len__ that raised would break callers such as Pool.map.
+_Iterator.__name__ = "iterator (pass it to list() first)"
+
+
 class _Block(Block, Generic[T, U]):
     def __init__(self, manager: AsyncBlock[T], convert: Callable[[T], U]) -> None:
         self._manager, self._convert = manager, convert

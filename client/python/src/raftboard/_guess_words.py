@@ -15,6 +15,12 @@ _LOCK = "write `with board.lock(key): ...`, which waits for the lock, and holds 
 _ENTRIES = "write `{entry.key: entry.value for entry in board.entries(pattern)}`, with a pattern such as 'user/**'"
 _TASK = "a task is a plain function of a lease: run it with `board.work(queue, function, until_empty=True)`"
 
+EVERYDAY_CALLS = (
+    "get(key), set(key, value), mutate(key, function), append(key, value), entries(pattern), delete_all(pattern), "
+    "watch(pattern), search(text), lock(name), post_to(queue, value), post_and_wait(queue, value), "
+    "work(queue, function), results(queue) and counts(queue)"
+)
+
 # By class. A class also has the words of its bases.
 ATTRIBUTES = {
     "Client": {
@@ -40,8 +46,13 @@ ATTRIBUTES = {
         "dequeue pop lpop rpop blpop brpop take": (
             "`with board.claim(next=pattern, wait=30) as lease: ...` takes one item, which lease.complete ends"
         ),
-        "llen qsize count size status stats": "`board.counts(queue)` counts the items of a queue by their status",
-        "failures failed parked why": (
+        "llen qsize count size stats": "`board.counts(queue)` counts the items of a queue by their status",
+        "status state get_status get_state get_job job item why": (
+            "`board.request('GET', f'why/{key}')` gives one item's state, and `board.counts(queue)` that of a queue"
+        ),
+        "pause": "write `board.pause_queue(pattern)`, with a pattern such as 'emails/**'",
+        "resume unpause": "write `board.resume_queue(pattern)`, with a pattern such as 'emails/**'",
+        "failures failed parked": (
             "write `[(item.key, item.status, item.reason) for item in board.results(queue, unfinished=True)]`"
         ),
         "unpark requeue": "write `board.retry(key)`",
@@ -61,12 +72,13 @@ ATTRIBUTES = {
         "value data payload body args kwargs item text get": "the item's value is `lease.input`",
         "id name job_id": "the item's key is `lease.key`",
         "attempts retries tries": "`lease.attempt` counts the attempts from 1",
-        "ack done finish result": "return the result from the job, or pass it to `lease.complete`",
-        "nack reject retry": "raise an exception in the job, or pass a reason to `lease.fail`",
+        "ack done finish result": "return the result from the job, or call `lease.complete(value)`",
+        "nack reject retry": "raise an exception in the job, or call `lease.fail('the reason')`",
+        "update_progress updateProgress set_progress update_state report": "write `lease.progress(50)`",
         "log": "write `lease.logger.info('text')`",
     },
     "Result": {
-        "get wait result ready status": "for the result of a posted item, pass its `.key` to board.result",
+        "get wait result ready status": "for the result of a posted item, write `board.result(posted.key)`",
         "id": "use `.key`",
         "ok success": "the object itself is true if the write was done",
         "ref": "write `f'{result.key}@{result.version}'`",
@@ -76,7 +88,7 @@ ATTRIBUTES = {
         "ref": "write `f'{entry.key}@{entry.version}'`",
     },
     "ItemResult": {"value output data": "use `.result`, or `.input` for what was posted", "error": "use `.reason`"},
-    "Hit": {"text value content body": "use `.snippet`, or pass `.ref` to board.get for the whole value"},
+    "Hit": {"text value content body": "use `.snippet`, or `board.get(hit.ref).value` for the whole value"},
     "Event": {"type op action": "use `.kind`", "data": "use `.value`"},
     "Need": {"result value": "read a prerequisite's result with board.get(need.result_ref).value"},
     "raftboard": {
@@ -115,6 +127,11 @@ KEYWORDS = {
     },
     "get": {"default": _READ, "version": "write `board.get(f'{key}@{version}')`", "wait timeout": _CALL},
     "set append mutate": {"ttl ex px expire expires": _EXPIRY, "force overwrite replace nx xx": _WRITE},
+    "lock": {
+        "timeout expire lease_time": (
+            "wait=10 limits the wait for the lock, and ttl=10 frees it that long after its holder has died"
+        )
+    },
     "delete": {"yes force prefix recursive": "write `board.delete_all(pattern)`"},
     "post post_to post_and_wait": {
         "wait result timeout": _CALL,

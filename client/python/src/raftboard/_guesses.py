@@ -7,7 +7,7 @@ from difflib import get_close_matches
 from functools import wraps
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._guess_words import ATTRIBUTES, KEYWORDS, SYNONYMS
+from ._guess_words import ATTRIBUTES, EVERYDAY_CALLS, KEYWORDS, SYNONYMS
 from ._snippets import for_caller
 
 C = TypeVar("C", bound=type)
@@ -27,7 +27,8 @@ def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str]) -
     if len(public) <= MAX_LISTED:
         return f"it has {', '.join(public)}" if public else "enter it with a `with` statement, and use what that gives"
     similar = get_close_matches(name, public)
-    return f"the nearest names are {', '.join(similar)}" if similar else "help(raftboard.Board) lists the calls"
+    nearest = f"the nearest names are {', '.join(similar)}; " if similar else ""
+    return f"{nearest}a board's everyday calls are {EVERYDAY_CALLS}, and help(raftboard.Board) lists all"
 
 
 class Guiding:
@@ -47,6 +48,8 @@ class Guiding:
 
 
 def _keyword_advice(method: str, keyword: str, parameters: Mapping[str, object]) -> str:
+    if advice := _look_up(keyword, [KEYWORDS.get(method, {})]):
+        return advice
     for parameter, words in SYNONYMS.items():
         if parameter in parameters and keyword in words.split():
             return f"use {parameter}= instead"

@@ -161,8 +161,6 @@ class Journal:
                 self._changes += 1
 
     def progress(self, text: str | None, counts: Mapping[str, float]) -> None:
-        if not isinstance(text, str | None):
-            raise TypeError("progress takes a text and named counts, as in progress('page 3', pages=3)")
         if self._carrier and text is not None:
             self._carrier.progress(text, {})
             text = None

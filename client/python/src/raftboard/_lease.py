@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import warnings
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, overload
@@ -176,13 +176,15 @@ class ItemGrant(Grant):
         """A logger whose lines from INFO up go to the attempt's log on the board, and to your own handlers."""
         return self._held.journal.logger
 
-    def progress(self, text: str | None = None, /, **counts: float | None) -> None:
+    def progress(self, text: str | float | Mapping[str, object] | None = None, /, **counts: float | None) -> None:
         """Say how far the job is, as in `progress("page 3", pages=3)`. This never waits, so it needs no `await`.
 
         Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
-        Report what a call has cost with `add` instead.
+        Report what a call has cost with `add` instead. A number or a dict in place of the text is shown as text.
         """
-        set_totals(self._held, text, counts)
+        if isinstance(text, Mapping) and self._held.steps.is_news((set_totals, "")):  # It may hold costs for a budget.
+            self._held.warn("progress shows a dict only as text: to count, write lease.progress(pages=3)")
+        set_totals(self._held, None if text is None else str(text), counts)
 
     def add(self, /, *unnamed: Never, **amounts: float | None) -> None:
         """Add what one call has cost, as in `add(usd=0.02, tokens=1200)`. This never waits, so it needs no `await`.

@@ -12,7 +12,7 @@ from ._claiming import AdoptedClaim, BorrowedClaim, Claim
 from ._client import Client
 from ._config import setting
 from ._disk import Attach
-from ._engine import backoff, now
+from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, needs_new_node
 from ._holding import writes_under
 from ._inherited import inherited_grant
@@ -304,4 +304,9 @@ class QueueCalls(Client):
     async def counts(self, pattern: str) -> dict[str, int]:
         """Count the items that are ready, delayed, blocked, held, parked and done, and the cancelled ones if any."""
         pattern = await self._run(queue_pattern(self._session, pattern))
-        return Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
+        counts = Counts.parse((await self._send(get("queue", pattern=pattern)))["counts"])
+        is_doubtful = self._session.config.strict and not any(counts.values())
+        if is_doubtful and pattern not in self._session.counted_empty:
+            self._session.counted_empty.append(pattern)
+            log.warning("no item matches %s, so all its counts are 0", pattern)
+        return counts

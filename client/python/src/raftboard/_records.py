@@ -4,7 +4,7 @@ import json
 import math
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self
 
 from ._guesses import Guiding
 from ._unseen import Observed
@@ -46,6 +46,17 @@ class Record(Guiding):
     """The usual members are attributes, and `json` has all that the node sent."""
 
     json: Object = field(repr=False, compare=False)
+
+    if not TYPE_CHECKING:  # A type checker should report this mistake too.
+
+        def __getitem__(self, name):
+            members = [member for member in self.__dataclass_fields__ if member != "json"]
+            ways = [f"`.{name}`"] if name in members else []
+            ways += [f"`.{member}[{name!r}]`" for member in ("value", "result") if member in members]
+            advice = f"write {' or '.join(ways)}" if ways else f"its attributes are {', '.join(members)}"
+            raise TypeError(f"{type(self).__name__!r} object is not subscriptable: {advice}")
+
+        __iter__ = None  # Otherwise __getitem__ would make it look iterable.
 
     @classmethod
     def parse(cls, members: Object) -> Self:

@@ -4,7 +4,7 @@ import asyncio
 import os
 import secrets
 import ssl
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
@@ -106,6 +106,7 @@ class Session:
         self.members = Members(config, self.credentials)
         self.slots: dict[object, int] = {}  # Of each worker that runs.
         self.phases_read: dict[str, int] = {}
+        self.counted_empty: deque[str] = deque(maxlen=1000)  # Patterns, so that a program that polls is warned once.
         self.unanswered_posts: dict[str, tuple[str, str]] = {}  # The lease and the call, by idempotency key.
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.

@@ -1,0 +1,85 @@
+// The commands and Python methods that this package lacks, each with the request that does the same.
+
+/** `first` is the caller's first argument if that is a text, and otherwise empty. */
+type Code = (first: string, second: unknown) => string;
+
+const text = (given: unknown, example: string) => JSON.stringify(typeof given === "string" && given ? given : example);
+const get = (path: string, query = "") => `await board.request("GET", ${JSON.stringify(path)}${query && `, { query: { ${query} } }`})`;
+const post = (path: string, body: string) => `await board.request("POST", ${JSON.stringify(path)}, { body: { ${body} } })`;
+
+/** Without a queue it gives an example, so that a pasted change never covers the whole board. */
+const items = (queue: string) => JSON.stringify(queue.includes("*") ? queue : `${queue.replace(/\/$/, "") || "emails"}/**`);
+const pattern = (queue: string) => `pattern: ${items(queue || "**")}`;
+const isKey = (name: string) => /^[^*]+\/[^*/]+$/.test(name);
+const selection = (name: string) => (isKey(name) || !name ? `key: ${text(name, "emails/1")}` : `pattern: ${items(name)}`);
+const rule = (change: string) => (queue: string) => post("queues", `pattern: ${items(queue)}, ${change}`);
+const counts = (queue: string) => `(${get("queue", pattern(queue))}).counts`;
+const ref = (name: string) => `ref: ${text(name, "facts/a@1")}`;
+const phase = (name: string) => `phases/${name || "design"}`;
+const AS_AGENT = 'headers: { "Raftboard-Agent": "ann" }';
+
+export const ROUTE_WORDS: Record<string, Code> = {
+  "counts count llen size stats": counts,
+  getJobCounts: () => counts(""),
+  "status state getState getJob getJobState why": (name) => (isKey(name) ? get(`why/${name}`) : counts(name)),
+  "cancel revoke": (name) => post("items/cancel", selection(name)),
+  "retry retryJobs requeue unpark": (name) =>
+    post("items/retry", `${selection(name)}, status: ${isKey(name) ? '["parked", "cancelled"]' : '["parked"]'}`),
+  reopen: (name) => post("items/retry", `${selection(name)}, status: ["done"]`),
+  edit: (name) => post("items/edit", `${selection(name)}, priority: 1`),
+  "purge clean": (name) => post("purge", `pattern: ${isKey(name) ? JSON.stringify(name) : items(name)}`),
+  "pause pauseQueue": rule("paused: true"),
+  "resume resumeQueue": rule("paused: false"),
+  "limit limitQueue": rule("max_running: 4"),
+  openQueue: rule("open: true"),
+  finishQueue: rule("open: false"),
+  "rules queues": (queue) => get("queues", pattern(queue)),
+  "failures failed parked getFailed": (queue) => get("failures", pattern(queue)),
+  "claims getJobs": (queue) => get("claims", pattern(queue)),
+  sums: (queue) => `(${get("queue", `${pattern(queue)}, sums: true`)}).sums`,
+  removed: (queue) => `(${get("results", `${pattern(queue)}, limit: 1`)}).removed`,
+  "logs followLogs": (key) => get("logs", `key: ${text(key, "emails/1")}`),
+  steps: (key) => get(`steps/${key || "emails/1"}`),
+  claim: (name) => post("claims", isKey(name) ? selection(name) : `next: ${items(name)}`),
+  claimAll: () => post("claims", "keys"),
+  "claimBatch workBatch": (queue) => post("claims/batch", `next: ${items(queue)}, count: 10`),
+  finishBatch: () => post("claims/finish", "items"),
+  complete: (lease) => post(`claims/${lease || "LEASE"}/complete`, "result: value"),
+  fail: (lease, reason) => post(`claims/${lease || "LEASE"}/fail`, `reason: ${text(reason, "it failed")}`),
+  release: (lease) => post(`claims/${lease || "LEASE"}/release`, ""),
+  "heartbeat adopt": (lease) => post(`claims/${lease || "LEASE"}/heartbeat`, ""),
+  "txn multi transaction pipeline": () => post("txn", "ops: [{ set: { key, value } }]"),
+  invalidate: (name, reason) => post("invalidate", `${ref(name)}, reason: ${text(reason, "it is wrong")}`),
+  trace: (name) => get("trace", ref(name)),
+  whoRead: (name) => get("readers", ref(name)),
+  send: (to, message) => post("inbox", `to: [${text(to, "all")}], text: ${text(message, "hello")}`),
+  ask: (question) => post("inbox", `to: ["human"], text: ${text(question, "May I?")}`),
+  reply: (_, message) => post("inbox", `to: [sender], reply_to: sequence, text: ${text(message, "yes")}`),
+  answers: () => get("inbox", "answers_to: sequence"),
+  markRead: () => post("inbox/read", "through: sequence"),
+  "addTrigger trigger": (name) => post("triggers", `name: ${text(name, "review")}, on: "facts/*", post: "claims/review/"`),
+  removeTrigger: (name) => `await board.request("DELETE", "triggers/${name || "review"}")`,
+  callTool: (name, input) => post(`tools/${name || "bb_list"}`, JSON.stringify(input ?? {}).slice(1, -1)),
+  readFile: (path) => get(`files/${path.replace(/^\//, "")}`),
+  memory: () => `await board.request("POST", "memory", { ${AS_AGENT}, body: { command: "view", path: "/shared_memory" } })`,
+  notice: () => `await board.request("POST", "notice", { ${AS_AGENT} })`,
+  say: (content) => post("transcript", `content: ${text(content, "hello")}`),
+  accept: () => post("transcript/accept", "token"),
+  planDigest: () => get("transcript/digest"),
+  postDigest: () => post("transcript/digest", "from, through, hash, text"),
+  definePhase: () => post("phases", "phases"),
+  readPhase: (name) => get(phase(name)),
+  lockPhase: (name) => post(`${phase(name)}/lock`, ""),
+  writePhase: (name) => post(`${phase(name)}/write`, "patch, version_read"),
+  reopenPhase: (name) => post(`${phase(name)}/reopen`, ""),
+  resolvePhase: (name) => post(`${phase(name)}/resolve`, "local, strategy, version_read"),
+  detectConflict: (name) => get(`${phase(name)}/detect`, "version_read"),
+  settleConflict: () => post("phase-conflicts/CONFLICT/settle", "keep"),
+  phaseAudit: () => get("phase-audit"),
+  phaseConflicts: () => get("phase-conflicts"),
+  "schema namespaces ping info": () => get("schema"),
+};
+for (const name of ["inbox", "questions", "news", "who", "locks", "triggers", "files", "phases", "transcript", "workers"]) {
+  ROUTE_WORDS[name] = () => get(name);
+}
+for (const name of ["delta", "standings", "directory", "bids"]) ROUTE_WORDS[name] = () => get(`transcript/${name}`);
