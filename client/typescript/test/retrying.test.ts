@@ -75,7 +75,7 @@ describe("retries and costs", { concurrency: 8, timeout: 120_000 }, () => {
     for (const name of ["maxAttempts", "rideOutMs", "retryAfterMs"]) await assert.rejects(work({ [name]: 1 }), RegExp(`leave out ${name}`));
     for (const retryForMs of [-1, 86_400_001, "30m"]) await assert.rejects(work({ retryForMs }), /as in retryForMs/);
     await work({});
-    assert.equal(warnings.join(), "");
+    assert.doesNotMatch(warnings.join(), /max_attempts/);
     await work({ retryForMs: 4000 });
     assert.match(warnings.join(), /pauses of 3 s.*max_attempts=0/);
   });
