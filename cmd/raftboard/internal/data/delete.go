@@ -17,7 +17,7 @@ func (a *app) deleteCommand() *cobra.Command {
 	c = cli.Leaf(cli.Verb{Use: "delete KEY|PATTERN", Short: "Delete a key, or all keys that match a pattern",
 		Long: `If the key is written again, its version numbers continue.
 
-A pattern, or a prefix that ends in /, needs --yes. Without it, delete shows what matches and exits
+A pattern needs --yes. Without it, delete shows what matches and exits
 with 7. With it, delete spares and names each key that you may not delete (exit code 6), and each
 that is held, is needed, or has changed since the command began (exit code 4). It deletes the others.
 If nothing matches, it says so and exits with 0.
@@ -38,6 +38,9 @@ raftboard delete 'plan/old-*' --yes`,
 					a.console.Hint("{delete $pattern --dry-run} shows what matches", pattern))
 			case dryRun, isPattern(pattern) && !yes:
 				return a.previewDelete(ctx, pattern, dryRun)
+			case pattern != args[0]: // "cache/$id" with an empty variable must not delete all of cache
+				return cli.Refusal(boardpb.Code_CODE_BAD_KEY, args[0]+" ends in /, so nothing was deleted",
+					a.console.Hint("to delete all keys below it: {delete $pattern --yes}", pattern))
 			case isPattern(pattern):
 				return a.deleteMatches(ctx, pattern)
 			}

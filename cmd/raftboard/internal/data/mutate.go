@@ -45,7 +45,7 @@ After three retries, mutate exits with 4. Your mutate commands on one machine ta
 
 Nothing is written if CMD fails (exit code 1), or if it prints nothing, too much, anything but one
 JSON document, or a value of another type (exit code 7).`,
-		Example: `raftboard mutate plan/hits --default 0 -- awk '{print $1 + 1}'
+		Example: `raftboard mutate plan/hits --default 0 -- awk '{printf "%.16g", $1 + 1}'
 raftboard mutate plan/title --text --default untitled -- tr a-z A-Z`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {

@@ -82,7 +82,7 @@ func (m *mutation) correctedLine() string {
 	if other.argv = runnable(m.argv); other.argv != nil {
 		return other.line()
 	}
-	other.argv, other.text, other.initial = []string{"awk", "{print $1 + 1}"}, false, new("0")
+	other.argv, other.text, other.initial = []string{"awk", `{printf "%.16g", $1 + 1}`}, false, new("0")
 	return "name a program that is installed; this one counts: " + other.line()
 }
 
