@@ -188,7 +188,7 @@ func withoutTiming(answer any) any {
 	return answer
 }
 
-func TestTheComparisonOfAnswersExcusesOnlyTiming(t *testing.T) {
+func TestTheComparisonOfAnswersExcusesOnlyWhatBreaksNoCaller(t *testing.T) {
 	for _, c := range []struct {
 		old, now string
 		breaks   bool
@@ -196,6 +196,8 @@ func TestTheComparisonOfAnswersExcusesOnlyTiming(t *testing.T) {
 		{`{"replayed":true}`, `{}`, false},
 		{`{"field":"timeout","incarnation":"b"}`, `{"field":"timeout"}`, false},
 		{`{"incarnation":"b"}`, `{}`, true},
+		{`{"input_schema":{"required":["key","text"]}}`, `{"input_schema":{"required":["text"]}}`, false},
+		{`{"input_schema":{"required":["text"]}}`, `{"input_schema":{"required":["text","to"]}}`, true},
 		{`{"events":[{"kind":"loop_end","reason":"closed"}]}`, `{"events":[]}`, true},
 		{`{"leaderships":[{"term":2},{"term":2}]}`, `{"leaderships":[{"term":2}]}`, false},
 		{`{"leaderships":[{"term":2},{"term":2}]}`, `{"leaderships":[{}]}`, true},
@@ -216,6 +218,15 @@ func TestTheComparisonOfAnswersExcusesOnlyTiming(t *testing.T) {
 func lostMembers(where string, was, is any) (found []string) {
 	if fmt.Sprintf("%T", was) != fmt.Sprintf("%T", is) {
 		return []string{fmt.Sprintf("%s was %v, and is %v", where, was, is)}
+	}
+	inToolInput := strings.Contains(where, ".input_schema.")
+	if inToolInput && strings.HasSuffix(where, ".required") { // a caller breaks if more is required, not less
+		for _, name := range at[[]any](is) {
+			if !slices.Contains(at[[]any](was), name) {
+				found = append(found, fmt.Sprintf("%s has gained %v", where, name))
+			}
+		}
+		return found
 	}
 	for name, member := range at[object](was) {
 		switch now := at[any](is, name); name {
