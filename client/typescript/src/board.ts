@@ -314,7 +314,7 @@ export class Board {
   /** Waits until the item is done, and returns its result. It throws with the reason if the item is parked, cancelled or removed. */
   async result<Result = unknown>(key: string, options: api.ResultOptions = {}): Promise<Result> {
     checkText(key, 'result("emails/1")');
-    checkOptions(this.#session, "result", options);
+    refuseUnknownOptions("result", options);
     return this.#result({ key }, deadlineAfter(options.timeoutMs), options.signal);
   }
 

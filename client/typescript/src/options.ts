@@ -40,7 +40,6 @@ const OPTIONS = {
 /** Other tools' words for our options, by their stems. */
 const SYNONYMS: Record<string, string[]> = {
   maxAttempts: ["attempts", "retries", "maxretries"],
-  retryAfterMs: ["backoff"],
   timeLimitMs: ["timeout"],
   waitMs: ["timeout"],
   timeoutMs: ["wait"],
@@ -62,10 +61,27 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
   [
     /post/,
     ["attempts", "maxattempts", "retries", "backoff"],
-    "the worker decides that, as in `board.work(pattern, fn, { maxAttempts: 5, retryAfterMs: 1000 })`",
+    "the worker decides that, as in `board.work(pattern, fn, { maxAttempts: 5 })`; its pauses double from 1 s, unless retryAfterMs fixes them",
   ],
+  [/^work$/, ["backoff"], "pauses double from 1 s, unless retryAfterMs fixes them"],
+  [
+    /post|^work$/,
+    ["limiter", "rate", "ratelimit"],
+    "a rate holds for all workers of a queue, so first set it with your pattern, as in " +
+      '`await board.request("POST", "queues", { body: { pattern: "emails/**", rate: { count: 1, per_ms: 1000 } } })`',
+  ],
+  [
+    /post|^work$/,
+    ["removeoncomplete", "removeonfail"],
+    "a queue removes its done items after `raftboard board settings 'emails/**:keep_done_ms=1d'`, and failed ones stay until you purge them",
+  ],
+  [/post/, ["timeout", "timelimit"], "the worker limits a job's time, as in `board.work(pattern, fn, { timeLimitMs: 60000 })`"],
   [/post/, ["result", "wait"], "write `await board.postAndWait(queue, value)`"],
-  [/post/, ["jobid", "id", "key"], 'name the item yourself, as in `await board.post("emails/welcome-7", value)`'],
+  [
+    /post/,
+    ["jobid", "id", "key", "deduplication", "acceptidentical"],
+    'name the item yourself, as in `await board.post("emails/welcome-7", value, { acceptIdentical: true })`',
+  ],
   [/post/, ["attach", "files"], "write `{ attachments: await board.upload(paths) }`"],
   [/post/, ["repeat", "cron"], "the board has no schedules, so post from a timer or from cron"],
   [/^connect$/, ["host", "hosts", "port", "endpoints", "connection"], 'write `await connect({ url: "http://127.0.0.1:8972" })`'],
@@ -78,7 +94,7 @@ const stem = (name: string) => name.toLowerCase().replace(/[-_]|ms$/g, "");
 
 const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) => calls.test(call) && stems.includes(stem(name)))?.[2];
 
-/** For a call that changes the board, where an option such as dryRun must not be ignored. Released calls only warn. */
+/** For a call where an option such as dryRun or timeout must not be ignored. Released calls only warn. */
 export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
   const problems: string[] = [];
   checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options);

@@ -13,6 +13,10 @@ export async function* readKeys<Row>(session: Session, pattern: string, values: 
       if (!hasCode(error, "compacted")) throw error;
       throw withHint(error, "begin again, and await the whole list before you work on its rows");
     });
+    const isEmpty = !page.keys.length && !page.cursor && !query.cursor;
+    if (isEmpty && /^[^*]*[^*/]$/.test(pattern)) {
+      session.warnSeldom("part of a name", `no key is at or below ${pattern}: write "${pattern}*" for the names that begin with it`);
+    }
     yield* page.keys;
     query.cursor = page.cursor;
   } while (query.cursor);

@@ -16,11 +16,12 @@ const rule = (change: string) => (queue: string) => post("queues", `pattern: ${i
 const counts = (queue: string) => `(${get("queue", pattern(queue))}).counts`;
 const ref = (name: string) => `ref: ${text(name, "facts/a@1")}`;
 const phase = (name: string) => `phases/${name || "design"}`;
+const BULLMQ_STATES = ["wait", "waiting", "active", "completed", "failed", "delayed", "paused"];
 const AS_AGENT = 'headers: { "Raftboard-Agent": "ann" }';
 
 export const ROUTE_WORDS: Record<string, Code> = {
   "counts count llen size stats": counts,
-  getJobCounts: () => counts(""),
+  getJobCounts: (name) => counts(BULLMQ_STATES.includes(name) ? "" : name),
   "status state getState getJob getJobState why": (name) => (isKey(name) ? get(`why/${name}`) : counts(name)),
   "cancel revoke": (name) => post("items/cancel", selection(name)),
   "retry retryJobs requeue unpark": (name) =>

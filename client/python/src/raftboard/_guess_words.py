@@ -142,6 +142,8 @@ KEYWORDS = {
         "retries max_retries attempts max_attempts": "the worker sets that: pass max_attempts=5 to board.work",
     },
     "": {
+        "backoff retry_backoff": "leave it out, because a worker's pauses between attempts double from 1 s",
+        "rate rate_limit limiter": "a rate holds for all workers: write `board.limit_queue(pattern, rate='100/m')`",
         "name as_ author by agent": "a client acts under one name: pass name='ann' when you connect",
         "text raw": "leave it out, because a str is stored and read as it is",
         "strict": "leave it out, because this board is strict",

@@ -88,7 +88,7 @@ func (l *Line) askAbout() {
 // Finish adds to a corrected line what its command would otherwise say in a second message.
 func (l *Line) Finish() {
 	if l.is("delete") && strings.Contains(cli.First(l.args), "*") && !l.has("yes") {
-		l.note("this only shows what matches; add --yes to delete it")
+		l.note("the line below only shows what matches; add --yes to delete it")
 	}
 	if !l.is("work") || len(l.child) == 0 {
 		return

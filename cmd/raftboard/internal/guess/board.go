@@ -11,7 +11,7 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
-const dryRunNote = "this only shows what matches; leave out --dry-run to go ahead"
+const dryRunNote = "the line below only shows what matches; leave out --dry-run to go ahead"
 
 // verbs is a constant: what each command does with its first argument.
 var verbs = map[string]mend.Verb{

@@ -38,6 +38,9 @@ func (l *Line) scan(words []string) bool {
 		understood = l.mendWait() && understood
 	}
 	if s.prefix && len(l.args) > 0 {
+		if name := l.args[0]; strings.TrimRight(name, "/:*") == name {
+			l.note("NAME/** matches the keys below a name; for the names that begin with it, write NAME* instead")
+		}
 		l.args[0] = strings.TrimPrefix(mend.Key(strings.TrimRight(l.args[0], "*"))+"/**", "/")
 	}
 	return understood

@@ -8,10 +8,11 @@ import (
 	"strings"
 )
 
-// Each pattern is a constant: what people write for the input, what they write for the key, and the programs that
+// Each pattern is a constant: what people write for the input, for one of its fields and for the key, and the programs that
 // have their own use for braces.
 var (
 	inputWord  = regexp.MustCompile(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
+	fieldWord  = regexp.MustCompile(`^\{(\.\w+)+\}$`)
 	keyWord    = regexp.MustCompile(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
 	usesBraces = regexp.MustCompile(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
 )
@@ -38,6 +39,12 @@ func (c Command) doubtWithoutFlag() *Mistake {
 		return suggestFlag("the script gets no argument, so its $1 is empty", Command{Argv: c.Argv, Placeholder: Usual}.withInput())
 	}
 	line := strings.Join(c.Argv, " ")
+	if i := slices.IndexFunc(c.Argv, fieldWord.MatchString); i >= 0 && !usesBraces.MatchString(line) {
+		word := c.Argv[i]
+		script := fmt.Sprintf("field=$(jq -r %s) && %s", strings.Trim(word, "{}"), asScript(c.Argv, word, "field"))
+		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass a field of the input, use jq",
+			Fix: c.with([]string{"sh", "-c", script})}
+	}
 	joiner, _ := joinedFrom(c.Argv)
 	isInterpreted := joiner != "" || slices.ContainsFunc(scriptsOf(c.Argv), func(s script) bool { return s.isCode })
 	if word := keyWord.FindString(line); word != "" && !isInterpreted && !usesBraces.MatchString(line) {

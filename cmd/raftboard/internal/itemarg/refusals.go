@@ -65,7 +65,7 @@ func (c Command) firstRefusal(path string) *Mistake {
 	for _, word := range c.Argv {
 		if word != c.Placeholder && c.mentions(word) {
 			return &Mistake{Cause: fmt.Sprintf("-I replaces only whole arguments, and %s is a part of %s", c.Placeholder, Line(word)),
-				Advice: "if that part is meant as it is, give -I another word; otherwise let a shell build the argument",
+				Advice: "to put the input there, let a shell build the argument",
 				Fix:    c.with([]string{"sh", "-c", asScript(c.Argv, c.Placeholder, "1"), "sh", c.Placeholder})}
 		}
 	}
