@@ -83,7 +83,7 @@ func FuzzBodies(f *testing.F) {
 	in := describeInput(reflect.TypeFor[body]())
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		var got, want body
-		if err := in.decodeBody(httptest.NewRequest("POST", "/", bytes.NewReader(raw)), reflect.ValueOf(&got).Elem()); err != nil {
+		if err := in.decodeBody(&request{r: httptest.NewRequest("POST", "/", bytes.NewReader(raw))}, reflect.ValueOf(&got).Elem()); err != nil {
 			if resultOf(err).Code == boardpb.Code_CODE_INTERNAL {
 				t.Error(err)
 			}
