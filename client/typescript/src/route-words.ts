@@ -11,7 +11,9 @@ const post = (path: string, body: string) => `await board.request("POST", ${JSON
 const items = (queue: string) => JSON.stringify(queue.includes("*") ? queue : `${queue.replace(/\/$/, "") || "emails"}/**`);
 const pattern = (queue: string) => `pattern: ${items(queue || "**")}`;
 const isKey = (name: string) => /^[^*]+\/[^*/]+$/.test(name);
-const selection = (name: string) => (isKey(name) || !name ? `key: ${text(name, "emails/1")}` : `pattern: ${items(name)}`);
+/** A final slash may come from an empty variable, and must not select the whole queue. */
+const scope = (name: string) => (name.endsWith("/") ? JSON.stringify(`${name}ID`) : items(name));
+const selection = (name: string) => (isKey(name) || !name ? `key: ${text(name, "emails/1")}` : `pattern: ${scope(name)}`);
 const rule = (change: string) => (queue: string) => post("queues", `pattern: ${items(queue)}, ${change}`);
 const counts = (queue: string) => `(${get("queue", pattern(queue))}).counts`;
 const ref = (name: string) => `ref: ${text(name, "facts/a@1")}`;
@@ -28,7 +30,7 @@ export const ROUTE_WORDS: Record<string, Code> = {
     post("items/retry", `${selection(name)}, status: ${isKey(name) ? '["parked", "cancelled"]' : '["parked"]'}`),
   reopen: (name) => post("items/retry", `${selection(name)}, status: ["done"]`),
   edit: (name) => post("items/edit", `${selection(name)}, priority: 1`),
-  "purge clean": (name) => post("purge", `pattern: ${isKey(name) ? JSON.stringify(name) : items(name)}`),
+  "purge clean": (name) => post("purge", `pattern: ${isKey(name) ? JSON.stringify(name) : scope(name)}`),
   "pause pauseQueue": rule("paused: true"),
   "resume resumeQueue": rule("paused: false"),
   "limit limitQueue": rule("max_running: 4"),

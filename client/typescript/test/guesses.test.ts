@@ -86,6 +86,7 @@ const TOLD: [line: string, message: string][] = [
   ['await board.postTo("claims", 1, { id: "a" })', "acceptIdentical: true"],
   ['await board.result("claims/a", { timeout: 1 })', "nothing was done, because result has no option timeout"],
   ['await board.list("cache/te")', '"cache/te*"'],
+  ['await board.cancel("claims/")', '"claims/ID"'],
   ["if (board.frobnicate) board.frobnicate()", "everyday calls are get(key)"],
   [worker("(job) => job.updateProgress(50)"), "write job.progress(50)"],
   ['await board.post_to("claims", 1)', "board.postTo"],

@@ -6,7 +6,8 @@ from ._session import Session, get
 
 def may_name_queue(session: Session, name: str) -> bool:
     is_plain = bool(name) and "*" not in name
-    return session.config.strict and is_plain and ("/" not in name or name.endswith("/"))
+    is_name = "/" not in name or name.endswith("/")
+    return session.config.strict and is_plain and is_name
 
 
 async def queue_pattern(session: Session, name: str) -> str:

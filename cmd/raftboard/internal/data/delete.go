@@ -40,7 +40,7 @@ raftboard delete 'plan/old-*' --yes`,
 				return a.previewDelete(ctx, pattern, dryRun)
 			case pattern != args[0]: // "cache/$id" with an empty variable must not delete all of cache
 				return cli.Refusal(boardpb.Code_CODE_BAD_KEY, args[0]+" ends in /, so nothing was deleted",
-					a.console.Hint("to delete all keys below it: {delete $pattern --yes}", pattern))
+					a.console.Hint("to see the keys below it: {delete $pattern --dry-run}", pattern))
 			case isPattern(pattern):
 				return a.deleteMatches(ctx, pattern)
 			}

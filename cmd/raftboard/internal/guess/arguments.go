@@ -35,7 +35,11 @@ func (l *Line) absorb(form *Line) {
 	case l.theirs("hset hmset") && len(rest)%2 == 0:
 		var fields []string
 		for pair := range slices.Chunk(rest, 2) {
-			fields = append(fields, "--arg", pair[0], pair[1])
+			flag := "--arg"
+			if n, err := strconv.ParseInt(pair[1], 10, 53); err == nil && strconv.FormatInt(n, 10) == pair[1] {
+				flag = "--argjson" // jq keeps such a number exactly, and can add to it later
+			}
+			fields = append(fields, flag, pair[0], pair[1])
 		}
 		jq(append(fields, ". + $ARGS.named")...)
 	case l.theirs("hget hmget hexists"): // the row's note says how to pick the field

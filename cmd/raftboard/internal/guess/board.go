@@ -37,7 +37,8 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 		return
 	}
 	name, isPrefix := strings.CutSuffix(l.args[0], "*")
-	if isWord := name != "" && !strings.ContainsAny(name, "/:*"); isWord && isPrefix && l.is("list") {
+	isWord := name != "" && !strings.ContainsAny(name, "/:*")
+	if isWord && isPrefix && l.is("list") {
 		l.args[0], l.changed = name+"*/**", true
 		l.note("* stops at a slash, and ** does not")
 	}

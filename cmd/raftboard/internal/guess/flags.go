@@ -18,7 +18,9 @@ func (l *Line) scan(words []string) bool {
 	s := scanner{Line: l, rest: words}
 	understood := true
 	for len(s.rest) > 0 {
-		switch word := s.next(); {
+		word := s.next()
+		isNullFlag := word == "-0" && l.is("post", "work") // as in xargs -0
+		switch {
 		case word == "--" && strings.Contains(l.cmd.Use, "CMD"):
 			l.child, s.rest = append(l.child, s.rest...), nil
 		case word == "--":
@@ -27,7 +29,7 @@ func (l *Line) scan(words []string) bool {
 			l.child, l.changed = append(l.child, word), true
 		case l.is("history", "list") && isDashed(word) && number.MatchString(word): // as in git log -5
 			l.add("limit", word[1:])
-		case isDashed(word) && !number.MatchString(word), word == "-0" && l.is("post", "work"):
+		case isDashed(word) && !number.MatchString(word), isNullFlag:
 			understood = s.flag(word) && understood
 		default:
 			l.args = append(l.args, word)
@@ -42,6 +44,7 @@ func (l *Line) scan(words []string) bool {
 			l.note("NAME/** matches the keys below a name; for the names that begin with it, write NAME* instead")
 		}
 		l.args[0] = strings.TrimPrefix(mend.Key(strings.TrimRight(l.args[0], "*"))+"/**", "/")
+		l.drop("yes") // the user has not seen what this pattern matches
 	}
 	return understood
 }
