@@ -25,8 +25,8 @@ import (
 
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
 
-// foreignFlags are those of Claude Code, Codex and Git that texts name.
-var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|git (rm|add|commit|pull|rev-parse) --[a-z-]+`)
+// foreignFlags are those of Claude Code, Codex, jq and Git that texts name.
+var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|^"--arg(json)?"$|git (rm|add|commit|pull|rev-parse) --[a-z-]+`)
 
 // flagNames are those of every command, with dashes.
 func flagNames(root *cobra.Command) map[string]bool {
@@ -49,7 +49,8 @@ func TestEveryFlagThatAnyTextNamesExists(t *testing.T) {
 		}
 		for _, file := range files {
 			pkg := filepath.Base(filepath.Dir(file))
-			if strings.HasSuffix(file, "_test.go") || pkg == "gitrepo" { // its flags are those of Git
+			ofOtherPrograms := pkg == "gitrepo" || filepath.ToSlash(file) == "internal/itemarg/programs.go"
+			if strings.HasSuffix(file, "_test.go") || ofOtherPrograms {
 				continue
 			}
 			src, err := os.ReadFile(file)
