@@ -35,6 +35,8 @@ func Choices(cmd *cobra.Command, flag string) []string {
 	switch {
 	case !cmd.HasParent():
 		return strings.Split(everydayLines, "\n")
+	case cmd.Name() == "serve", cmd.Hidden: // a supervisor shows the end of the log, so the cause must come last
+		return nil
 	case cli.OnlyGroups(cmd):
 		lines = append(lines, "the commands of "+cmd.CommandPath()+":")
 		for _, c := range cli.Subcommands(cmd) {
