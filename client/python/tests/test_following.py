@@ -32,11 +32,15 @@ class Growing(Founded):
                 return
         pytest.fail(f"the status stayed {shown}")
 
+    def is_learned(self, node):
+        return any(self.http[node] in file.read_text() for file in self.folder.glob("raftboard/**/learned-urls.json"))
+
     def replace(self, old):
         for addresses, address in zip((self.http, self.grpc, self.raft), free_addresses(3), strict=True):
             addresses.append(address)
         self.start(old + 1)
-        self.await_status(old, lambda status: status.get("voters") == 2)
+        # A fast machine replaces a node in less time than a busy client needs to connect.
+        self.await_status(old, lambda status: status.get("voters") == 2 and self.is_learned(old + 1))
         self.at(old + 1, "node", "remove", f"n{old}", "--yes", "--force")
         self.kill(old)
 

@@ -135,8 +135,9 @@ export class Members {
         rounds = 0;
       } else if (!signal.aborted) {
         failed.add(endpoint);
-        void this.checkSpares();
-        await idle(backoff(0));
+        const checks = this.checkSpares();
+        // A spare that answers takes over at once, because the next change may follow soon.
+        if (this.endpoints.every((one) => failed.has(one))) await Promise.race([checks, idle(RECHECK_MS)]);
       }
     }
   }

@@ -1,16 +1,23 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, test } from "node:test";
 import { connect } from "raftboard";
 import { freeAddress, freshBoard, type Node, raftboard, startNode, startProgram, startRelay, until } from "./nodes.js";
 
-process.env.RAFTBOARD_CONFIG_DIR = resolve(mkdtempSync("config-"));
+const configDir = resolve(mkdtempSync("config-"));
+process.env.RAFTBOARD_CONFIG_DIR = configDir;
 const at = (node: Node, ...args: string[]) => raftboard(...args, `--data-dir=${node.dir}`, "--timeout=60s");
+
+function hasLearned(url: string): boolean {
+  const file = readdirSync(configDir, { recursive: true, encoding: "utf8" }).find((name) => name.endsWith("learned-urls.json"));
+  return file !== undefined && readFileSync(resolve(configDir, file), "utf8").includes(url);
+}
 
 async function replace(old: Node, oldName: string, name: string): Promise<Node> {
   const node = await startNode(name, [`--join=${/rbjoin_\S+/.exec(await at(old, "invite", "--node"))}`]);
   await until(async () => /"voters": ?2/.test(await at(old, "status", "-o=json").catch((error) => error.stdout)));
+  await until(() => hasLearned(node.url)); // A fast machine replaces a node in less time than a busy client needs to connect.
   await at(node, "node", "remove", oldName, "--yes", "--force");
   old.process.kill("SIGKILL");
   return node;

@@ -97,7 +97,7 @@ class Members:
             del self._checks[url]
 
     async def await_spares(self) -> None:
-        """Wait for the checks that are under way, before a call gives up early."""
+        """Wait for the checks that are under way, before a call or the watch gives up."""
         if self._checks:
             await asyncio.wait(list(self._checks.values()), timeout=PAUSE, return_when=asyncio.FIRST_COMPLETED)
 
@@ -116,6 +116,8 @@ class Members:
             else:
                 failed.add(node)
                 self._check_spares()
+                if failed.issuperset(self.nodes):  # A spare that answers takes over at once.
+                    await self.await_spares()
 
     def _headers(self) -> dict[str, str] | None:
         credentials = self._credentials()
