@@ -86,6 +86,17 @@ def test_a_queue_goes_by_its_name(prompt, strict):
     assert "'emails/**' instead of 'emails'" in prompt.message("[key for key in board.keys('emails')]")
 
 
+@pytest.mark.parametrize("pattern", ["claims", "claims/*"])
+def test_a_claim_of_a_queue_outside_a_block_needs_one_message(prompt, strict, pattern):
+    strict.add_namespace("claims", "shared")
+    strict.post("claims/a", 1)
+    prompt.names["pattern"] = pattern
+    with pytest.raises(AttributeError) as raised:
+        prompt.paste("board.claim(pattern).input")
+    prompt.paste(*quoted(str(raised.value)))
+    assert strict.result("claims/a", timeout=0) == 7
+
+
 @pytest.mark.parametrize("choice", [0, -1])
 def test_each_way_out_of_a_refused_write_works(prompt, strict, choice):
     strict.append("facts/a", 1)

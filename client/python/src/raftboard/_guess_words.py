@@ -67,7 +67,12 @@ ATTRIBUTES = {
         "declare create_queue create_namespace": "write `board.add_namespace('emails/**', 'leased')`",
         "schema namespaces ping info": "write `board.request('GET', 'schema')`",
     },
-    "Block": {"acquire release locked": _LOCK},
+    "Block": {
+        "acquire release locked": _LOCK,
+        "key input value data complete fail ack done": (
+            "write `with board.claim(pattern) as lease: lease.complete(value)`, and read lease.input in that block"
+        ),
+    },
     "ItemGrant": {
         "value data payload body args kwargs item text get": "the item's value is `lease.input`",
         "id name job_id": "the item's key is `lease.key`",

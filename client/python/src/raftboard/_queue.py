@@ -18,7 +18,7 @@ from ._holding import writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
-from ._queue_names import queue_pattern
+from ._queue_names import names_many_items, queue_pattern
 from ._records import Object, Result, Step, encode, millis
 from ._refusals import checked_grant, refused
 from ._room import check_backlog
@@ -154,6 +154,8 @@ class QueueCalls(Client):
 
         RetryAfter delays the item without using an attempt, and passes on like any other exception.
         """
+        if key and not next and await self._run(names_many_items(self._session, key)):
+            key, next = None, key
         if next:
             next = await self._run(queue_pattern(self._session, next))
         claim = Claim(

@@ -18,7 +18,7 @@ def _rewrite(quoted: re.Match[str]) -> str:
 
 
 def _calls_board(node: ast.expr) -> bool:
-    return isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[0] == "board"
+    return isinstance(node, ast.Call) and ast.unparse(node.func).rpartition(".")[0] in ("board", "lease")
 
 
 class _Awaiting(ast.NodeTransformer):
