@@ -1,6 +1,8 @@
 """Items whose keys the board chooses, and the wait for one result."""
 
 import asyncio
+import multiprocessing.pool
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -26,6 +28,81 @@ def test_a_job_that_runs_again_gets_the_same_items(strict):
     strict.post("claims/parent", 1)
     strict.work("claims/parent", job, until_empty=True, retry_after=0)
     assert attempts == [set(strict.keys("claims/child/*"))] * 2 and len(attempts[0]) == 4
+
+
+@pytest.fixture(params=["thread", "own pool", "shared pool", "pool in a thread", "ThreadPool"])
+def in_thread(request):
+    def thread(function):
+        started = threading.Thread(target=function)
+        started.start()
+        started.join()
+
+    def own_pool(function):
+        with ThreadPoolExecutor() as pool:
+            pool.submit(function).result()
+
+    def thread_pool(function):
+        with multiprocessing.pool.ThreadPool(1) as pool:
+            pool.apply(function)
+
+    with ThreadPoolExecutor(1) as shared:
+        yield {
+            "thread": thread,
+            "own pool": own_pool,
+            "shared pool": lambda function: shared.submit(function).result(),
+            "pool in a thread": lambda function: thread(lambda: own_pool(function)),
+            "ThreadPool": thread_pool,
+        }[request.param]
+
+
+def test_the_threads_of_a_job_that_runs_again_post_once(strict, in_thread):
+    def post(value):
+        in_thread(lambda: strict.post_to("claims/child", value))
+
+    def job(lease):
+        lease.step("first", post, "in a step")
+        post("outside")
+        assert lease.attempt > 1
+        lease.step("second", post, "in a step")
+
+    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(2))
+    assert strict.work("claims/*", job, concurrency=2, until_empty=True, retry_after=0).done == 2
+    assert sorted(entry.value for entry in strict.entries("claims/child/*")) == ["in a step"] * 4 + ["outside"] * 2
+
+
+def test_a_thread_beside_a_job_posts_anew_even_through_the_pool_of_that_job(strict):
+    def post():
+        return strict.post_to("claims/child", 1)
+
+    def serve():
+        for _ in range(2):
+            turns.wait()
+            pool.submit(post).result()
+            turns.wait()
+
+    strict.post("claims/parent", 1)
+    turns = threading.Barrier(2, timeout=60)
+    with ThreadPoolExecutor(1) as pool:
+        threading.Thread(target=serve).start()
+        for _ in range(2):
+            with strict.claim("claims/parent"):
+                pool.submit(post).result()
+                turns.wait()
+                turns.wait()
+    assert strict.counts("claims/child/*")["ready"] == 3
+
+
+def test_an_async_job_that_runs_again_posts_once_from_an_executor(options, strict):
+    async def job(lease):
+        await asyncio.get_running_loop().run_in_executor(None, strict.post_to, "claims/child", 1)
+        assert lease.attempt > 1
+
+    async def main():
+        async with raftboard.connect_async(**options) as board:
+            return await board.work("claims/parent", job, until_empty=True, retry_after=0)
+
+    strict.post("claims/parent", 1)
+    assert asyncio.run(main()).done == strict.counts("claims/child/*")["ready"] == 1
 
 
 def test_a_job_repeats_a_post_of_unknown_outcome_with_its_key(relay, connect, board):

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from ._holding import Hold
-from ._step_ending import enclosing_calls
+from ._step_ledger import enclosing_calls
 from ._totals import Totals, checked_counts
 
 ADD_EXAMPLE = "lease.add(usd=0.02)"

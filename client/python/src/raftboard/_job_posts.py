@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-import sys
 import threading
 from collections import Counter
 from contextlib import suppress
@@ -13,10 +12,10 @@ from weakref import WeakKeyDictionary
 from ._config import setting
 from ._engine import log
 from ._holding import Hold, holds_of
-from ._origin import current_hold, holds_behind, is_in_batch, job_behind
+from ._origin import origins_on
 from ._records import Object, decode, encode
 from ._session import Session
-from ._step_ending import enclosing_calls
+from ._thread_parents import place_of_caller
 
 
 class _Calls:
@@ -39,24 +38,27 @@ _borrowed_calls: dict[str, _Calls] = {}  # By the handles of leases that another
 
 def lease_of_job(session: Session) -> str | None:
     """Return the handle of the item that the caller works on."""
-    place = session.config.board, session.incarnation
-    if is_in_batch(*place):
+    origin = next(origins_on(session.config.board, session.incarnation, place_of_caller().origins()), None)
+    if not origin:
+        return None
+    if not origin.alone:
         raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
-    if hold := current_hold(*place):
+    if hold := origin.hold:
         may_use = not hold.ended and hold.session.credentials() == session.credentials()
         return str(hold.grant["lease"]) if may_use else None
-    return (job_behind(*place) and setting(None, "LEASE")) or None
+    return setting(None, "LEASE") or None
 
 
 def name_call(session: Session, handle: str, body: Object) -> str:
     """The name depends on what is posted and on the step, not on the order, which may differ between attempts."""
     is_inherited = handle == setting(None, "LEASE")
-    steps = [call.name.text for call in enclosing_calls.get()]
+    place = place_of_caller()
     files = [(file["name"], file["sha256"]) for file in body.get("attachments", ())]
     lasting = decode(encode(body | {"delay_ms": None, "attachments": files}))
-    identity = ["py", setting(None, "STEP") if is_inherited else "", steps, _graph_task(), lasting]
+    identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
-    for hold in *holds_behind(), *holds_of(session).copy().values():
+    holds = [origin.hold for origin in place.origins() if origin.hold]
+    for hold in *holds, *holds_of(session).copy().values():
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:
             return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(digest)}"
@@ -79,15 +81,6 @@ def _shared_number(handle: str, digest: str, input_dir: str) -> int:
             "become one item: make the values differ, or choose the keys with board.post"
         )
     return lowest
-
-
-def _graph_task() -> str:
-    """A resumed LangGraph graph skips its finished nodes, as a job skips steps. This does not import LangGraph."""
-    with suppress(KeyError, RuntimeError):
-        about = sys.modules["langgraph.config"].get_config()["metadata"]
-        has_checkpoints = any(hold.steps.has_checkpoints for hold in holds_behind())
-        return str(about["langgraph_checkpoint_ns"]) if has_checkpoints else ""
-    return ""
 
 
 def _sha256(text: str) -> str:

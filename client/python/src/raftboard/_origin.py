@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(eq=False)
-class _Origin:
+class Origin:
     key: str
     board: str
     incarnation: str
@@ -30,12 +30,12 @@ class _Origin:
         return self.board == board and (not self.incarnation or incarnation in ("", self.incarnation))
 
 
-_origins: ContextVar[tuple[_Origin, ...]] = ContextVar("raftboard_origins", default=())  # The innermost is first.
+_origins: ContextVar[tuple[Origin, ...]] = ContextVar("raftboard_origins", default=())  # The innermost is first.
 
 
 @contextmanager
 def writes_for(hold: "Hold", *, alone: bool) -> Iterator[None]:
-    origin = _Origin(hold.name, hold.session.config.board, hold.session.incarnation, hold.depth > 0, alone, hold)
+    origin = Origin(hold.name, hold.session.config.board, hold.session.incarnation, hold.depth > 0, alone, hold)
     token = _origins.set((origin, *_origins.get()))
     try:
         yield
@@ -68,11 +68,15 @@ def inherited_depth() -> int:
     return int(depth) if depth.isdecimal() else 0
 
 
-def _origins_on(board: str, incarnation: str) -> Iterator[_Origin]:
-    origins, own = _origins.get(), setting(None, "KEY")
+def own_origins() -> tuple[Origin, ...]:
+    return _origins.get()
+
+
+def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ()) -> Iterator[Origin]:
+    origins, own = _origins.get() or of_parent, setting(None, "KEY")
     if key := own or setting(None, "BATCH_ITEM"):
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")
-        origins += (_Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
+        origins += (Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
     return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
 
 
@@ -82,18 +86,14 @@ def holds_behind() -> Iterator["Hold"]:
 
 def current_hold(board: str, incarnation: str) -> "Hold | None":
     """Return the lease of the job or the `with` block that the caller runs in. A batch has no single one."""
-    return next((origin.hold if origin.alone else None for origin in _origins_on(board, incarnation)), None)
+    return next((origin.hold if origin.alone else None for origin in origins_on(board, incarnation)), None)
 
 
 def item_behind(board: str, incarnation: str) -> str:
     """Return the key of the item that the caller works on, or "" unless triggers have led to one."""
-    return next((origin.key for origin in _origins_on(board, incarnation) if origin.deep), "")
+    return next((origin.key for origin in origins_on(board, incarnation) if origin.deep), "")
 
 
 def job_behind(board: str, incarnation: str) -> str:
     """Return the key of the one item that the caller works on, whatever its depth, or ""."""
-    return next((origin.key for origin in _origins_on(board, incarnation) if origin.alone), "")
-
-
-def is_in_batch(board: str, incarnation: str) -> bool:
-    return next((not origin.alone for origin in _origins_on(board, incarnation)), False)
+    return next((origin.key for origin in origins_on(board, incarnation) if origin.alone), "")

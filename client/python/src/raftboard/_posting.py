@@ -34,7 +34,7 @@ class PostCalls(WaitCalls):
         """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
 
         The options are those of `post`. A job that runs again gets the same keys for the same values, and posts
-        nothing twice. In a batch, or in a thread that you start yourself, pass the job's `lease` for that.
+        nothing twice, also from its threads and thread pools. In a batch, pass the `lease` of one item.
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         return (await self._post_unnamed(item, attach, progress, lease, idempotency_key, needs_result=False)).key

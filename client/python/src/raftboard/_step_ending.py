@@ -3,17 +3,14 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
-from contextvars import ContextVar
 from typing import Any
 
 from ._causes import StopWork, is_interruption, is_stray_cancellation
 from ._engine import Runner, engine, first
 from ._holding import Hold
-from ._step_ledger import StepCall
+from ._step_ledger import StepCall, enclosing_calls
 
 FINISHING_TIME = 60.0
-
-enclosing_calls: ContextVar[tuple[StepCall, ...]] = ContextVar("raftboard_steps", default=())
 
 
 @asynccontextmanager

@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from concurrent.futures import Future
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -24,6 +25,9 @@ class StepCall:
     started: bool = False  # Its function has been called.
     orphan: asyncio.Task[Any] | None = None  # It goes on in this task, although its caller was cancelled.
     ended: Future[None] = field(default_factory=Future)
+
+
+enclosing_calls: ContextVar[tuple[StepCall, ...]] = ContextVar("raftboard_steps", default=())
 
 
 class StepLedger:

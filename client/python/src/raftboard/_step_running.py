@@ -13,8 +13,7 @@ from ._engine import PARTING_TIME, BlockingRunner, Runner, linger
 from ._errors import LeaseLost
 from ._holding import Hold
 from ._records import Object, decode, encode
-from ._step_ending import enclosing_calls
-from ._step_ledger import StepCall
+from ._step_ledger import StepCall, enclosing_calls
 from ._step_tasks import in_own_task
 from ._step_values import loss_by_refusal, loss_in, place_without_json
 from ._steps import GRAPH_PREFIX, read, report_repeat, store
