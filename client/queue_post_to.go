@@ -47,7 +47,7 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 		res, err = post.replay(inprocess.Patient(ctx), items, err)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, post.nameInDoubt(ctx, err)
 	}
 	post.finish(ctx)
 	keys := make([]string, len(items))
@@ -100,6 +100,19 @@ func (b *Board) beginPost(ctx context.Context, to string, count int, digest func
 }
 
 func (p *namedPost) key(index int) string { return p.first.Keys(p.queue)(index) }
+
+// nameInDoubt tells a caller who got no answer which key to look for. Under an idempotency key, an earlier try may have had another.
+func (p *namedPost) nameInDoubt(ctx context.Context, err error) error {
+	failed, is := errors.AsType[*Error](err)
+	inDoubt := is && failed.Result.GetProposed() == boardpb.Proposed_PROPOSED_UNKNOWN
+	if !inDoubt || stringFrom(ctx, identityKey) != "" {
+		return err
+	}
+	r := proto.CloneOf(failed.Result)
+	r.Key = p.key(0)
+	r.Message += "; if the post was made, the board has " + r.Key
+	return &Error{Result: r, cause: failed.cause, failures: failed.failures}
+}
 
 func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardpb.Result, error) {
 	op := &boardpb.Enqueue{SkipExisting: p.step != ""}

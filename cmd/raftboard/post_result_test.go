@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/transport/clustertest"
 )
 
@@ -68,6 +71,33 @@ func TestTimeoutBoundsTheWaitForAResultThatNoWorkerServes(t *testing.T) {
 		}
 		if strings.Count(out, "no worker serves claims/a; start one: raftboard work") != 1 {
 			t.Errorf("got %q", out)
+		}
+	})
+}
+
+func TestAPostInDoubtNamesItsKey(t *testing.T) {
+	t.Setenv("RAFTBOARD_PROFILE", "none")
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Nodes: 1})
+		ann, err := client.Dial(client.Config{Endpoints: c.Addrs(), As: "ann", Dialer: c.Dialer(clustertest.Others), Strict: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = ann.Close() }()
+		board, items := ann.Board("default"), []*boardpb.Item{{Value: []byte("1")}}
+		if _, _, err := board.PostTo(t.Context(), "claims", items, client.PostToOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		c.Net.SetShape(c.Members[0].Host, clustertest.Others, clustertest.Shape{Delay: time.Second})
+		hasty, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		defer cancel()
+		_, _, err = board.PostTo(hasty, "claims", items, client.PostToOptions{})
+		inDoubt, is := errors.AsType[*client.Error](err)
+		if !is || !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("got %v", err)
+		}
+		if _, _, missing := board.Get(t.Context(), inDoubt.Result.Key, client.ReadOptions{}); missing != nil {
+			t.Errorf("after %v: %v", err, missing)
 		}
 	})
 }
