@@ -240,7 +240,7 @@ var rules = []rule{
 	{after: "undeclared_namespace", when: postsToName, step: "choose_key",
 		shell: "post --to {word $key} gives each item a key of its own; an operator adds that queue with {board-settings $new_namespace}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return ofPlainKey(r) && !strings.Contains(r.Key, "/") && r.mayDeclare(r.Key+"/") }, step: "choose_key",
-		shell: "{schema} shows the namespaces; the keys below {word $key} are {word $all_levels}"},
+		shell: "{schema} shows the namespaces; {word $key} is a single key, and the keys below it are {word $all_levels}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return r.newNamespace() != "" }, step: "choose_key",
 		shell: "{schema} shows the namespaces, where * is one level and ** is all; an operator adds one with {board-settings $new_namespace}"},
 	{after: "undeclared_namespace", when: func(r refusal) bool { return strings.Count(r.Key, "/") > 1 && r.mayDeclare(r.argument("$one_level")) }, step: "choose_key",

@@ -73,10 +73,23 @@ type write interface {
 func (m *Missing) addWrite(w write) {
 	m.add(&m.Written, w.GetSet().GetKey(), boardpb.Mode_MODE_SHARED)
 	m.add(&m.Written, w.GetAppend().GetKey(), boardpb.Mode_MODE_APPEND)
-	m.add(&m.Written, w.GetClaim().GetKey(), boardpb.Mode_MODE_LEASED)
+	m.addClaim(w.GetClaim().GetKey())
 	for _, key := range w.GetClaim().GetKeys() {
+		m.addClaim(key)
+	}
+}
+
+// addClaim leaves out the name of a queue, because its caller wants an item and would get a lock.
+func (m *Missing) addClaim(key string) {
+	if !NamesQueue(m.schema, key) {
 		m.add(&m.Written, key, boardpb.Mode_MODE_LEASED)
 	}
+}
+
+// NamesQueue tells whether the keys right below a key are items.
+func NamesQueue(schema *state.Schema, key string) bool {
+	below := schema.Find(key + "/x")
+	return below != nil && below.Mode == boardpb.Mode_MODE_LEASED
 }
 
 func (m *Missing) addTxn(txn *boardpb.Txn) {

@@ -55,7 +55,8 @@ func unwrittenNamespace(schema *state.Schema, request *wirepb.ReadRequest, key s
 	}
 	bareAsPattern := !strings.Contains(key, "/") && !readsOneKey(request)
 	meansKeysBelow := bareAsPattern && (ofQueue || anykey.PatternFor(schema, key+"/**") == "")
-	if ns.Pattern == "" || meansKeysBelow {
+	asksAboutQueue := request.GetWhy() != nil && anykey.NamesQueue(schema, key)
+	if ns.Pattern == "" || meansKeysBelow || asksAboutQueue {
 		return nil
 	}
 	return ns

@@ -130,6 +130,10 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			if to == nil {
 				item.Key, args = args[0], args[1:]
 			}
+			hasValue := len(args) > 0 || value.File != "" || len(attach) > 0
+			if to != nil && !hasValue {
+				return exitcode.Usagef("add a VALUE; to read standard input, add - for one item, or --from - for an item from each line", "a value is missing")
+			}
 			if item.Value, err = value.ReadBeside(attach, a.console.In, args); err != nil {
 				return err
 			}

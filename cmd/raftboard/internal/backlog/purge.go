@@ -24,7 +24,7 @@ of owned keys, such as 'results/**', to remove those alone.`,
 		Args:    cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			if state != "done" && state != "parked" && state != "cancelled" {
-				return exitcode.Usagef("--state done", "purge needs --state done or --state parked or --state cancelled")
+				return exitcode.Usagef("add --state done to remove the finished items with their results", "purge needs --state done or --state parked or --state cancelled")
 			}
 			opts.Parked, opts.Cancelled = state == "parked", state == "cancelled"
 			return a.purge(ctx, args[0], opts)

@@ -145,6 +145,9 @@ func (j *jsonRows) syntaxError(lead leadIn) error {
 			start = at
 		}
 		if strings.HasPrefix(syntax.Error(), "unexpected end") {
+			if inSequence && strings.Contains(strings.TrimSpace(text[start:]), "\n{") { // the next row has passed for a part of this one
+				return errorAt(above+lineAt(text, start), jsonHint, "the text is not valid JSON: the value that begins here is never closed")
+			}
 			return errorAt(above+lineAt(text, start), damagedHint, cutOff)
 		}
 		if what, fix, line := userfile.Mistake(text, at); what != "" && (!inSequence || line == lineAt(text, start)) {

@@ -212,6 +212,7 @@ func badFiles() []example {
 		{text: "a\x00b\x00", want: "line 1: the text has a NUL"},
 		{text: "PK\x03\x04", want: "the workbook is cut off"},
 		{text: "{\"id\":1}\n{\"id\":2\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
+		{text: "{\"id\":1}\n{\"id\":\n{\"id\":3}\n", want: "line 2: the text is not valid JSON: the value that begins here is never closed"},
 		{text: "{\"id\":1}\n]\n{\"id\":3}\n", want: "line 2: the text is not valid JSON"},
 		{text: "[{\"id\":1},\n{\"id\":2}", want: "line 2: the text is not valid JSON"},
 		{text: "007\n", key: "c/{@row}", opts: Options{Format: JSONLines}, want: "line 1: the text is not valid JSON"},

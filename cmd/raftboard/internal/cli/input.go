@@ -40,7 +40,7 @@ func (v *ValueFlags) DeclareFile(fs *pflag.FlagSet) {
 func (v *ValueFlags) source(args []string) (string, error) {
 	switch {
 	case len(args) == 0 && v.File == "":
-		return "", exitcode.Usagef(`'"text"' or - or @FILE`, "a value is missing")
+		return "", exitcode.Usagef(`add a JSON value such as '"text"', or - to read it from standard input, or @FILE`, "a value is missing")
 	case len(args) == 0:
 		return v.File, nil
 	case v.File != "":

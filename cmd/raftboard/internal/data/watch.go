@@ -188,6 +188,7 @@ func (a *app) watchLoop(ctx context.Context, b *client.Board, f watchFlags, patt
 func (a *app) noteSingleKeys(ctx context.Context, b *client.Board, patterns []string) {
 	for _, key := range patterns {
 		if isPattern(key) {
+			a.noteOneLevel(ctx, b, key)
 			continue
 		}
 		below, _, err := b.List(ctx, key+"/**", 1, "", client.ReadOptions{}) // a board without such keys refuses
@@ -198,6 +199,16 @@ func (a *app) noteSingleKeys(ctx context.Context, b *client.Board, patterns []st
 		if own, _, _ := b.List(ctx, key, 1, "", client.ReadOptions{}); len(own.GetItems()) == 0 {
 			a.console.Suggest("note: $key is a single key, which does not exist now; for the keys below it: {watch $pattern}", key, key+"/**")
 		}
+	}
+}
+
+// noteOneLevel is for a pattern such as cache*, which in Redis and etcd also matches cache/a.
+func (a *app) noteOneLevel(ctx context.Context, b *client.Board, pattern string) {
+	if strings.Contains(pattern, "/") || pattern == "**" {
+		return
+	}
+	if below, _, _ := b.List(ctx, pattern+"/**", 1, "", client.ReadOptions{}); len(below.GetItems()) > 0 {
+		a.console.Suggest("note: * stops at a slash; for keys such as $key: {watch $pattern}", below.Items[0].GetKey(), pattern+"/**")
 	}
 }
 

@@ -91,7 +91,8 @@ func (l *Line) askAbout() {
 
 // Finish adds to a corrected line what its command would otherwise say in a second message.
 func (l *Line) Finish() {
-	if l.is("delete") && strings.Contains(cli.First(l.args), "*") && !l.has("yes") {
+	isPattern := strings.Contains(cli.First(l.args), "*") || cli.First(l.args) == "PATTERN"
+	if l.is("delete") && isPattern && !l.has("yes") {
 		l.note("the line below only shows what matches; add --yes to delete it")
 	}
 	if !l.is("work") || len(l.child) == 0 {

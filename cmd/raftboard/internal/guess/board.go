@@ -17,6 +17,7 @@ const dryRunNote = "the line below only shows what matches; leave out --dry-run 
 var verbs = map[string]mend.Verb{
 	"set": mend.Set, "mutate": mend.Set, "append": mend.Append, "post": mend.Post, "post --to": mend.PostTo, "delete": mend.Delete,
 	"get": mend.Get, "history": mend.Get, "list": mend.List, "dump": mend.List,
+	"claim": mend.Get, "why": mend.Get, "logs": mend.Get, "watch": mend.Get,
 	"work": mend.Queue, "results": mend.Queue, "claims": mend.Queue, "claim --next": mend.Queue, "failures": mend.Queue,
 	"retry": mend.Queue, "cancel": mend.Queue, "purge": mend.Queue,
 	"queue list": mend.Queue, "queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
@@ -48,6 +49,10 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	b, _ := remote.Board(ctx) // without a node, the form of the line is still worth correcting
 	call := mend.Call{Verb: verb, Key: l.args[0], HasVersion: l.has("if-version") || l.is("mutate")}
 	fix, cleared := mend.Of(ctx, b, call)
+	if l.lead == "" && l.is("claim", "why", "logs", "watch") {
+		l.widen(fix.Key)
+		return
+	}
 	if !cleared || !l.takes(call, fix) {
 		l.cmd = nil
 		return
@@ -61,6 +66,28 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	if l.changed && readsInput && l.feed == nil {
 		l.note("give " + l.verb() + " the same standard input again")
 	}
+}
+
+// widen corrects a command that was given the name of many keys in the place of one.
+func (l *Line) widen(pattern string) {
+	if len(l.args) > 1 || !strings.Contains(pattern, "*") {
+		return
+	}
+	l.changed = l.changed || pattern != l.args[0]
+	l.args[0] = pattern
+	switch {
+	case l.is("claim"):
+		l.lead, l.changed = "--next", true
+	case l.is("why", "logs"):
+		l.note(l.verb() + " takes the key of one item, and the line below lists the keys")
+		l.cmd, _ = findCommand(l.cmd.Root(), []string{"claims"})
+		l.keepGlobalFlags()
+		l.add("all")
+	}
+}
+
+func (l *Line) keepGlobalFlags() {
+	l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return l.cmd.Root().Flag(o.name) == nil })
 }
 
 // takes rules out the corrections that a command cannot use.
@@ -85,7 +112,7 @@ func (l *Line) apply(call mend.Call, fix mend.Fix) {
 	}
 	if fix.Key == "" {
 		l.args = nil
-		l.flags = slices.DeleteFunc(l.flags, func(o option) bool { return l.cmd.Root().Flag(o.name) == nil })
+		l.keepGlobalFlags()
 	}
 	if l.is("delete") && fix.Key != call.Key { // the user agreed to delete something else, and must see the matches first
 		l.drop("yes")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/itemarg"
 )
 
@@ -22,7 +23,7 @@ func (l *Line) mendChild() {
 		}
 		command.Placeholder = words[1]
 	}
-	m := cmp.Or(command.Refusal(""), command.Doubt())
+	m := cmp.Or(command.Refusal(""), command.Doubt(), command.UnreadInput(cli.First(l.args)))
 	if m == nil {
 		return
 	}

@@ -66,7 +66,10 @@ func (s *scanner) next() (word string) {
 // belongsToChild recognizes a command before which the -- was forgotten.
 func (s *scanner) belongsToChild(word string) bool {
 	if s.inline {
-		return !strings.HasPrefix(word, "--") || s.cmd.LocalFlags().Lookup(word[2:]) == nil
+		name, _, _ := strings.Cut(word, "=")
+		isOurs := strings.HasPrefix(name, "--") && s.cmd.LocalFlags().Lookup(name[2:]) != nil
+		isJobs := s.is("work") && strings.TrimRight(word, "0123456789") == "-j" // other short flags may well be the program's
+		return !isOurs && !isJobs
 	}
 	if s.is("work", "mutate") && len(s.args) == 1 && !slices.Contains(s.rest, "--") {
 		_, err := exec.LookPath(word)

@@ -50,7 +50,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 		l.cmd, _ = findCommand(root, []string{"cancel"})
 		l.drop("dry-run")
 		l.add("dry-run")
-		l.note("purge removes items that have ended, and cancel withdraws those that wait")
+		l.note("for the items that still wait, use cancel")
 		l.note(dryRunNote)
 	case l.is("retry", "cancel") && l.changed && len(l.args) == 0:
 		l.args = []string{"PATTERN"}

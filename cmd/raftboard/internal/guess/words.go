@@ -33,7 +33,7 @@ var Words = []Word{
 	{"find, grep, query", "search TEXT…", ""},
 	{"export", "dump [PATTERN] -o json", "for a backup of the whole cluster, use snapshot save"},
 	{"import, load", "post --to QUEUE --from FILE", "append --from loads findings, and board import loads a board's snapshot"},
-	{"reset, clear, flush, flushall, flushdb, wipe", "delete PATTERN", "this shows what matches, and deletes it with --yes; cancel and purge empty a queue, and retry runs it again"},
+	{"reset, clear, flush, flushall, flushdb, wipe", "delete PATTERN", "cancel and purge empty a queue, and retry runs it again"},
 
 	// Streams.
 	{"publish, pub, xadd, emit", "append KEY VALUE", "watch prints each value as it is appended"},

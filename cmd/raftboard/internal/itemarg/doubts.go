@@ -54,6 +54,26 @@ func (c Command) doubtWithoutFlag() *Mistake {
 	return nil
 }
 
+// argumentsOnly is a constant: the programs that people give to xargs, and that read standard input only if an argument says so.
+const argumentsOnly = "echo printf basename dirname realpath ls stat du file touch mkdir rm rmdir cp mv ln chmod chown " +
+	"curl wget ping dig host convert magick identify mogrify unzip"
+
+// namesStdin is a constant: the arguments with which those programs do, such as -, @-, png:- and -K-.
+var namesStdin = regexp.MustCompile(`(^|[@:=<]|^-[A-Za-z])-($|;)|/dev/(stdin|fd/0)`)
+
+// UnreadInput is a doubt about the worker of a pattern: xargs appends the input to its command, and work does not.
+// A command for a single key has no need of an input.
+func (c Command) UnreadInput(pattern string) *Mistake {
+	name := nameOf(c.Argv[programOf(c.Argv)])
+	takesStdin := func(word string) bool { return namesStdin.MatchString(word) || oneOf(nameOf(word), "xargs parallel") }
+	getsInput := c.Placeholder != "" || !oneOf(name, argumentsOnly) || slices.ContainsFunc(c.Argv, takesStdin)
+	if getsInput || !strings.Contains(pattern, "*") {
+		return nil
+	}
+	return &Mistake{Cause: name + " does not read standard input, so it does the same for every item",
+		Advice: "to add the item's input as the last argument", Fix: Command{Argv: c.Argv, Placeholder: Usual}.withInput()}
+}
+
 func suggestFlag(cause string, fix Command) *Mistake {
 	m := fix.Refusal("")
 	if m == nil {

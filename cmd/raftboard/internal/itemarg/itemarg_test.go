@@ -115,3 +115,19 @@ func TestOnlyACommandThatSeemsToExpectAnArgumentGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestAProgramThatReadsOnlyItsArgumentsGetsAWarning(t *testing.T) {
+	for want, lines := range map[bool][]string{
+		true:  {"echo got", "/bin/rm --", "timeout 5 curl -sO"},
+		false: {"cat", "./echo.sh", "curl -d @- host", "curl -K-", "convert png:- a.jpg", "cp /dev/stdin a", "xargs echo", "sh -c echo"},
+	} {
+		for _, line := range lines {
+			m := command(line, "").UnreadInput("q/*")
+			if (m != nil) != want {
+				t.Errorf("%s: %+v", line, m)
+			} else if want && m.Fix.UnreadInput("q/*") != nil {
+				t.Errorf("%s: the fix %q needs another", line, m.Fix.Argv)
+			}
+		}
+	}
+}

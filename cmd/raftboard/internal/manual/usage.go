@@ -104,6 +104,9 @@ func FlagError(cmd *cobra.Command, err error) error {
 	}
 	if bad, is := errors.AsType[*pflag.InvalidValueError](err); is && bad.GetFlag().Value.Type() == "duration" {
 		hint = "give --" + bad.GetFlag().Name + " a number with a unit, such as 30s, 5m or 2h"
+		if strings.HasPrefix(bad.GetValue(), "-") {
+			hint += ", and no minus sign"
+		}
 	}
 	return exitcode.Usagef(hint, "%v", err)
 }

@@ -116,4 +116,4 @@ func RefusesValue(err error) (invalid, prose bool) {
 }
 
 // QuotesHint is for JSON that was typed into a shell without quotes around it.
-const QuotesHint = `your shell removed the quotes: put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`
+const QuotesHint = `names and strings need double quotes; if your shell removed the quotes, put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`

@@ -305,6 +305,9 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	if note == "" && l.GetReason() != "" {
 		note = l.GetReason()
 	}
+	if note == "" && word.Text == "free" && !l.GetPosted() {
+		note = "not in the queue: deleted, or never posted"
+	}
 	if wait := waitNote(row, now); wait != "" {
 		word, left = render.Cell{Text: l.Status().Word()}, render.Cell{}
 		note = strings.TrimSuffix(wait+"; "+note, "; ")

@@ -90,8 +90,9 @@ func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
 	return advice + ": " + l.fixed(m).String()
 }
 
-// check refuses a command that cannot work, warns of one that is probably not meant, and returns the path of its program.
+// check refuses a command that cannot work, and returns the path of its program.
 func (l commandLine) check() (path string, err error) {
+	l.pattern = meantPattern(l.pattern)
 	argv := l.command.Argv
 	path, err = exec.LookPath(argv[0])
 	refusal := l.command.Refusal(path)
@@ -112,7 +113,6 @@ func (l commandLine) check() (path string, err error) {
 	case err != nil:
 		return "", exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
 	}
-	l.warnOfDoubts()
 	return path, nil
 }
 
@@ -131,12 +131,18 @@ func (l commandLine) warnOfDoubts() {
 		l.flags["until-empty"], l.command.Argv = argv[at], slices.Concat(argv[:at], argv[at+1:])
 	}
 	m := l.command.Doubt()
+	if m == nil && !l.has("batch") {
+		m = l.command.UnreadInput(l.pattern)
+	}
 	if m != nil {
 		console.Warn("warning: %s", m.Cause)
 		advice = m.Advice
 	}
 	if advice != "" {
 		console.Warn("hint: %s", l.advise(advice, m))
+	}
+	if m != nil && l.pattern != "" {
+		console.Suggest("note: this worker goes on all the same; {retry $pattern --status done} puts all done items back", l.pattern)
 	}
 }
 

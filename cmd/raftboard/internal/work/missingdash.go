@@ -37,7 +37,8 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	if len(args) < 2 || c.ArgsLenAtDash() >= 0 {
 		return "", false
 	}
-	afterPattern := slices.Index(typed, args[0]) + 1
+	afterName := slices.Index(typed, c.Name()) + 1 // a queue may be called work
+	afterPattern := afterName + slices.Index(typed[afterName:], args[0]) + 1
 	program := afterPattern + slices.Index(typed[afterPattern:], args[1])
 	name, _, isLine := strings.Cut(args[1], " ")
 	if _, err := exec.LookPath(name); err != nil || program < afterPattern {
@@ -45,6 +46,7 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	}
 	own, command := splitOwnFlags(c, typed[program:])
 	own = slices.Concat([]string{c.Root().Name()}, typed[:program], own)
+	own[afterPattern] = meantPattern(args[0])
 	if at := slices.Index(own, "--"); at >= 0 { // -I has taken it for its word
 		if c.Flag(replaceFlag).Value.String() != "--" {
 			return "", false
@@ -63,7 +65,8 @@ func joinCorrected(c *cobra.Command, own, argv []string) []string {
 	if command.Placeholder == "--" {
 		command.Placeholder = itemarg.Usual
 	}
-	if m := cmp.Or(command.Refusal(""), command.Doubt()); m != nil && !m.Stdin && !m.IsExample {
+	m := cmp.Or(command.Refusal(""), command.Doubt(), command.UnreadInput(meantPattern(c.Flags().Arg(0))))
+	if m != nil && !m.Stdin && !m.IsExample {
 		argv = m.Fix.Argv
 		if m.Fix.Placeholder != command.Placeholder {
 			own = append(own, "-I", m.Fix.Placeholder)

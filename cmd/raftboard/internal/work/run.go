@@ -76,6 +76,7 @@ raftboard run --next 'claims/*' -- sh -c 'raftboard get $RAFTBOARD_KEY --raw && 
 			if err != nil {
 				return err
 			}
+			line.warnOfDoubts()
 			return a.run(ctx, &f, line, path)
 		}})
 	declareReplace(c.Flags())

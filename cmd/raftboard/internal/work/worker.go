@@ -178,6 +178,9 @@ raftboard work 'claims/*' --batch 32 --until-empty -- sed 's/"value":/"result":/
 			if err != nil && exitcode.From(err) != exitcode.NotFound { // the first write may create the board
 				return err
 			}
+			if !isBareName(opts.Pattern) || a.isDeclared(ctx, opts.Pattern) { // otherwise the refusal corrects the whole line
+				line.warnOfDoubts()
+			}
 			if !c.Flags().Changed("max-attempts") {
 				opts.MaxAttempts = workerlimit.Default(opts.Pattern, described.GetHead().GetSettings())
 			}

@@ -22,6 +22,16 @@ func itemsIn(queue *wirepb.QueueAnswer) uint64 {
 	return unfinishedIn(queue) + queue.GetCounts().GetDone() + queue.GetCounts().GetCancelled()
 }
 
+func isBareName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, "/*") }
+
+// meantPattern is for a hint that is given before the board can be asked. A bare name is nearly always that of a queue.
+func meantPattern(pattern string) string {
+	if isBareName(pattern) {
+		return pattern + "/**"
+	}
+	return pattern
+}
+
 // warnOfSingleKey speaks up if the pattern is one key that seems to be meant as the name of a queue, and tells whether it did.
 func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line commandLine) bool {
 	key := line.pattern
@@ -29,20 +39,20 @@ func (a *app) warnOfSingleKey(ctx context.Context, b *client.Board, line command
 		return false
 	}
 	own, _, err := b.Queue(ctx, key, client.ReadOptions{})
-	isBareName, isItem := !strings.Contains(key, "/"), itemsIn(own) > 0
+	isItem := itemsIn(own) > 0
 	if err != nil || !isItem && !a.isDeclared(ctx, key) { // a refusal of the first claim brings its own advice
 		return false
 	}
 	line.pattern += "/**"
 	below, _, _ := b.Queue(ctx, line.pattern, client.ReadOptions{}) // a board without such keys refuses
 	warn := a.console.WarnOfLoss
-	if isItem && !isBareName { // a script may well run one item that has others below it
+	if isItem && !isBareName(key) { // a script may well run one item that has others below it
 		warn = a.console.Warn
 	}
 	switch left := unfinishedIn(below); {
 	case left > 0:
 		warn("warning: %s is a single key, so this worker leaves out %s below it", key, cli.CountOf(left, "unfinished item"))
-	case isBareName && !isItem:
+	case isBareName(key) && !isItem:
 		warn("warning: %s is a single key, so this worker will take no item below it", key)
 	default:
 		return false
