@@ -199,8 +199,19 @@ func TestSlowCallsHoldUpOthersOnlyBriefly(t *testing.T) {
 	})
 }
 
+// Virtual time does not rule the scheduler. If that preempts a caller who holds a mutex, the others queue up behind it and
+// miss their batch, in a few of 100 runs. A client that lets them wait for a few others does so in every run.
 func TestTheCallersOfABatchGoOnTogetherAndDoNotWaitForAFewOthers(t *testing.T) {
 	t.Parallel()
+	for range 10 {
+		if callersGoOnTogether(t) {
+			return
+		}
+	}
+	t.Error("in no run did the callers share a commit without waiting")
+}
+
+func callersGoOnTogether(t *testing.T) (together bool) {
 	synctest.Test(t, func(t *testing.T) {
 		const slots, few, far = 100, 4, 80 * time.Millisecond
 		b := newJobBoard(t, 1, 3, jobSettings(0, 0))
@@ -223,10 +234,9 @@ func TestTheCallersOfABatchGoOnTogetherAndDoNotWaitForAFewOthers(t *testing.T) {
 				prompt.Add(1)
 			}
 		})
-		if prompt.Load() <= few {
-			t.Errorf("only %d of %d calls shared a commit without waiting", prompt.Load(), slots)
-		}
+		together = prompt.Load() > few
 	})
+	return together
 }
 
 func TestWhoLeavesASharedBatchGivesItsItemBackAndTheOthersKeepTheirs(t *testing.T) {
