@@ -43,6 +43,9 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 	if !post.posted || opts.RepostRemoved {
 		res, err = post.enqueue(ctx, items)
 	}
+	if !errors.Is(err, ErrRequestIDReused) && post.leaveDoneJob(ctx, err) {
+		res, err = post.enqueue(WithIdempotencyKey(ctx, ""), items) // the board may remember the refusal under the caller's key
+	}
 	if errors.Is(err, ErrRequestIDReused) {
 		res, err = post.replay(inprocess.Patient(ctx), items, err)
 	}
@@ -96,7 +99,10 @@ func (b *Board) beginPost(ctx context.Context, to string, count int, digest func
 			"give what its keys have before the last slash, such as emails or claims/emails")
 	}
 	post := &namedPost{b: b, queue: queue, first: itemname.Reserve(count)}
-	return post, post.joinJob(ctx, digest)
+	if err := post.joinJob(ctx, digest); err != nil && !post.leaveDoneJob(ctx, err) {
+		return nil, err
+	}
+	return post, nil
 }
 
 func (p *namedPost) key(index int) string { return p.first.Keys(p.queue)(index) }

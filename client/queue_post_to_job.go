@@ -59,13 +59,12 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	got, _, err := home.Get(ctx, job.Lease.Key, ReadOptions{})
 	parent := got.GetLease()
 	isUnknown := errors.Is(err, ErrNotFound) || errors.Is(err, ErrUndeclaredNamespace)
-	isOwn := parent.GetGeneration() == job.Lease.Generation
 	switch {
 	case err != nil && !isUnknown:
 		return err
 	case job.Incarnation != "" && job.Incarnation != home.Incarnation(): // the job belongs to another cluster
 		return nil
-	case isOwn && parent.GetState() == boardpb.LeaseState_LEASE_STATE_DONE: // no attempt will follow
+	case isDoneUnder(got, job.Lease): // no attempt will follow
 		return nil
 	}
 	if loop == nil {
@@ -82,6 +81,23 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	}
 	p.step = posts.StepPrefix + posts.Hash(what, call)
 	return p.loadOrStore(inprocess.Patient(ctx))
+}
+
+func isDoneUnder(item *wirepb.GetAnswer, lease *boardpb.LeaseRef) bool {
+	return item.GetLease().GetGeneration() == lease.Generation && item.GetLease().GetState() == boardpb.LeaseState_LEASE_STATE_DONE
+}
+
+// leaveDoneJob takes the lease off a post that was refused because its job did not wait for it, and tells whether it did.
+// No later attempt would make up for that post.
+func (p *namedPost) leaveDoneJob(ctx context.Context, refused error) bool {
+	if p.loop == nil || refused == nil || resultOf(refused).Proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
+		return false
+	}
+	if got, _, _ := p.loop.b.Get(ctx, p.lease.Key, ReadOptions{}); !isDoneUnder(got, p.lease) {
+		return false
+	}
+	p.loop = nil
+	return true
 }
 
 func (p *namedPost) loadOrStore(ctx context.Context) error {
@@ -128,7 +144,7 @@ func (p *namedPost) store(ctx context.Context) error {
 
 // finish notes that the board has the items. If that fails, the post has still succeeded, and the next attempt finds them by their keys.
 func (p *namedPost) finish(ctx context.Context) {
-	if p.step != "" && !p.posted {
+	if p.loop != nil && p.step != "" && !p.posted {
 		p.posted = true
 		_ = p.store(WithIdempotencyKey(inprocess.Patient(ctx), ""))
 	}
