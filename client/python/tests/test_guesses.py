@@ -22,7 +22,7 @@ class Prompt:
     def __init__(self, board):
         self.is_async = isinstance(board, raftboard.AsyncBoard)
         self.names = {"raftboard": raftboard, "board": board, "value": 7, "values": [7], "default": 0}
-        self.names["function"] = mock.AsyncMock(return_value=1) if self.is_async else lambda _: 1
+        self.names["function"] = mock.AsyncMock(return_value=[1]) if self.is_async else lambda _: [1]
 
     def paste(self, code):
         if running := eval(compile(code, "<line>", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), self.names):
@@ -101,7 +101,7 @@ def test_a_claim_of_a_queue_outside_a_block_needs_one_message(prompt, strict, pa
 def test_each_way_out_of_a_refused_write_works(prompt, strict, choice):
     strict.append("facts/a", 1)
     for guess, values in {
-        "board.mutate('draft', lambda n: n + 1)": [1, 1],
+        "board.mutate('draft', lambda n: n + 1)": [[1], 1],
         "board.set('draft', 7)": [7, 1],
         "board.delete('draft')": [1],
         "board.delete('facts/*')": [],
@@ -124,7 +124,11 @@ def test_the_code_for_each_foreign_word_runs(prompt, strict):
         if "version" in code:
             strict.set(prompt.names["key"], 1)
         if not re.search(r"post_and_wait|board\.result\(", code):  # These need a worker, and have their own tests.
-            prompt.run(code.replace("watch(pattern", "watch(pattern, after_rev=0, timeout=0"))
+            prompt.run(
+                code.replace("claim(queue", "claim(pattern").replace(
+                    "watch(pattern", "watch(pattern, after_rev=0, timeout=0"
+                )
+            )
 
 
 def test_a_guessed_method_or_keyword_names_ours(prompt):
@@ -133,7 +137,11 @@ def test_a_guessed_method_or_keyword_names_ours(prompt):
         "board.incr('n')": f"{wait}board.mutate(",
         "board.enqueue('emails', 1)": f"`{wait}board.post_to(",
         "board.list()": "async for" if prompt.is_async else "[key for key in board.keys(",
-        "board.serach('a')": "are search",
+        "board.serach('a')": "are search(text",
+        "board.work('a', function, batch_size=2)": "board.work_batch(",
+        "board.work('a', function, limit=2)": "cannot stop after",
+        "board.set('seen:https://a.test/?p=1', 1)": "'seen/' + hashlib.sha256(",
+        "raftboard.Retry(after=2)": "RetryAfter(30)",
         "board.frobnicate()": "everyday calls are get(key)",
         "board.status('a/1')": "why/{key}",
         "board.lock('a', timeout=10)": "wait=10 limits the wait for the lock, and ttl=10",

@@ -1,14 +1,14 @@
 """Items whose keys the board chooses, and the wait for one result."""
 
 import asyncio
-import multiprocessing.pool
+import multiprocessing
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 
 import pytest
 
 import raftboard
-from raftboard import _waiting
+from raftboard import _job_posts, _waiting
 
 
 def test_a_post_whose_answer_is_lost_adds_one_item(relay, board):
@@ -30,34 +30,58 @@ def test_a_job_that_runs_again_gets_the_same_items(strict):
     assert attempts == [set(strict.keys("claims/child/*"))] * 2 and len(attempts[0]) == 4
 
 
-@pytest.fixture(params=["thread", "own pool", "shared pool", "pool in a thread", "ThreadPool"])
-def in_thread(request):
-    def thread(function):
-        started = threading.Thread(target=function)
-        started.start()
-        started.join()
-
-    def own_pool(function):
-        with ThreadPoolExecutor() as pool:
-            pool.submit(function).result()
-
-    def thread_pool(function):
-        with multiprocessing.pool.ThreadPool(1) as pool:
-            pool.apply(function)
-
+@pytest.fixture
+def pool():
     with ThreadPoolExecutor(1) as shared:
-        yield {
-            "thread": thread,
-            "own pool": own_pool,
-            "shared pool": lambda function: shared.submit(function).result(),
-            "pool in a thread": lambda function: thread(lambda: own_pool(function)),
-            "ThreadPool": thread_pool,
-        }[request.param]
+        yield shared
 
 
-def test_the_threads_of_a_job_that_runs_again_post_once(strict, in_thread):
+def test_a_post_that_its_job_does_not_wait_for_is_made(strict):
+    posts = []
+    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(20))
+    with ThreadPoolExecutor(20) as pool:
+        strict.work(
+            "claims/*", lambda _: posts.append(pool.submit(strict.post_to, "claims/child", 1)), until_empty=True
+        )
+    assert len({post.result() for post in posts}) == strict.counts("claims/child/*")["ready"] == 20
+
+
+def test_a_plain_thread_is_told_to_name_its_job(strict, caplog):
+    def post(**options):
+        thread = threading.Thread(target=strict.post_to, args=("claims/child", 1), kwargs=options)
+        thread.start()
+        thread.join()
+
+    _job_posts._warn_of_unknown_job.cache_clear()
+    strict.post("claims/parent", 1)
+    for _ in range(2):
+        post()
+        with strict.claim("claims/parent") as lease:
+            post(lease=lease.handle)
+            post(lease="")
+    assert strict.counts("claims/child/*")["ready"] == 5 and not caplog.text
+    with strict.claim("claims/parent"):
+        post()
+    assert "pass lease=lease.handle" in caplog.text
+
+
+def post_child(options):
+    with raftboard.connect(**options) as board:
+        return board.post_to("claims/child", 1)
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_a_forked_process_does_not_keep_the_lease_of_its_first_job(strict, options):
+    strict.post("claims/parent", 1)
+    with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:
+        for _ in range(2):
+            with strict.claim("claims/parent"):
+                assert strict.get(pool.submit(post_child, options).result())
+
+
+def test_jobs_that_run_again_post_once_through_a_shared_pool(strict, pool):
     def post(value):
-        in_thread(lambda: strict.post_to("claims/child", value))
+        pool.submit(lambda: strict.post_to("claims/child", value)).result()
 
     def job(lease):
         lease.step("first", post, "in a step")
@@ -185,8 +209,10 @@ def test_any_key_needs_no_namespaces(any_key_url):
         assert board.mutate("count", lambda n: n + 1, default=0).value == 1
         assert board.post_all(raftboard.Item(f"jobs/{n}", n) for n in range(300)).posted == 300
         assert board.work("sms", str, until_empty=True).done == 0
+        with pytest.raises(raftboard.NotGranted), board.claim("faxes"):
+            pass
         with pytest.raises(raftboard.Error, match=r"\(add an item .*post_to\('emails', value\)"):
             board.post("emails", 1)
-        for queue in "emails", "sms":
+        for queue in "emails", "sms", "faxes":
             board.post_to(queue, 1)
             assert board.work(queue, str, until_empty=True).done == 1

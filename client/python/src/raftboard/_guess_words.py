@@ -100,6 +100,15 @@ ATTRIBUTES = {
         "Client client Raftboard RaftBoard Redis Queue Worker open from_url get set post work": (
             "begin with `board = raftboard.connect()`, whose methods include get, set, post_to and work"
         ),
+        "Retry RetryLater RetryError Retryable RateLimit RateLimitError Postpone Requeue": (
+            "a job writes `raise raftboard.RetryAfter(30)` to run again in 30 s, which uses no attempt"
+        ),
+        "PermanentError Fatal FatalError NonRetryable NoRetry UnrecoverableError Reject Park Skip": (
+            "a job writes `raise raftboard.Permanent('the reason')` to park its item at once"
+        ),
+        "RaftboardError BoardError ConflictError Timeout TimeoutError LockTimeout": (
+            "write `except raftboard.Error as error:`, and test error.code, such as 'conflict' or 'timeout'"
+        ),
         "AsyncClient aconnect async_connect aio asyncio": "begin with `board = raftboard.connect_async()`",
     },
 }
@@ -137,12 +146,23 @@ KEYWORDS = {
             "wait=10 limits the wait for the lock, and ttl=10 frees it that long after its holder has died"
         )
     },
+    "work": {
+        "batch batch_size size": (
+            "write `board.work_batch(queue, function, size=10, until_empty=True)`, "
+            "whose function gets a list of leases, and returns a list of their results"
+        ),
+        "limit count n max_items max_jobs max_tasks": (
+            "a worker cannot stop after a number of items: take each of them "
+            "with `with board.claim(queue) as lease: lease.complete(value)`, and read lease.input in that block"
+        ),
+    },
     "delete": {"yes force prefix recursive": "write `board.delete_all(pattern)`"},
     "post post_to post_and_wait": {
         "wait result timeout": _CALL,
         "to queue": _POST,
-        "name id job_id key accept_identical": (
-            "to name an item yourself, write `board.post(key, value, accept_identical=True)`"
+        "name id job_id task_id key accept_identical unique dedupe dedup deduplicate dedupe_key": (
+            "an item with a key of your own is posted once: write `board.post(key, value, accept_identical=True)`, "
+            "with a key such as 'emails/7'; for a URL or other free text, end the key in its hash"
         ),
         "retries max_retries attempts max_attempts": "the worker sets that: pass max_attempts=5 to board.work",
     },

@@ -20,15 +20,25 @@ def _look_up(word: str, tables: Iterable[Mapping[str, str]]) -> str:
     return next((advice for table in tables for words, advice in table.items() if word in words.split()), "")
 
 
-def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str]) -> str:
+def attribute_advice(name: str, owners: Iterable[str], members: Iterable[str], holder: object) -> str:
     if advice := _look_up(name, (ATTRIBUTES.get(owner, {}) for owner in owners)):
         return advice
     public = [member for member in members if not member.startswith("_")]
     if len(public) <= MAX_LISTED:
         return f"it has {', '.join(public)}" if public else "enter it with a `with` statement, and use what that gives"
     similar = get_close_matches(name, public)
-    nearest = f"the nearest names are {', '.join(similar)}; " if similar else ""
+    calls = (_as_call(member, inspect.getattr_static(holder, member, None)) for member in similar)
+    nearest = f"the nearest names are {', '.join(calls)}; " if similar else ""
     return f"{nearest}a board's everyday calls are {EVERYDAY_CALLS}, and help(raftboard.Board) lists all"
+
+
+def _as_call(name: str, member: object) -> str:
+    """A name alone would leave the arguments to a second guess."""
+    if not inspect.isfunction(member):
+        return name
+    parameters = inspect.signature(member).parameters.values()
+    bare = [each.replace(annotation=each.empty) for each in parameters if each.name != "self"]
+    return f"{name}{inspect.Signature(bare)}"
 
 
 class Guiding:
@@ -42,7 +52,7 @@ class Guiding:
             kind = type(self)
             if name.startswith("_") or hasattr(kind, name):  # A property keeps its own AttributeError.
                 return object.__getattribute__(self, name)
-            advice = attribute_advice(name, (base.__name__ for base in kind.__mro__), dir(self))
+            advice = attribute_advice(name, (base.__name__ for base in kind.__mro__), dir(self), self)
             message = f"{kind.__name__!r} object has no attribute {name!r}: {for_caller(advice, self._is_async)}"
             raise AttributeError(message, name=None, obj=self)  # With a name, Python would add a guess of its own.
 

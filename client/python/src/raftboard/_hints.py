@@ -52,6 +52,11 @@ def delete_hint(key: str) -> str:
 def name_hint(problem: Object, request: "Request", namespaces: Sequence[Object]) -> str:
     """Clear all obstacles at once: the spelling, the choice of the call, and a missing namespace."""
     role, name = _named_in(request, problem)
+    if role == "key" and (url := re.search("https?://", name)):
+        folder = name[: url.start()].replace(":", "/").strip("/") or "urls"
+        return (
+            f"a key cannot hold a URL, so use its hash: `'{folder}/' + hashlib.sha256(url.encode()).hexdigest()[:32]`"
+        )
     legal = re.sub(r"[^A-Za-z0-9._*/-]", "-", re.sub("[:/]+", "/", name)).strip("/")
     if not legal:
         return ""

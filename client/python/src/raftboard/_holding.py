@@ -24,12 +24,12 @@ from ._errors import (
 )
 from ._journal import Journal
 from ._origin import writes_for
+from ._pools import follow_pools
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, post
 from ._step_ledger import StepLedger
-from ._thread_parents import follow_threads
 from ._workspace import Workspace
 
 if TYPE_CHECKING:
@@ -383,7 +383,7 @@ def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
     if not hold:
         return nullcontext()
-    follow_threads()
+    follow_pools()
     return writes_for(hold, alone=len(holds) == 1)
 
 

@@ -2,9 +2,11 @@
 
 import hashlib
 import json
+import os
 import threading
 from collections import Counter
 from contextlib import suppress
+from functools import cache
 from itertools import count
 from pathlib import Path
 from weakref import WeakKeyDictionary
@@ -12,10 +14,10 @@ from weakref import WeakKeyDictionary
 from ._config import setting
 from ._engine import log
 from ._holding import Hold, holds_of
-from ._origin import origins_on
+from ._origin import has_running_job, origins_on
+from ._pools import place_of_caller
 from ._records import Object, decode, encode
 from ._session import Session
-from ._thread_parents import place_of_caller
 
 
 class _Calls:
@@ -38,8 +40,14 @@ _borrowed_calls: dict[str, _Calls] = {}  # By the handles of leases that another
 
 def lease_of_job(session: Session) -> str | None:
     """Return the handle of the item that the caller works on."""
-    origin = next(origins_on(session.config.board, session.incarnation, place_of_caller().origins()), None)
+    board = session.config.board, session.incarnation
+    origins = list(origins_on(*board, place_of_caller().origins))
+    # A forked process has the context of the job that started it, but in a pool it serves later jobs too.
+    origin = next((origin for origin in origins if origin.pid == os.getpid()), None)
     if not origin:
+        may_serve_job = origins or threading.current_thread() is not threading.main_thread()
+        if may_serve_job and has_running_job(*board):
+            _warn_of_unknown_job()
         return None
     if not origin.alone:
         raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
@@ -47,6 +55,14 @@ def lease_of_job(session: Session) -> str | None:
         may_use = not hold.ended and hold.session.credentials() == session.credentials()
         return str(hold.grant["lease"]) if may_use else None
     return setting(None, "LEASE") or None
+
+
+@cache
+def _warn_of_unknown_job() -> None:
+    log.warning(
+        "post_to cannot tell whether this thread or process works for a job, so a job that runs again would post "
+        "again: pass lease=lease.handle, or lease='' for a post that belongs to no job"
+    )
 
 
 def name_call(session: Session, handle: str, body: Object) -> str:
@@ -57,7 +73,7 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     lasting = decode(encode(body | {"delay_ms": None, "attachments": files}))
     identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
-    holds = [origin.hold for origin in place.origins() if origin.hold]
+    holds = [origin.hold for origin in place.origins if origin.hold]
     for hold in *holds, *holds_of(session).copy().values():
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:

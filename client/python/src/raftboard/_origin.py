@@ -3,10 +3,11 @@
 It lives in a context variable, which asyncio copies to the engine's task for each call.
 """
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from ._config import setting
@@ -24,6 +25,7 @@ class Origin:
     deep: bool  # Triggers have led to it.
     alone: bool  # It is not part of a batch.
     hold: "Hold | None" = None
+    pid: int = field(default_factory=os.getpid)
 
     def is_on(self, board: str, incarnation: str) -> bool:
         """The incarnation tells apart the boards of two clusters that have the same name."""
@@ -31,15 +33,18 @@ class Origin:
 
 
 _origins: ContextVar[tuple[Origin, ...]] = ContextVar("raftboard_origins", default=())  # The innermost is first.
+_running: set[Origin] = set()  # Of all threads.
 
 
 @contextmanager
 def writes_for(hold: "Hold", *, alone: bool) -> Iterator[None]:
     origin = Origin(hold.name, hold.session.config.board, hold.session.incarnation, hold.depth > 0, alone, hold)
     token = _origins.set((origin, *_origins.get()))
+    _running.add(origin)
     try:
         yield
     finally:
+        _running.discard(origin)
         others = tuple(other for other in _origins.get() if other is not origin)  # Blocks may end in any order.
         try:
             _origins.reset(token)
@@ -66,6 +71,10 @@ def inherited_depth() -> int:
     """The depth of the item for which `raftboard work` has started this process."""
     depth = setting(None, "DEPTH")
     return int(depth) if depth.isdecimal() else 0
+
+
+def has_running_job(board: str, incarnation: str) -> bool:
+    return any(origin.is_on(board, incarnation) for origin in _running.copy())
 
 
 def own_origins() -> tuple[Origin, ...]:

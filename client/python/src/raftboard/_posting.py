@@ -34,7 +34,7 @@ class PostCalls(WaitCalls):
         """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
 
         The options are those of `post`. A job that runs again gets the same keys for the same values, and posts
-        nothing twice, also from its threads and thread pools. In a batch, pass the `lease` of one item.
+        nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         return (await self._post_unnamed(item, attach, progress, lease, idempotency_key, needs_result=False)).key
@@ -78,10 +78,10 @@ class PostCalls(WaitCalls):
         if idempotency_key:  # The key says which calls are the same, and a repeat needs the same request.
             handle, call = session.unanswered_posts.get(idempotency_key, (handle, None))
         else:
-            handle = handle or lease_of_job(session)
+            handle = lease_of_job(session) if handle is None else handle
             call = name_call(session, handle, body) if handle else None
         body |= given(call=call, repost_removed=needs_result or None)
-        request = Request("POST", "items", encode(body), {"lease": handle}, key=idempotency_key or None)
+        request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
             with needs_new_node("0.6.0", "a node that names items"):
                 return checked(await self._send(request), strict=True)

@@ -18,7 +18,7 @@ from ._holding import writes_under
 from ._inherited import inherited_grant
 from ._jobs import run_until_halted
 from ._lease import AsyncLease
-from ._queue_names import names_many_items, queue_pattern
+from ._queue_names import pattern_in_key, queue_pattern
 from ._records import Object, Result, Step, encode, millis
 from ._refusals import checked_grant, refused
 from ._room import check_backlog
@@ -154,10 +154,10 @@ class QueueCalls(Client):
 
         RetryAfter delays the item without using an attempt, and passes on like any other exception.
         """
-        if key and not next and await self._run(names_many_items(self._session, key)):
-            key, next = None, key
         if next:
             next = await self._run(queue_pattern(self._session, next))
+        elif isinstance(key, str) and (pattern := await self._run(pattern_in_key(self._session, key))):
+            key, next = None, pattern
         claim = Claim(
             self._session,
             key=key,

@@ -16,21 +16,14 @@ async def queue_pattern(session: Session, name: str) -> str:
         return name
     if name.endswith("/"):
         return f"{name}**"
-    return name if _overlaps(name, await _leased_patterns(session)) else f"{name}/**"
-
-
-async def names_many_items(session: Session, key: str) -> bool:
-    """Tell whether the key of a claim is a pattern or a queue's name. "emails/" may come from an empty variable."""
-    if "/" in key or not may_name_queue(session, key):
-        return session.config.strict and "*" in key
-    leased = await _leased_patterns(session)
-    return _overlaps(f"{key}/**", leased) and not _overlaps(key, leased)
-
-
-async def _leased_patterns(session: Session) -> list[str]:
     namespaces = (await session.send(get("schema")))["namespaces"]
-    return [space["pattern"] for space in namespaces if space["mode"] == "leased"]
+    is_key = any(space["mode"] == "leased" and may_overlap(name, space["pattern"]) for space in namespaces)
+    return name if is_key else f"{name}/**"
 
 
-def _overlaps(pattern: str, others: list[str]) -> bool:
-    return any(may_overlap(pattern, other) for other in others)
+async def pattern_in_key(session: Session, key: str) -> str | None:
+    """Return the pattern that the key of a claim stands for, if any. "emails/" may come from an empty variable."""
+    if not session.config.strict or key.endswith("/"):
+        return None
+    pattern = await queue_pattern(session, key)
+    return pattern if "*" in pattern else None
