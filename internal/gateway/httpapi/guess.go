@@ -86,6 +86,9 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	}
 	lostRace := call.HasVersion && refused.Outcome == boardpb.Outcome_OUTCOME_CONFLICT
 	endsInSegment := s.name == "prefix" && strings.TrimRight(key, "/:") == key
+	if g.target.name() == "POST /queues" && mend.Key(key) == "" { // an empty variable must not pause every queue
+		return false
+	}
 	if call.Verb == "" || lostRace || endsInSegment {
 		return true
 	}
@@ -96,7 +99,7 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 		b = who.Client.BoardOf(g.boardName, "")
 	}
 	fix, cleared := mend.Of(ctx, b, call)
-	if name := g.target.name(); name == "POST /items/cancel" || name == "POST /items/retry" {
+	if indexOf(g.target.handler.input.members, "dry_run") >= 0 {
 		if fix.Pattern != "" { // a new namespace would have no items
 			return false
 		}

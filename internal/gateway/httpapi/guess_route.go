@@ -38,8 +38,15 @@ func (g *guess) findRoute() bool {
 		}
 		return !g.target.handler.input.streams()
 	}
-	if row, rest := g.lookUpPath(words); row != nil {
+	verb, rest := g.cutVerb(words)
+	if hasWord("status state", verb) && len(rest) > 0 {
+		return g.askAbout(rest)
+	}
+	if row := g.rowFor(verb); row != nil {
 		g.note(row.note)
+		if paused := pausedBy[verb]; paused != "" {
+			g.put("paused", paused)
+		}
 		return g.leadWith(row.route, rest)
 	}
 	if g.takeRoute(http.MethodGet, words) { // a method that writes is never a safe guess
@@ -83,16 +90,24 @@ func (g *guess) takeRoute(method string, words []string) bool {
 	return false
 }
 
-// lookUpPath finds the row for the word that says what to do. It comes first, or last as in /queues/emails/results.
-func (g *guess) lookUpPath(words []string) (row *pathWord, rest []string) {
+// cutVerb finds the word that says what to do. It comes first, or last as in /queues/emails/results.
+func (g *guess) cutVerb(words []string) (verb string, rest []string) {
 	last := len(words) - 1
 	belowQueue := last > 1 && hasWord(queueWords, words[0])
 	belowClaims := last > 0 && words[0] == "claims"
 	endsInVerb := belowQueue || belowClaims
-	if row := g.rowFor(words[last]); row != nil && endsInVerb {
-		return row, words[1:last]
+	if endsInVerb && g.rowFor(words[last]) != nil {
+		return strings.ToLower(words[last]), words[1:last]
 	}
-	return g.rowFor(words[0]), words[1:]
+	return strings.ToLower(words[0]), words[1:]
+}
+
+// askAbout leads to the state of an item or of a queue.
+func (g *guess) askAbout(subject []string) bool {
+	if len(subject) > 1 && !strings.Contains(subject[len(subject)-1], "*") {
+		return g.leadWith("GET /why/{key}", subject)
+	}
+	return g.leadWith("GET /queue", subject)
 }
 
 func (g *guess) rowFor(word string) *pathWord {
@@ -122,5 +137,9 @@ func (g *guess) takeAsKey(words []string) bool {
 			return false
 		}
 	}
+	if g.r.Method == http.MethodPost && g.r.ContentLength == 0 { // it asks for some action, and has no value to store
+		return false
+	}
+	g.note("no route is called " + g.shown("", words[0]) + ", so this takes the whole path as a key")
 	return g.leadWith(g.rowFor("keys").route, words)
 }

@@ -65,6 +65,14 @@ func TestAGuessedRequestIsAnsweredWithOneThatWorks(t *testing.T) {
 			{"DELETE /jobs/emails/", "", `POST /items/cancel {"pattern":"emails/**","dry_run":true}`},
 			{"POST /retry/emails", "", `POST /items/retry {"pattern":"emails/**","dry_run":true}`},
 			{"DELETE /jobs/a/1", "", `POST /items/cancel {"pattern":"a/1"}`},
+			{"POST /pause/emails", "", `POST /queues {"paused":true,"pattern":"emails/**"}`},
+			{"POST /queues/emails/resume", "", `POST /queues {"paused":false,"pattern":"emails/**"}`},
+			{"GET /queues/emails/failed", "", `GET /failures?pattern=emails/**`},
+			{"GET /stats/emails", "", `GET /queue?pattern=emails/**`},
+			{"GET /status/emails", "", `GET /queue?pattern=emails/**`},
+			{"GET /status/claims/a", "", `GET /why/claims/a`},
+			{"GET /logs/claims/a", "", `GET /logs?key=claims/a`},
+			{"POST /purge/emails", "", `POST /purge {"pattern":"emails/**","dry_run":true}`},
 			{"POST /claim", "", `POST /claims {"next":"claims/**"}`},
 			{"POST /claims", `{"queue":"emails"}`, `POST /claims {"next":"emails/**"}`},
 			{"POST /lock/deploy?ttl=30", "", `POST /locks {"paths":"deploy","ttl_ms":30000}`},
@@ -84,6 +92,7 @@ func TestACorrectedRequestDoesNoHarmAndRepeatsNoSecret(t *testing.T) {
 		for line, body := range map[string]string{
 			"PUT /keys/plan/a": `{"broken":`, "PUT /keys/draft?if_version=7": "2", "PUT /keys/draft?if_version=0": "2",
 			"GET /close": "", "POST /purge": `{"pattern":"claims/*","only_mine":true}`, "POST /expire/draft": "", "DELETE /jobs/17": "",
+			"POST /frobnicate/emails": "", "POST /pause": `{"queue":""}`,
 		} {
 			c.call(0, line, body).want(`{"try":null}`)
 		}

@@ -39,7 +39,22 @@ var pathWords = []pathWord{
 	{"", "claim next pop dequeue take work", "POST /claims", ""},
 	{"", "complete ack done finish fail nack", "", `take the member lease from the answer of POST /claims, and send POST /claims/LEASE/complete with a result, or /claims/LEASE/fail with a reason`},
 	{"", "cancel", "POST /items/cancel", ""},
-	{"", "retry", "POST /items/retry", ""},
+	{"", "retry requeue rerun unpark", "POST /items/retry", ""},
+	{"", "pause resume unpause", "POST /queues", ""},
+	{"", "limit rate throttle", "", `send POST /queues with a body such as {"pattern":"emails/**","max_running":4} or {"pattern":"emails/**","rate":{"count":10,"per_ms":1000}}`},
+	{"", "purge clean", "POST /purge", ""},
+	{"", "clear drain empty flush", "POST /items/cancel", "this withdraws unfinished items, and POST /purge removes finished ones"},
+	{"", "edit priority", "POST /items/edit", ""},
+	{"", "failures failed parked errors dead dlq", "GET /failures", ""},
+	{"GET", "count counts stats size length len depth pending progress", "GET /queue", ""},
+	{"GET", "logs", "GET /logs", ""},
+	{"GET", "workers", "GET /workers", ""},
+	{"GET", "wait", "GET /results/{key}", ""},
+	{"", "trace", "GET /trace", ""},
+	{"", "invalidate retract", "POST /invalidate", ""},
+	{"", "heartbeat renew release", "", "take the member lease from the answer of POST /claims, and send POST /claims/LEASE/heartbeat or /claims/LEASE/release"},
+	{"", "schedule schedules cron", "", "raftboard has no repeating jobs; let cron send POST /items, or delay one item with delay_ms"},
+	{"", "webhook webhooks", "", "nodes call no URLs; GET /events streams the changes, and GET /results/KEY waits for one item"},
 	{"GET", "lock locks", "GET /locks", ""},
 	{"DELETE", "lock locks", "POST /locks/release", ""},
 	{"", "lock locks", "POST /locks", ""},
@@ -48,6 +63,9 @@ var pathWords = []pathWord{
 	{writeMethods, "namespaces namespace schema", "POST /namespaces", ""},
 	{"", "health healthz readyz livez ping status cluster", "GET /v1/cluster", ""},
 }
+
+// pausedBy is a constant: the member paused of POST /queues, for the word of a guessed path.
+var pausedBy = map[string]string{"pause": "true", "resume": "false", "unpause": "false"}
 
 // A subject is what a route works on. The rest of a guessed path goes there.
 type subject struct {
@@ -69,6 +87,15 @@ var subjects = map[string][]subject{
 	"POST /items":         {{"key", "claims", mend.Post}, {"to", "", mend.PostTo}, {"items", "", ""}},
 	"POST /items/cancel":  {{"pattern", "PATTERN", mend.Queue}, {"key", "", ""}, {"keys", "", ""}},
 	"POST /items/retry":   {{"pattern", "PATTERN", mend.Queue}, {"key", "", ""}, {"keys", "", ""}},
+	"POST /items/edit":    {{"pattern", "PATTERN", mend.Queue}, {"key", "", ""}, {"keys", "", ""}},
+	"POST /purge":         {{"pattern", "PATTERN", mend.Queue}},
+	"POST /queues":        {{"pattern", "PATTERN", mend.Queue}},
+	"POST /invalidate":    {{"ref", "REF", ""}},
+	"GET /trace":          {{"ref", "REF", ""}},
+	"GET /logs":           {{"key", "KEY", ""}},
+	"GET /why/{key}":      {{"key", "KEY", ""}},
+	"GET /failures":       {{"pattern", "claims/**", mend.Queue}},
+	"GET /workers":        {{"pattern", "", mend.Queue}},
 	"GET /queue":          {{"pattern", "claims/**", mend.Queue}},
 	"GET /results":        {{"pattern", "claims/**", mend.Queue}},
 	"GET /results/{key}":  {{"key", "KEY", mend.Queue}},
