@@ -384,6 +384,7 @@ export class Board {
 
   /** Claims items, and completes each with what `fn` returns, or fails it with what `fn` throws. The worker outlives outages. */
   work<Input = unknown>(pattern: string, fn: (job: api.Job<Input>) => unknown, options: api.WorkOptions = {}): Promise<api.WorkSummary> {
+    if (options?.strict) refuseUnknownOptions("work", options);
     checkOptions(this.#session, "work", options);
     return new Worker(this.#session, pattern, fn, options).run();
   }

@@ -8,6 +8,8 @@ const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leas
 /** It has no function of its own, which would finish real items if somebody pasted it. */
 export const exampleWorker = (pattern: string) => `board.work("${pattern}", yourFunction)`;
 
+const HASH_OF_URL = 'createHash("sha256").update(url).digest("hex").slice(0, 32)';
+
 export const withHint = (error: RaftboardError, hint: string) => new RaftboardError({ ...error.details, hint });
 
 /** Throws the error of `set` or `post` again, with a hint that names their options. */
@@ -49,7 +51,15 @@ export function withValidKey(error: RaftboardError, method: string, path: string
   const [route, ...segments] = path.split("/");
   const key = route === "items" ? (body?.key ?? body?.to) : segments.join("/");
   if (typeof key !== "string") return error;
-  if (key.includes(":")) return withHint(error, `write "${key.replaceAll(":", "/")}", because ${error.details.hint}`);
+  const [beforeUrl, url] = key.split(/[:/]?https?:\/\//);
+  if (url !== undefined) {
+    return withHint(error, `a key cannot hold a URL, so use node:crypto to write \`"${beforeUrl || "urls"}/" + ${HASH_OF_URL}\``);
+  }
+  const legal = key
+    .replace(/[:/]+/g, "/")
+    .replace(/^\//, "")
+    .replace(/@(?!\d+$)|[^\w.*/@-]/g, "-");
+  if (legal !== key) return withHint(error, `write "${legal}", because ${error.details.hint}`);
   const pattern = key.endsWith("/") ? `${key}**` : key;
   const calls: Answer = {
     "GET keys": `await board.list("${key}")`,

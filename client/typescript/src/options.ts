@@ -63,6 +63,12 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
     ["attempts", "maxattempts", "retries", "backoff"],
     "the worker decides that, as in `board.work(pattern, fn, { maxAttempts: 5 })`; its pauses double from 1 s, unless retryAfterMs fixes them",
   ],
+  [
+    /^work$/,
+    ["limit", "count", "max", "maxitems", "maxjobs", "once"],
+    "a worker does not stop after a number of items, so count in your function, and then abort the controller of the option signal",
+  ],
+  [/^work$/, ["batch", "batchsize", "size"], "this package has no batches, so post a list as one item, or use `raftboard work --batch`"],
   [/^work$/, ["backoff"], "pauses double from 1 s, unless retryAfterMs fixes them"],
   [
     /post|^work$/,
@@ -79,8 +85,9 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
   [/post/, ["result", "wait"], "write `await board.postAndWait(queue, value)`"],
   [
     /post/,
-    ["jobid", "id", "key", "deduplication", "acceptidentical"],
-    'name the item yourself, as in `await board.post("emails/welcome-7", value, { acceptIdentical: true })`',
+    ["jobid", "id", "key", "deduplication", "dedupe", "dedup", "dedupekey", "unique", "acceptidentical"],
+    'name the item yourself, as in `await board.post("emails/welcome-7", value, { acceptIdentical: true })`; ' +
+      "a key takes only A-Z a-z 0-9 . _ - and /, so for a URL or other free text, end the key in its hash",
   ],
   [/post/, ["attach", "files"], "write `{ attachments: await board.upload(paths) }`"],
   [/post/, ["repeat", "cron"], "the board has no schedules, so post from a timer or from cron"],

@@ -101,6 +101,10 @@ func (f *Fix) sampleKey() string {
 
 // reshape corrects the form of the key, and tells a name for many keys from a key.
 func (f *Fix) reshape(spaces namespaces) {
+	if hashed, found := hashURL(f.Key); found {
+		f.Key = hashed
+		f.Notes = append(f.Notes, "a key cannot hold a URL, so this has the first 32 digits of the URL's SHA-256")
+	}
 	isPrefix := strings.HasSuffix(f.Key, "/") || strings.HasSuffix(f.Key, ":")
 	f.Key = Key(f.Key)
 	mode := spaces.modeOf(f.Key)

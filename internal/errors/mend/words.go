@@ -1,6 +1,9 @@
 package mend
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"regexp"
 	"strings"
 	"unicode"
@@ -14,10 +17,11 @@ const maxShownBytes = 300
 
 const secretName = `(?i)(token|secret|password|passwd|api.?key)`
 
-// constant: what other stores put between the parts of a key and inside them, a version after a key, and the looks of secrets.
+// constant: what other stores put between the parts of a key and inside them, a URL or a version at its end, and the looks of secrets.
 var (
 	separators    = regexp.MustCompile(`[:/\\]+`)
 	punctuation   = regexp.MustCompile(`[ @#+,=]+`)
+	trailingURL   = regexp.MustCompile(`https?://.+`)
 	versionSuffix = regexp.MustCompile(`@\d+$`)
 	namedSecret   = regexp.MustCompile(secretName + `$`)
 	inlineSecret  = regexp.MustCompile(secretName + `["']?\s*[=:]|bearer |authorization:|\b(rbt_|sk-|ghp_)|://[^/ ]*@`)
@@ -28,6 +32,16 @@ func Key(key string) string {
 	version := versionSuffix.FindString(key)
 	key = separators.ReplaceAllString(strings.TrimSuffix(key, version), "/")
 	return punctuation.ReplaceAllString(strings.Trim(key, "/"), "-") + version
+}
+
+// hashURL replaces a URL at the end of a key. Leaving out its punctuation instead would give two URLs the same key.
+func hashURL(key string) (hashed string, found bool) {
+	url := trailingURL.FindString(key)
+	if url == "" {
+		return key, false
+	}
+	sum := sha256.Sum256([]byte(url))
+	return cmp.Or(strings.TrimSuffix(key, url), "urls/") + hex.EncodeToString(sum[:16]), true
 }
 
 // HiddenNote explains the word that stands for what MayShow rules out.

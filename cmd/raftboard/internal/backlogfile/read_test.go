@@ -134,6 +134,8 @@ func goodFiles() []example {
 			want: `2 c/1 {"id":"a","t":"1;2;3"} | 3 c/2 {"id":"b","t":"1;2;3"} | 4 c/3 {"id":"c","t":"1;2;3"} | line 1 names the columns: "id, t"`},
 		{text: "```json\n[{\"id\":1}]\n```\n", opts: Options{Name: "a.jsonl"}, want: `2 c/1 {"id":1}`},
 		{text: "a \n", key: "c/{line}", want: `1 c/a "a " | line 1 starts or ends with white space, which stays in the value`},
+		{text: "http://a\nhttp://b\n", key: "c/{@row}", opts: Options{Name: "a.csv"}, want: `2 c/1 {"http://a":"http://b"} | line 1 names the columns: "http://a"` +
+			` | line 1 looks like data, but is taken as the header; add a line of names above it, or give --format lines`},
 		{text: "id\nTotal\n", want: `2 c/Total {"id":"Total"} | line 2 looks like a row of totals, but it becomes an item like any other row`},
 		{text: ",id,x,x\n0,a,1,2\n", want: `2 c/a {"column_1":"0","id":"a","x":"1","x_4":"2"} | column 4 repeats the name "x" and is stored as "x_4"`},
 		{text: "id,x\na\n", want: `2 c/a {"id":"a","x":""} | rows with fewer cells than the header get empty ones (1, the first in line 2)`},

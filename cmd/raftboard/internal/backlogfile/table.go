@@ -2,11 +2,15 @@ package backlogfile
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/render"
 )
+
+// looksLikeData is a constant: a URL or a mail address, which nobody calls a column.
+var looksLikeData = regexp.MustCompile(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
 
 // readTable reads CSV, TSV or a sheet. A row becomes a JSON object of strings.
 func (r *reader) readTable(l layout) error {
@@ -34,6 +38,9 @@ func (r *reader) readTable(l layout) error {
 	}
 	if l.named == 0 && r.opts.HeaderLine == 0 { // no name confirms that this line is a header at all
 		r.note("line %d names the columns: %s", l.header.line, quote(strings.Join(header, ", ")))
+		if slices.ContainsFunc(header, looksLikeData.MatchString) {
+			r.noteLoss("line %d looks like data, but is taken as the header; add a line of names above it, or give --format lines", l.header.line)
+		}
 	}
 	if s.isSheet {
 		r.sheet.begin(l.header.line, header)

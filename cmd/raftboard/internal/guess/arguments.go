@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 // theirs tells whether the user typed one of these commands of other tools.
@@ -95,7 +96,12 @@ func (l *Line) Finish() {
 	if l.is("delete") && isPattern && !l.has("yes") {
 		l.note("the line below only shows what matches; add --yes to delete it")
 	}
-	if !l.is("work") || len(l.child) == 0 {
+	hasValue := len(l.args) != 1 || slices.ContainsFunc([]string{"file", "from", "attach"}, l.has)
+	if l.is("set", "append", "post") && !hasValue {
+		l.args = append(l.args, userfile.Standard)
+		l.note("- reads the value from standard input")
+	}
+	if !l.is("work", "run") || len(l.child) == 0 {
 		return
 	}
 	if l.has("timeout") && !l.has("time-limit") {

@@ -18,7 +18,7 @@ var verbs = map[string]mend.Verb{
 	"set": mend.Set, "mutate": mend.Set, "append": mend.Append, "post": mend.Post, "post --to": mend.PostTo, "delete": mend.Delete,
 	"get": mend.Get, "history": mend.Get, "list": mend.List, "dump": mend.List,
 	"claim": mend.Get, "why": mend.Get, "logs": mend.Get, "watch": mend.Get,
-	"work": mend.Queue, "results": mend.Queue, "claims": mend.Queue, "claim --next": mend.Queue, "failures": mend.Queue,
+	"work": mend.Queue, "results": mend.Queue, "claims": mend.Queue, "claim --next": mend.Queue, "run --next": mend.Queue, "failures": mend.Queue,
 	"retry": mend.Queue, "cancel": mend.Queue, "purge": mend.Queue,
 	"queue list": mend.Queue, "queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
 }
@@ -70,7 +70,8 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 
 // widen corrects a command that was given the name of many keys in the place of one.
 func (l *Line) widen(pattern string) {
-	if len(l.args) > 1 || !strings.Contains(pattern, "*") {
+	lacksName := l.is("claim") && strings.HasSuffix(l.args[0], "/") // as after an empty variable
+	if lacksName || len(l.args) > 1 || !strings.Contains(pattern, "*") {
 		return
 	}
 	l.changed = l.changed || pattern != l.args[0]

@@ -11,7 +11,7 @@ import (
 // mendChild lets a worker's command get its input. Otherwise a line that was corrected for another reason
 // would complete each item with the result of "echo {}".
 func (l *Line) mendChild() {
-	if !l.is("work") || len(l.child) == 0 || l.has("batch") {
+	if l.has("batch") {
 		return
 	}
 	isReplace := func(o option) bool { return o.name == "replace" }
@@ -23,8 +23,14 @@ func (l *Line) mendChild() {
 		}
 		command.Placeholder = words[1]
 	}
-	m := cmp.Or(command.Refusal(""), command.Doubt(), command.UnreadInput(cli.First(l.args)))
+	m := cmp.Or(command.Refusal(""), command.Doubt())
 	if m == nil {
+		if unread := command.UnreadInput(cli.First(l.args)); unread != nil && l.is("work") { // the command may be complete as it is
+			l.note(unread.Cause + "; to pass the input, add -I {} before -- and {} to the command")
+		}
+		return
+	}
+	if m.Stdin && l.is("run") { // which has no input there, and words its own fix
 		return
 	}
 	l.note(m.Cause)

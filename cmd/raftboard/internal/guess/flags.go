@@ -114,7 +114,7 @@ func (s *scanner) flag(word string) bool {
 	default:
 		given = s.next()
 	}
-	if slices.Contains([]string{"post to", "claim next"}, s.verb()+" "+f.Name) {
+	if slices.Contains([]string{"post to", "claim next", "run next"}, s.verb()+" "+f.Name) {
 		s.lead, s.args = word, slices.Insert(s.args, 0, given)
 		return true
 	}

@@ -11,10 +11,11 @@ import (
 // Each pattern is a constant: what people write for the input, for one of its fields and for the key, and the programs that
 // have their own use for braces.
 var (
-	inputWord  = regexp.MustCompile(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
-	fieldWord  = regexp.MustCompile(`^\{(\.\w+)+\}$`)
-	keyWord    = regexp.MustCompile(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
-	usesBraces = regexp.MustCompile(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
+	inputWord   = regexp.MustCompile(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
+	fieldWord   = regexp.MustCompile(`^\{(\.\w+)+\}$`)
+	fieldInWord = regexp.MustCompile(`\{(\.\w+)+\}`)
+	keyWord     = regexp.MustCompile(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
+	usesBraces  = regexp.MustCompile(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
 )
 
 // Doubt returns why a command that is allowed to run probably does not get its input, or nil.
@@ -41,9 +42,8 @@ func (c Command) doubtWithoutFlag() *Mistake {
 	line := strings.Join(c.Argv, " ")
 	if i := slices.IndexFunc(c.Argv, fieldWord.MatchString); i >= 0 && !usesBraces.MatchString(line) {
 		word := c.Argv[i]
-		script := fmt.Sprintf("field=$(jq -r %s) && %s", strings.Trim(word, "{}"), asScript(c.Argv, word, "field"))
 		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass a field of the input, use jq",
-			Fix: c.with([]string{"sh", "-c", script})}
+			Fix: c.with([]string{"sh", "-c", scriptWithFields(c.Argv)})}
 	}
 	joiner, _ := joinedFrom(c.Argv)
 	isInterpreted := joiner != "" || slices.ContainsFunc(scriptsOf(c.Argv), func(s script) bool { return s.isCode })
@@ -52,6 +52,20 @@ func (c Command) doubtWithoutFlag() *Mistake {
 			Fix: c.with([]string{"sh", "-c", asScript(c.Argv, word, "RAFTBOARD_KEY")})}
 	}
 	return nil
+}
+
+// scriptWithFields turns a command such as "mv {.a} out/{.b}" into a script that takes each field from standard input.
+func scriptWithFields(argv []string) string {
+	script := "input=$(cat)"
+	var variables []string
+	for _, field := range fieldInWord.FindAllString(strings.Join(argv, " "), -1) {
+		if !slices.Contains(variables, field) {
+			name := fmt.Sprint("field", len(variables)/2+1)
+			script += fmt.Sprintf(` && %s=$(printf %%s "$input" | jq -r %s)`, name, strings.Trim(field, "{}"))
+			variables = append(variables, field, name)
+		}
+	}
+	return script + " && " + asScript(argv, variables...)
 }
 
 // argumentsOnly is a constant: the programs that people give to xargs, and that read standard input only if an argument says so.

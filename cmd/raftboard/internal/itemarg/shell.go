@@ -69,15 +69,22 @@ func withVariable(code, placeholder, variable string) string {
 }
 
 // asScript writes a command as a shell's script that has a variable in place of the placeholder.
-func asScript(argv []string, placeholder, variable string) string {
-	escape := strings.NewReplacer(placeholder, "${"+variable+"}", `\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
+// The pairs are placeholders, each followed by its variable.
+func asScript(argv []string, pairs ...string) string {
+	variables := map[string]string{}
+	var replacements []string
+	for pair := range slices.Chunk(pairs, 2) {
+		variables[pair[0]] = pair[1]
+		replacements = append(replacements, pair[0], "${"+pair[1]+"}")
+	}
+	escape := strings.NewReplacer(append(replacements, `\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")...)
 	words := slices.Clone(argv)
 	for i, word := range argv {
-		switch {
-		case word == placeholder:
-			words[i] = `"$` + variable + `"`
-		case strings.Contains(word, placeholder) || hint.Quote(word) != word:
-			words[i] = `"` + escape.Replace(word) + `"`
+		switch escaped := escape.Replace(word); {
+		case variables[word] != "":
+			words[i] = `"$` + variables[word] + `"`
+		case escaped != word || hint.Quote(word) != word:
+			words[i] = `"` + escaped + `"`
 		}
 	}
 	return strings.Join(words, " ")

@@ -46,7 +46,9 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	}
 	own, command := splitOwnFlags(c, typed[program:])
 	own = slices.Concat([]string{c.Root().Name()}, typed[:program], own)
-	own[afterPattern] = meantPattern(args[0])
+	if !slices.Contains(own[afterPattern+1:], args[0]) { // otherwise either may be the value of a flag
+		own[afterPattern] = meantPattern(args[0])
+	}
 	if at := slices.Index(own, "--"); at >= 0 { // -I has taken it for its word
 		if c.Flag(replaceFlag).Value.String() != "--" {
 			return "", false
@@ -65,8 +67,7 @@ func joinCorrected(c *cobra.Command, own, argv []string) []string {
 	if command.Placeholder == "--" {
 		command.Placeholder = itemarg.Usual
 	}
-	m := cmp.Or(command.Refusal(""), command.Doubt(), command.UnreadInput(meantPattern(c.Flags().Arg(0))))
-	if m != nil && !m.Stdin && !m.IsExample {
+	if m := cmp.Or(command.Refusal(""), command.Doubt()); m != nil && !m.Stdin && !m.IsExample {
 		argv = m.Fix.Argv
 		if m.Fix.Placeholder != command.Placeholder {
 			own = append(own, "-I", m.Fix.Placeholder)

@@ -22,7 +22,7 @@ func itemsIn(queue *wirepb.QueueAnswer) uint64 {
 	return unfinishedIn(queue) + queue.GetCounts().GetDone() + queue.GetCounts().GetCancelled()
 }
 
-func isBareName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, "/*") }
+func isBareName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, "/*:") }
 
 // meantPattern is for a hint that is given before the board can be asked. A bare name is nearly always that of a queue.
 func meantPattern(pattern string) string {
