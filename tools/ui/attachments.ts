@@ -16,7 +16,7 @@ export function attachmentTests() {
     const page = await open(t, "attached/items");
     await button(page, "Post an item").click();
     const dialog = page.locator("dialog");
-    await dialog.getByLabel("Key", { exact: true }).fill("claims/scan");
+    await dialog.getByLabel(/^Key /).fill("claims/scan");
     await dialog.getByLabel("Files").setInputFiles(file("huge.bin", Buffer.alloc(2 << 20)));
     await button(page, "Post").click();
     await see(dialog.getByRole("alert"), "limit");

@@ -156,7 +156,7 @@ attachmentTests();
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");
   await button(admin, "Create a token").click();
-  await admin.getByLabel("Name").fill("carol");
+  await admin.getByRole("textbox", { name: "Name" }).fill("carol");
   await admin.getByLabel("Role").selectOption("observer");
   await confirm(admin, /TOKEN=rbt_/);
   const token = /rbt_\w+/.exec(await admin.innerText("main"))?.[0];
