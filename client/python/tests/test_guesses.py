@@ -151,6 +151,7 @@ def test_a_guessed_method_or_keyword_names_ours(prompt):
         "board.post(to='emails', value=1)": "board.post_to(",
         "board.post('a', 1, wait=True)": "board.post_and_wait(",
         "board.post_to('a', 1, delay='5s')": "delay=30",
+        "board.post_to('a', 1, delay=__import__('datetime').timedelta(days=30))": "delay=2592000",
         "board.post_all([('a', 1)])": "raftboard.Item(key, value)",
         "board.work('a', function, retries=3)": "max_attempts=",
         "board.work('a')": "work(pattern, function, *, concurrency=1,",
@@ -159,6 +160,24 @@ def test_a_guessed_method_or_keyword_names_ours(prompt):
         "raftboard.Client()": "raftboard.connect()",
     }.items():
         assert ours in prompt.message(guess)
+
+
+def test_an_agent_without_a_name_acts_under_its_own(options, strict):
+    with raftboard.connect(**options | {"name": None, "agent": "carol"}) as carol:
+        carol.append("facts/a", "a pool")
+    assert [hit.author for hit in strict.search("pool", pattern="facts/")] == ["carol"]
+
+
+def test_a_final_slash_reads_the_keys_below_it_but_deletes_none(strict):
+    strict.append("facts/a", 1)
+    with pytest.raises(ValueError, match=re.escape("delete_all('facts/**')")):
+        strict.delete_all("facts/")
+    assert list(strict.keys("facts/")) == ["facts/a"]
+
+
+def test_a_guessed_keyword_of_a_lease_names_ours(strict):
+    with strict.claim("claims/a") as lease, pytest.raises(TypeError, match="park=True"):
+        lease.fail("declined", retry=False)
 
 
 def test_a_guessed_attribute_names_ours_and_stays_missing(strict):

@@ -25,6 +25,9 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
   }
   if (Array.isArray(old) && value === old.length) {
     session.warn(`mutate replaces the array ${key} by its length, which push returns: write (list) => [...list, item]`);
+  } else if (old instanceof Object && typeof value !== "object") {
+    const fix = "return the whole new value, as in (old) => ({ ...old, done: true })";
+    session.warn(`mutate replaces all of ${key} by a ${typeof value}: ${fix}`);
   }
   if (old !== undefined) return value;
   if (typeof value === "string" && value.includes("undefined")) session.warn(missing);

@@ -46,6 +46,8 @@ const SYNONYMS: Record<string, string[]> = {
   concurrency: ["j", "jobs", "workers"],
   ifVersion: ["version"],
   cites: ["cite"],
+  needs: ["dependson", "requires", "blockedby"],
+  assignee: ["assign", "assignto", "for", "owner"],
   default: ["initial", "defaultvalue"],
 };
 
@@ -92,7 +94,9 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
   [/post/, ["attach", "files"], "write `{ attachments: await board.upload(paths) }`"],
   [/post/, ["repeat", "cron"], "the board has no schedules, so post from a timer or from cron"],
   [/^connect$/, ["host", "hosts", "port", "endpoints", "connection"], 'write `await connect({ url: "http://127.0.0.1:8972" })`'],
-  [/./, ["as", "name", "author"], 'a client has one name, as in `await connect({ name: "ann" })`'],
+  [/^(search|list|keys|history|watch)$/, ["author", "by"], "it has no filter by author, so test .author of what it gives"],
+  [/^search$/, ["prefix", "in"], 'write a pattern, as in { pattern: "findings/**" }'],
+  [/./, ["as", "name", "author", "by", "agent"], 'a client has one name, as in `await connect({ name: "ann" })`'],
   [/./, ["text"], "leave it out, because a string is stored and read as it is"],
 ];
 

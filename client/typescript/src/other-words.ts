@@ -34,7 +34,8 @@ const ADVICE: Record<string, Advice> = {
   "entries dump scan getAll lrange lRange": (key) => write(`await board.list("${key}")`),
   "mget mGet": () => write("await Promise.all(keys.map((key) => board.get(key)))"),
   "add enqueue push lpush lPush rpush rPush queue": (queue) => write(`await board.postTo("${queue}", value)`),
-  addBulk: (queue) => write(`await Promise.all(values.map((value) => board.postTo("${queue}", value)))`),
+  "addBulk postMany postBulk postBatch enqueueMany": (queue) =>
+    write(`await Promise.all(values.map((value) => board.postTo("${queue}", value)))`),
   "process worker consume lpop rpop blpop brpop": (queue) => write(`await ${exampleWorker(items(queue))}`),
   "wait waitFor waitUntilFinished getResult": (key) => write(`await board.result("${key}")`),
   "publish xadd": (key) => write(`await board.append("${key}", value)`),
@@ -52,7 +53,8 @@ const ADVICE: Record<string, Advice> = {
 
 const EVERYDAY_CALLS =
   "get(key), set(key, value), mutate(key, fn), append(key, value), list(pattern), deleteAll(pattern), watch(pattern), search(text), " +
-  "lock(name, fn), postTo(queue, value), postAndWait(queue, value), work(pattern, fn), results(pattern) and request(method, path)";
+  "lock(name, fn), postTo(queue, value), postAndWait(queue, value), work(pattern, fn), results(pattern), postAll(items), " +
+  'history(key) and view(pattern); request(method, path) has the rest, such as "inbox", "who", "claims", "trace" and "invalidate"';
 
 /** Promises, printers and test frameworks look for these on any object. */
 const PROBED = /^([^a-z]|(to|is)[A-Z]|(then|inspect|href|length|name|nodeType|tagName|asymmetricMatch)$)/;

@@ -52,11 +52,18 @@ export const ROUTE_WORDS: Record<string, Code> = {
   release: (lease) => post(`claims/${lease || "LEASE"}/release`, ""),
   "heartbeat adopt": (lease) => post(`claims/${lease || "LEASE"}/heartbeat`, ""),
   "txn multi transaction pipeline": () => post("txn", "ops: [{ set: { key, value } }]"),
-  invalidate: (name, reason) => post("invalidate", `${ref(name)}, reason: ${text(reason, "it is wrong")}`),
-  trace: (name) => get("trace", ref(name)),
+  "invalidate retract withdraw": (name, reason) => post("invalidate", `${ref(name)}, reason: ${text(reason, "it is wrong")}`),
+  "trace citedBy citations provenance": (name) => get("trace", ref(name)),
   whoRead: (name) => get("readers", ref(name)),
-  send: (to, message) => post("inbox", `to: [${text(to, "all")}], text: ${text(message, "hello")}`),
-  ask: (question) => post("inbox", `to: ["human"], text: ${text(question, "May I?")}`),
+  "broadcast announce": (message) => post("inbox", `to: ["all"], text: ${text(message, "hello")}`),
+  "inbox messages receive": (name) => get("inbox", name && `name: ${JSON.stringify(name)}`),
+  "who agents members": () => get("who"),
+  "assign reassign": (name, to) => post("items/edit", `${selection(name)}, for: ${text(to, "ann")}`),
+  "send tell message sendMessage notify": (to, message) => post("inbox", `to: [${text(to, "ann")}], text: ${text(message, "hello")}`),
+  ask: (first, second) => {
+    const [to, question] = typeof second === "string" ? [first, second] : ["", first];
+    return post("inbox", `to: [${text(to, "human")}], text: ${text(question, "May I?")}`);
+  },
   reply: (_, message) => post("inbox", `to: [sender], reply_to: sequence, text: ${text(message, "yes")}`),
   answers: () => get("inbox", "answers_to: sequence"),
   markRead: () => post("inbox/read", "through: sequence"),
@@ -82,7 +89,7 @@ export const ROUTE_WORDS: Record<string, Code> = {
   phaseConflicts: () => get("phase-conflicts"),
   "schema namespaces ping info": () => get("schema"),
 };
-for (const name of ["inbox", "questions", "news", "who", "locks", "triggers", "files", "phases", "transcript", "workers"]) {
+for (const name of ["questions", "news", "locks", "triggers", "files", "phases", "transcript", "workers"]) {
   ROUTE_WORDS[name] = () => get(name);
 }
 for (const name of ["delta", "standings", "directory", "bids"]) ROUTE_WORDS[name] = () => get(`transcript/${name}`);

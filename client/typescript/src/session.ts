@@ -73,6 +73,11 @@ export class Session {
     if (!(options.url || options.board || options.profile || options.login)) this.incarnation = setting("INCARNATION");
     const stated = options.as ?? options.name ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
     this.#name = stated ?? (this.access.token || this.access.tls.cert ? undefined : systemUser());
+    if (options.agent && !stated && this.#name) {
+      this.warn(
+        `agent only names a session of tools, so this client acts as ${this.#name}: to change that, pass { name: "${options.agent}" }`,
+      );
+    }
     this.#members = new Members(this.access, new WeakRef(this), this.warn);
   }
 

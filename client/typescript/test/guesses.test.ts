@@ -71,6 +71,10 @@ const TOLD: [line: string, message: string][] = [
   ['await board.work("claims", () => 1, { untilEmpty: true })', 'board.work("claims/*"'],
   ['await board.work("claims/emials/*", () => 1, { untilEmpty: true })', "no item matches"],
   ['await board.set("cache:b", 1)', '"cache/b"'],
+  ['await raftboard.connect({ ...options, agent: "bob" })', '{ name: "bob" }'],
+  ['await board.postTo("claims", 1, { priority: "high" })', "from 0, which is claimed first, to 9"],
+  ['await board.mutate("cache/b", (cart) => cart.items.push(1), { default: { items: [] } })', "replaces all of cache/b by a number"],
+  ['await board.ask("bob", "Now?")', 'to: ["bob"], text: "Now?"'],
   ['await board.set("cache::a b", 1)', '"cache/a-b"'],
   ['await board.post("claims/https://a.test/?p=1", 1)', '"claims/" + createHash('],
   ['await board.work("claims/*", String, { strict: true, limit: 2 })', "nothing was done, because work has no option limit: a worker"],
@@ -115,7 +119,9 @@ const REQUESTED = `status("claims/a") why("claims/a") edit("claims/a") cancel("c
   claim("claims") logs("claims/a") steps("claims/a") claimBatch("claims") cancel("claims") retry("claims") reopen("claims") purge("claims")
   trace("facts/a") whoRead("facts/a@1") invalidate("facts/a@1") send("all","hi") ask("Now?") addTrigger() removeTrigger() say("hi")
   inbox() questions() news() who() locks() triggers() files() phases() transcript() workers() standings() directory() bids()
-  planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(/\s+/);
+  broadcast("hi") inbox("ann") assign("claims/a","ann") planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(
+  /\s+/,
+);
 
 async function newcomer() {
   const { board, options, warnings } = await freshBoard(node);

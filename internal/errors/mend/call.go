@@ -96,7 +96,11 @@ func (f *Fix) sampleKey() string {
 	if f.Verb == PostTo {
 		return f.Key + "/x"
 	}
-	return strings.ReplaceAll(f.Key, "*", "x")
+	key := f.Key
+	if f.Verb == Get {
+		key = versionSuffix.ReplaceAllString(key, "")
+	}
+	return strings.ReplaceAll(key, "*", "x")
 }
 
 // reshape corrects the form of the key, and tells a name for many keys from a key.

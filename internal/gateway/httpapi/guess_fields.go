@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -81,6 +82,10 @@ func (g *guess) gather() bool {
 	case g.target.id == "postItems" && g.isBareValue(body, members):
 		g.put("value", string(bytes.TrimSpace(body)))
 		return json.Valid(body) || isProse(body)
+	case g.target.id == "sendMessage" && !isObject && len(body) > 0:
+		text := string(body)
+		_ = json.Unmarshal(body, &text) // plain text stays as it is
+		g.put("text", text)
 	case !isObject && len(body) > 0:
 		return false
 	default:
@@ -175,7 +180,13 @@ func (g *guess) take(v given) {
 			return
 		}
 	}
-	if hasWord("as agent author worker", v.name) {
+	if key := g.find("key"); key != nil && g.target.id == "getKey" && v.name == "version" {
+		key.text += "@" + v.text
+		return
+	}
+	// In a read, the other words more likely ask for a filter.
+	actsAsSomebody := g.target.method != http.MethodGet || g.target.id == "readInbox"
+	if v.name == "as" || actsAsSomebody && hasWord("agent author worker from by sender", v.name) {
 		g.agent = v.text
 		return
 	}

@@ -47,6 +47,9 @@ func (g *guess) findRoute() bool {
 		if paused := pausedBy[verb]; paused != "" {
 			g.put("paused", paused)
 		}
+		if verb == "broadcast" {
+			g.put("to", "all")
+		}
 		return g.leadWith(row.route, rest)
 	}
 	if g.takeRoute(http.MethodGet, words) { // a method that writes is never a safe guess

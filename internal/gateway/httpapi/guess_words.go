@@ -17,6 +17,9 @@ const (
 	noExpiry     = "keys do not expire; a lock does"
 )
 
+const everydayRoutes = "GET / lists the routes; the usual ones below /v1/boards/NAME are GET and PUT /keys/KEY, GET /history/KEY, POST /append/KEY, " +
+	"GET /find?text=, POST /items, POST /claims, GET /queue?pattern=, GET /results?pattern=, GET and POST /inbox, and GET /who"
+
 // pathWords is a constant: the first row that matches counts.
 var pathWords = []pathWord{
 	{"", "set put write", "PUT /keys/{key}", ""},
@@ -44,14 +47,20 @@ var pathWords = []pathWord{
 	{"", "limit rate throttle", "", `send POST /queues with a body such as {"pattern":"emails/**","max_running":4} or {"pattern":"emails/**","rate":{"count":10,"per_ms":1000}}`},
 	{"", "purge clean", "POST /purge", ""},
 	{"", "clear drain empty flush", "POST /items/cancel", "this withdraws unfinished items, and POST /purge removes finished ones"},
-	{"", "edit priority", "POST /items/edit", ""},
+	{"", "edit priority assign", "POST /items/edit", ""},
 	{"", "failures failed parked errors dead dlq", "GET /failures", ""},
 	{"GET", "count counts stats size length len depth pending progress", "GET /queue", ""},
 	{"GET", "logs", "GET /logs", ""},
 	{"GET", "workers", "GET /workers", ""},
 	{"GET", "wait", "GET /results/{key}", ""},
-	{"", "trace", "GET /trace", ""},
+	{"", "trace cited-by cites citations provenance lineage", "GET /trace", ""},
 	{"", "invalidate retract", "POST /invalidate", ""},
+	{"GET", "readers who-read", "GET /readers", ""},
+	{"GET", "view context", "GET /view", ""},
+	{"GET", "inbox messages message mail", "GET /inbox", ""},
+	{"", "inbox messages message mail send tell ask broadcast", "POST /inbox", ""},
+	{"GET", "agents team presence", "GET /who", ""},
+	{"GET", "changes feed", "GET /events", ""},
 	{"", "heartbeat renew release", "", "take the member lease from the answer of POST /claims, and send POST /claims/LEASE/heartbeat or /claims/LEASE/release"},
 	{"", "schedule schedules cron", "", "raftboard has no repeating jobs; let cron send POST /items, or delay one item with delay_ms"},
 	{"", "webhook webhooks", "", "nodes call no URLs; GET /events streams the changes, and GET /results/KEY waits for one item"},
@@ -91,6 +100,10 @@ var subjects = map[string][]subject{
 	"POST /purge":         {{"pattern", "PATTERN", mend.Queue}},
 	"POST /queues":        {{"pattern", "PATTERN", mend.Queue}},
 	"POST /invalidate":    {{"ref", "REF", ""}},
+	"GET /readers":        {{"ref", "REF", ""}},
+	"GET /view":           {{"pattern", "**", mend.List}},
+	"GET /inbox":          {{"name", "", ""}},
+	"POST /inbox":         {{"to", "NAME", ""}, {"reply_to", "", ""}},
 	"GET /trace":          {{"ref", "REF", ""}},
 	"GET /logs":           {{"key", "KEY", ""}},
 	"GET /why/{key}":      {{"key", "KEY", ""}},
@@ -123,12 +136,18 @@ var fieldWords = []struct{ theirs, ours string }{
 	{"attempts", "max_attempts"},
 	{"depends_on", "needs"},
 	{"error", "reason"},
+	{"message content body", "text"},
+	{"to for", "name"},
+	{"assign assignee owner", "for"},
+	{"cites", "cite"},
+	{"key", "ref"},
 	{"text plain", "raw"},
 }
 
 // needlessFields is a constant: guessed names that a corrected request does without, and why.
 var needlessFields = []struct{ ids, theirs, note string }{
 	{"setKey appendItem", "ttl ttl_ms ex expire expires", noExpiry},
+	{"find listKeys getHistory", "author by agent", "this route has no filter by author, so the answer has the records of everybody"},
 	{"setKey deleteKey", "force overwrite", "a write names the version that it replaces"},
 	{"postItems", "retries attempts max_attempts", "the worker limits the attempts, with max_attempts in POST /claims"},
 }

@@ -193,6 +193,8 @@ func wrongType(name, got string, t reflect.Type) error {
 		want = "true or false"
 	case t.Kind() == reflect.Slice:
 		want = "an array"
+	case strings.HasSuffix(name, "priority"):
+		want = "a whole number from 0, which is claimed first, to 9"
 	case zero.CanInt():
 		want = fmt.Sprintf("a whole number of at most %d bits", t.Bits())
 	case zero.CanUint():

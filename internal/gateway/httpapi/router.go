@@ -121,7 +121,7 @@ func (a *api) refuseUnrouted(w http.ResponseWriter, r *http.Request, segments []
 		problem.WriteWith(w, nextstep.Call{}, http.StatusMethodNotAllowed, res, correction)
 		return
 	}
-	res.Field, res.Message, res.Hint = "path", fmt.Sprintf("there is no route %.200q", r.URL.Path), "GET / lists the routes"
+	res.Field, res.Message, res.Hint = "path", fmt.Sprintf("there is no route %.200q", r.URL.Path), everydayRoutes
 	tidy := append([]string{""}, slices.DeleteFunc(segments, func(s string) bool { return s == "" })...)
 	if len(a.methodsOf(tidy)) > 0 {
 		res.Hint = "remove the doubled or trailing slash"

@@ -1,5 +1,6 @@
 """The constructor and the plumbing that Board and AsyncBoard share."""
 
+import re
 from collections.abc import AsyncIterator, Sequence
 from copy import copy
 from dataclasses import replace
@@ -58,10 +59,13 @@ class Client(Guiding):
         """
         given = read_given(url, token, token_file, cacert, cert, key_file, server_name)
         access = find_access(given, profile, login)
+        # As over HTTP, an agent without another name acts under its own.
+        names_itself = self._strict and not parent_agent and re.fullmatch(r"[a-z][a-z0-9_-]{0,47}", agent)
+        default_name = agent if names_itself else system_user()
         self._config = Config(
             **vars(access),
             board=setting(board, "BOARD") or "default",
-            name=stated_name(name) or ("" if access.token or given.cert else system_user()),
+            name=stated_name(name) or ("" if access.token or given.cert else default_name),
             agent=agent,
             parent_agent=parent_agent,
             server_name=given.server_name,
@@ -106,6 +110,9 @@ class Client(Guiding):
         return self._config.strict and not self._returns_refusals
 
     async def _send(self, request: Request) -> Object:
+        pattern = request.query.get("pattern")
+        if self._config.strict and isinstance(pattern, str) and pattern.endswith("/"):  # As on the command line.
+            request = replace(request, query=request.query | {"pattern": f"{pattern}**"})
         return await self._run(self._session.send(request))
 
     async def _write(self, request: Request, hint: str = "") -> Result:

@@ -19,6 +19,9 @@ class DeleteCalls(Client):
         """
         if not pattern:  # A node lists all keys for an empty pattern.
             raise ValueError("delete_all needs a key, or a pattern such as 'cache/**'")
+        if pattern.endswith("/"):  # It may come from an empty variable.
+            call = self._for_caller(f"`board.delete_all('{pattern}**')`")
+            raise ValueError(f"{pattern} ends in /, so nothing was deleted: for all keys below it, write {call}")
         await self._run(warn_of_keys_below(self._session, pattern))
         rows = self._rows(get("keys", pattern=pattern, limit=1000), "keys", "cursor", "cursor")
         listed = [(row["key"], row["version"]) async for row in rows]

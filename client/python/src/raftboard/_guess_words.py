@@ -18,7 +18,8 @@ _TASK = "a task is a plain function of a lease: run it with `board.work(queue, f
 EVERYDAY_CALLS = (
     "get(key), set(key, value), mutate(key, function), append(key, value), entries(pattern), delete_all(pattern), "
     "watch(pattern), search(text), lock(name), post_to(queue, value), post_and_wait(queue, value), "
-    "work(queue, function), results(queue) and counts(queue)"
+    "work(queue, function), claim(queue), results(queue), counts(queue), history(key), trace(ref), "
+    "invalidate(ref, reason), send(name, text), inbox() and who()"
 )
 
 # By class. A class also has the words of its bases.
@@ -63,6 +64,15 @@ ATTRIBUTES = {
         ),
         "acquire mutex elect election campaign": _LOCK,
         "pipeline multi transaction": "write `board.txn([{'set': {'key': key, 'value': value}}])`",
+        "tell message notify send_message broadcast announce": "write `board.send('ann', 'text')`, or name 'all'",
+        "messages receive recv read_messages unread": "`board.inbox()` gives the new messages to this client's name",
+        "agents members workers team": "write `[agent for agent in board.who()]`",
+        "cited_by citations provenance lineage sources": "board.trace('findings/db@1') shows what cites what",
+        "retract withdraw refute": "board.invalidate('findings/db@1', 'the reason') marks a record as wrong",
+        "assign reassign": "board.edit(key, assignee='ann') keeps an item for one name",
+        "complete finish done ack fail release unclaim heartbeat": (
+            "the lease has complete, fail and release: `with board.claim(pattern) as lease: lease.complete(value)`"
+        ),
         "find query": "write `board.search('some words')`",
         "declare create_queue create_namespace": "write `board.add_namespace('emails/**', 'leased')`",
         "schema namespaces ping info": "write `board.request('GET', 'schema')`",
@@ -124,7 +134,8 @@ SYNONYMS = {
     "wait": "timeout blocking_timeout blocking block",
     "timeout": "wait",
     "delay": "countdown eta",
-    "needs": "depends_on",
+    "needs": "depends_on requires blocked_by",
+    "assignee": "assign assign_to assigned_to for_ owner",
     "default": "initial",
     "limit": "k n top_k",
     "name": "as_ author user",
@@ -156,6 +167,16 @@ KEYWORDS = {
             "with `with board.claim(queue) as lease: lease.complete(value)`, and read lease.input in that block"
         ),
     },
+    "fail": {
+        "retry requeue retryable permanent fatal final": "pass park=True for an item that must not be tried again"
+    },
+    "inbox": {
+        "name agent to for_ as_": "pass of='ann' to read the messages to another name",
+        "unread new": "leave it out, because that is the default",
+    },
+    "search keys entries history": {
+        "author by": "this call has no filter by author, so test .author of each entry or hit"
+    },
     "delete": {"yes force prefix recursive": "write `board.delete_all(pattern)`"},
     "post post_to post_and_wait": {
         "wait result timeout": _CALL,
@@ -169,7 +190,8 @@ KEYWORDS = {
     "": {
         "backoff retry_backoff": "leave it out, because a worker's pauses between attempts double from 1 s",
         "rate rate_limit limiter": "a rate holds for all workers: write `board.limit_queue(pattern, rate='100/m')`",
-        "name as_ author by agent": "a client acts under one name: pass name='ann' when you connect",
+        "name as_ author by agent sender from_": "a client acts under one name: pass name='ann' when you connect",
+        "tags tag labels confidence metadata meta": "a record has no tags or scores, so put them into its value",
         "text raw": "leave it out, because a str is stored and read as it is",
         "strict": "leave it out, because this board is strict",
     },

@@ -5,11 +5,13 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import timedelta
 from difflib import get_close_matches
 from functools import wraps
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
+from ._engine import Coro, T
 from ._guess_words import ATTRIBUTES, EVERYDAY_CALLS, KEYWORDS, SYNONYMS
 from ._snippets import for_caller
 
+P = ParamSpec("P")
 C = TypeVar("C", bound=type)
 
 MAX_LISTED = 40
@@ -74,6 +76,13 @@ def _usage(method: str, signature: inspect.Signature) -> str:
 def check_arguments(
     method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any], is_async: bool
 ) -> None:
+    _check_signature(method, signature, args, options, is_async)
+    _check_durations(method, signature.parameters, options)
+
+
+def _check_signature(
+    method: str, signature: inspect.Signature, args: tuple[Any, ...], options: Mapping[str, Any], is_async: bool
+) -> None:
     parameters = signature.parameters
     try:
         signature.bind(*args, **options)
@@ -86,11 +95,32 @@ def check_arguments(
         )
         problem = f"{method}() takes no {' or '.join(map(repr, unknown))}" if unknown else f"{method}(): {error}"
         raise TypeError(f"{problem}: {for_caller('; '.join(advice), is_async)}") from None
+
+
+def _check_durations(method: str, parameters: Mapping[str, inspect.Parameter], options: Mapping[str, Any]) -> None:
     for name in _DURATIONS.intersection(options, parameters):
         lacks_number = options[name] is None and parameters[name].default is not None
-        if lacks_number or isinstance(options[name], str | timedelta):
+        if isinstance(options[name], timedelta):
+            raise TypeError(f"{name} is a number of seconds: write {name}={options[name].total_seconds():.12g}")
+        if lacks_number or isinstance(options[name], str):
             endless = ", or wait=float('inf') to wait without end" if (method, name) == ("lock", "wait") else ""
             raise TypeError(f"{name} is a number of seconds: write {name}=30{endless}")
+
+
+def explaining_arguments(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
+    """For a method of a lease. It refuses only what Python would, because a lease may be that of any board."""
+    signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
+
+    @wraps(method)
+    async def call(*args: P.args, **options: P.kwargs) -> T:
+        try:
+            running = method(*args, **options)
+        except TypeError:
+            _check_signature(method.__name__, signature, args[1:], options, is_async=False)
+            raise
+        return await running
+
+    return call
 
 
 def checking_arguments(cls: C) -> C:

@@ -15,7 +15,7 @@ from ._counting import ADD_EXAMPLE, add_amounts, set_totals
 from ._disk import Attach
 from ._engine import Runner, T, engine
 from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
-from ._guesses import Guiding
+from ._guesses import Guiding, explaining_arguments
 from ._holding import Hold, failure_request
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
 from ._locking import ItemLockClaim, LockClaim
@@ -299,6 +299,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         space.inputs = target
         return target
 
+    @explaining_arguments
     async def complete(
         self,
         result: Any = None,
@@ -323,6 +324,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
             request = Request("POST", f"claims/{self.handle}/complete", body, key=idempotency_key or None)
             return await self._finish(request, "done")
 
+    @explaining_arguments
     async def fail(
         self, reason: str | BaseException, *, retry_after: float | str | None = None, park: bool = False
     ) -> Result:
@@ -339,6 +341,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         delay = None if retry_after is None else seconds_of(retry_after)
         return await self._finish(failure_request(self._held, reason, delay, park, kind), "failed")
 
+    @explaining_arguments
     async def release(
         self,
         *,

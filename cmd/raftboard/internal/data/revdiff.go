@@ -26,6 +26,9 @@ raftboard diff 'facts/*' --from-rev 0`,
 			if q.Limit == 0 {
 				return exitcode.Usagef("--limit 200", "--limit must be above zero")
 			}
+			if isKey := q.Pattern != "" && !isPattern(q.Pattern); isKey && !a.g.Typed("from-rev") {
+				a.console.Suggest("note: without --from-rev, this compares with the empty board; for the last change: {history $key --diff}", q.Pattern)
+			}
 			return a.diff(ctx, q)
 		}})
 	c.Flags().Uint64Var(&q.FromRev, "from-rev", 0, "compare from this rev (default: the empty board)")

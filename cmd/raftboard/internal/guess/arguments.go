@@ -17,6 +17,9 @@ func (l *Line) theirs(names string) bool {
 
 // absorb finds a place for the arguments that another tool's command has after its key.
 func (l *Line) absorb(form *Line) {
+	if l.theirs("broadcast announce") {
+		l.args = slices.Insert(l.args, 0, form.args[0])
+	}
 	if len(l.args) < 2 {
 		return
 	}
@@ -43,6 +46,12 @@ func (l *Line) absorb(form *Line) {
 			fields = append(fields, flag, pair[0], pair[1])
 		}
 		jq(append(fields, ". + $ARGS.named")...)
+	case l.theirs("assign reassign handoff") && len(rest) == 1:
+		l.add("for", rest[0])
+	case l.theirs("reply answer") && number.MatchString(l.args[0]):
+		l.add("reply-to", l.args[0])
+		l.args[0] = strings.Join(rest, " ")
+	case l.theirs("rollback revert undo"): // the row's note says how to name the version
 	case l.theirs("hget hmget hexists"): // the row's note says how to pick the field
 	case l.theirs("lrange xrange xrevrange"):
 		l.note("this takes no range, but --limit shortens the list")

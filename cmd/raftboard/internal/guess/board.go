@@ -25,6 +25,10 @@ var verbs = map[string]mend.Verb{
 
 // Mend clears what stands in the line's way on the board. The console must have been prepared for this line.
 func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, refused error) {
+	if within := l.valueOf("in"); within != "" && !strings.ContainsAny(within, "/*") {
+		l.drop("in")
+		l.add("in", within+"/**")
+	}
 	verb, known := verbs[strings.TrimSpace(l.verb()+" "+l.lead)]
 	if !known || len(l.args) == 0 || placeholder.MatchString(l.args[0]) {
 		return

@@ -21,6 +21,9 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	var form *Line
 	if (cmd == root || cli.OnlyGroups(cmd)) && !l.namesQueue(rest) {
 		word, length := lookUp(words)
+		if cmd.Name() == "log" { // which is for a node's Raft log
+			l.note("history KEY lists the versions of a key, logs KEY shows what a job has printed, and " + allChanges)
+		}
 		l.Unknown, rest = strings.Join(words[:length], " "), words[length:]
 		l.note(word.Note)
 		if word.Ours == "" {
@@ -40,6 +43,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	if understood && l.is("set", "append", "post") {
 		understood = l.gatherValue()
 	}
+	l.placeSpareArguments()
 	switch {
 	case form != nil:
 		l.absorb(form)
@@ -60,6 +64,9 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	case l.is("work", "mutate") && len(l.args) == 1 && len(l.child) == 0:
 		l.child, l.changed = []string{"CMD"}, true
 		l.note("CMD is your program, such as cat: it reads a value on standard input, and prints the result")
+	}
+	if l.cmd != nil {
+		l.mendTeamCommand()
 	}
 	return l
 }

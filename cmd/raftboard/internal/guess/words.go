@@ -9,6 +9,7 @@ type Word struct {
 
 const (
 	noExpiry    = "keys do not expire; a lock does, and the setting keep_done_ms removes finished items"
+	allChanges  = "watch --from 1 --no-follow prints the changes of the whole board"
 	noSchedules = "raftboard has no repeating jobs; let cron run post, or delay one item with --delay"
 )
 
@@ -35,6 +36,22 @@ var Words = []Word{
 	{"import, load", "post --to QUEUE --from FILE", "append --from loads findings, and board import loads a board's snapshot"},
 	{"reset, clear, flush, flushall, flushdb, wipe", "delete PATTERN", "cancel and purge empty a queue, and retry runs it again"},
 
+	{"rollback, revert, undo", "history KEY", "to write version 1 over version 2: raftboard get KEY@1 --raw | raftboard set KEY - --if-version 2"},
+	{"blame", "history KEY", ""},
+	{"activity, changes, recent, feed, audit, timeline", "watch [PATTERN] --from 1 --no-follow", "--from takes a rev, and no time"},
+
+	// Findings.
+	{"note, record, remember, share, finding", "append KEY VALUE", ""},
+	{"findings, notes, facts", "get PATTERN", "PATTERN names the keys, as in 'findings/**'; search finds them by their words"},
+	{"cited-by, cites, citations, sources, provenance, lineage, refs, backlinks, dependents, deps, graph", "trace REF", ""},
+	{"retract, withdraw, refute, dispute, supersede", "invalidate REF", ""},
+	{"readers, seen-by", "who-read REF", ""},
+	{"context, summary, brief", "view PATTERN…", ""},
+	{"cite, link, tag, comment, verify, confirm", "", "a record does not change; append a new one that names it with --cite KEY@VERSION"},
+	{"plan", "", "a plan is a key such as plan/main: set stores it, get reads it, and mutate changes it; phase splits a project into stages"},
+	{"phases", "phase list", ""},
+	{"triggers", "trigger list", ""},
+
 	// Streams.
 	{"publish, pub, xadd, emit", "append KEY VALUE", "watch prints each value as it is appended"},
 	{"subscribe, psubscribe, sub, monitor, xread, tail, follow, listen, events, kv watch", "watch [PATTERN] --values", ""},
@@ -48,7 +65,7 @@ var Words = []Word{
 	{"worker, consume, process, queue work, queue process", "work PATTERN -- CMD", ""},
 	{"xargs, parallel", "work PATTERN -I {} --until-empty -- CMD {}", "post --to QUEUE --from - first makes an item of each line"},
 	{"pop, lpop, rpop, blpop, brpop, dequeue, take, next, queue pop", "claim --next PATTERN", "complete then finishes the item; work does both for each item"},
-	{"ack, done", "complete KEY", ""},
+	{"ack, done, finish", "complete KEY", ""},
 	{"nack, nak, reject", "fail KEY", ""},
 	{"result, output, job result, task result, queue results", "results PATTERN", ""},
 	{"count, len, length, size, depth, pending, ps, job list, job ls, queue len, queue depth, queue peek, queue jobs", "claims [PATTERN] --all", "list shows the keys that are not items"},
@@ -60,18 +77,27 @@ var Words = []Word{
 	{"empty, queue empty, queue flush, queue rm, queue remove, drain, obliterate, queue drain, queue clear, queue purge, queue delete", "cancel PATTERN", "purge then removes the cancelled items for good"},
 	{"clean, queue clean", "purge PATTERN --state done", ""},
 	{"queue retry, job retry, requeue, rerun", "retry PATTERN", ""},
-	{"assign", "edit KEY --for NAME", ""},
+	{"assign, reassign, handoff", "edit KEY --for NAME", ""},
+	{"prioritize, bump, promote", "edit KEY --priority high", ""},
+	{"unclaim, abandon", "release KEY", ""},
+	{"extend", "heartbeat KEY", ""},
+	{"limit, throttle, rate-limit, budget", "queue limit PATTERN", ""},
 	{"pause", "queue pause PATTERN", ""},
 	{"resume, unpause", "queue resume PATTERN", ""},
 	{"beat, cron, schedule, repeat", "", noSchedules},
-	{"workers, clients", "who", ""},
+	{"workers, clients, agents, team, online, presence", "who", ""},
 
 	// Locks and messages.
 	{"elect, election, campaign", "lock NAME --literal --wait forever -- CMD", "the holder of the lock leads for as long as its command runs"},
 	{"mutex, flock, acquire", "lock NAME --literal -- CMD", ""},
 	{"lease", "lock NAME --literal --ttl 60s", "keys cannot be tied to a lease, but a lock ends unless it is renewed"},
-	{"ask, reply, tell", "send --help", ""},
-	{"messages, questions", "inbox", ""},
+	{"tell, message, msg, dm, notify, mail", "send NAME TEXT", ""},
+	{"ask", "send NAME TEXT --wait 5m", "the name human reaches a person"},
+	{"broadcast, announce", "send all TEXT", ""},
+	{"reply, answer", "send TEXT --reply-to 1", "--reply-to takes the number of the message"},
+	{"say, chat", "transcript post TEXT", ""},
+	{"messages, recv, receive, unread", "inbox", ""},
+	{"questions", "inbox --questions", ""},
 
 	// The cluster.
 	{"ping, info, health, endpoint, cluster, leader, alarm", "status", ""},
@@ -125,6 +151,9 @@ var commonFlags = []Flag{
 	{Theirs: "w watch", Ours: "--follow"},
 	{Theirs: "a A", Ours: "--all"},
 	{Theirs: "y", Ours: "--yes"},
+	{Theirs: "cites", Ours: "--cite", Takes: value},
+	{Theirs: "m message note why because error", Ours: "--reason", Takes: value},
+	{Theirs: "last tail top", Ours: "--limit", Takes: value},
 }
 
 // Flags is a constant: the first row that matches counts.
@@ -141,12 +170,25 @@ var Flags = []Flag{
 	{"get list", "keys-only", "--output=name", nothing, ""},
 	{"get list", "rev revision", "--at-rev", value, ""},
 	{"list", "values", "", noWay, "get and dump print the values of a pattern"},
+	{"get", "version", "", noWay, "KEY@1 names version 1 of a key"},
+	{"list", "by agent from", "--author", value, ""},
+	{"list get search", "since", "", noWay, "this has no filter by time; list --sort rev orders the keys by their last change"},
+	{"set append send claim complete", "by author agent sender", "--as", value, ""},
+	{"set append", "tag tags label confidence", "", noWay, "a record has no tags or scores; put them into its JSON value, whose words search finds"},
+	{"search", "prefix pattern under namespace", "--in", value, ""},
+	{"search get history", "by author agent", "", noWay, "this has no filter by author; list PATTERN --author NAME lists the keys that somebody wrote last"},
+	{"send", "to", "", subject, ""},
+	{"send", "from", "--as", value, ""},
+	{"send", "text", "", nothing, ""},
+	{"inbox", "unread new", "", nothing, ""},
+	{"inbox", "for to agent", "--of", value, ""},
+	{"post edit", "assign assignee assign-to owner", "--for", value, ""},
 	{"watch", "rev revision since", "--from", value, ""},
 	{"list claims", "count", "", noWay, "to count, use -o name and wc -l, with a --limit above their number; queue list counts the items of each queue"},
 	{"list search history claims", "n count top max", "--limit", value, ""},
 	{"post", "queue Q", "--to", value, ""},
 	{"post", "countdown in", "--delay", value, ""},
-	{"post", "depends-on depends", "--needs", value, ""},
+	{"post", "depends-on depends blocked-by requires", "--needs", value, ""},
 	{"post", "sync await", "--result", nothing, ""},
 	{"post", "retries max-retries attempts max-attempts backoff", "", value, "the worker decides on retries, with --max-attempts and --retry-after"},
 	{"post", "id job-id task-id name", "", noWay, "an item's key is its id, as in: post emails/welcome VALUE"},

@@ -26,7 +26,12 @@ const everydayLines = `the everyday commands:
   raftboard results 'QUEUE/*'              print the results
   raftboard failures 'QUEUE/*'             show what failed; retry runs it again
   raftboard cancel 'QUEUE/*'               withdraw the items; queue pause only holds them back
-  raftboard lock NAME --literal -- CMD     run a program under a lock`
+  raftboard lock NAME --literal -- CMD     run a program under a lock
+  raftboard append KEY VALUE --cite REF    record a finding; search WORDS finds it
+  raftboard history KEY                    list the versions of a key; get KEY@1 reads one
+  raftboard trace REF                      show what cites what; invalidate REF marks a record wrong
+  raftboard claim --next 'QUEUE/*'         take an item yourself; complete or release ends that
+  raftboard send NAME|all|human TEXT       send a message; inbox reads yours, and who lists the agents`
 
 // Choices returns the lines that show what a command takes, for a call that could not be corrected.
 // The flag is one that the command lacks, or "".

@@ -84,6 +84,9 @@ func pluralOf(group *cobra.Command) *cobra.Command {
 
 // FlagError leads to the flag that was meant.
 func FlagError(cmd *cobra.Command, err error) error {
+	if given := cmd.Flags().Args(); !cmd.HasParent() && len(given) > 0 { // the flag is unknown because its command is
+		return exitcode.Usagef(UsageHint(cmd, given), "unknown command %q for %q", given[0], cmd.CommandPath())
+	}
 	hint := cmd.CommandPath() + " --help   (values that begin with - come after --)"
 	if typed, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
 		if meant := meantFlag(cmd, typed); meant != "" {

@@ -1,0 +1,58 @@
+package guess
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/messages/recipient"
+)
+
+// spareArguments is a constant: how many arguments a command takes, and the flag that takes the words after them.
+var spareArguments = map[string]struct {
+	after int
+	flag  string
+}{
+	"inbox": {0, "of"}, "complete": {1, "result"},
+	"fail": {1, "reason"}, "release": {1, "reason"}, "invalidate": {1, "reason"},
+}
+
+// placeSpareArguments finds a place for the words that a command does not take as arguments.
+func (l *Line) placeSpareArguments() {
+	spare, takesSome := spareArguments[l.verb()]
+	if !takesSome || len(l.args) <= spare.after || l.has(spare.flag) {
+		return
+	}
+	words := l.args[spare.after:]
+	if isKey := strings.Contains(words[0], "/") && !strings.ContainsAny(words[0], ` "`); isKey {
+		return
+	}
+	l.add(spare.flag, strings.Join(words, " "))
+	l.args = l.args[:spare.after]
+}
+
+// mendTeamCommand corrects the commands with which agents talk, wait and hand in their work.
+func (l *Line) mendTeamCommand() {
+	subject := cli.First(l.args)
+	switch {
+	case l.is("send") && slices.Contains([]string{"everyone", "everybody", "*"}, subject):
+		l.args[0], l.changed = recipient.All, true
+	case l.is("who") && len(l.args) == 1 && strings.Contains(subject, "/"):
+		l.askAbout()
+	case l.is("wait") && len(l.args) == 1 && !l.has("loop"):
+		if isKey := strings.Index(subject, "/") > 0 && !strings.Contains(subject, ":"); isKey {
+			l.cmd, _ = findCommand(l.cmd.Root(), []string{"watch"})
+			l.add("count", "1")
+			l.note("this waits for the next change; results PATTERN --wait forever waits for items to end")
+		}
+	case l.is("complete") && l.has("result") && !l.has("text"):
+		if result := l.valueOf("result"); !json.Valid([]byte(result)) && strings.IndexAny(result, `{["@-`) != 0 {
+			l.add("text")
+		}
+	}
+	lacksLease := !l.has("loop") && !l.has("gen") && cli.Getenv("RAFTBOARD_LOOP") == ""
+	if l.changed && l.is("complete", "fail", "release", "heartbeat") && lacksLease {
+		l.note("add the --loop that claim has printed")
+	}
+}
