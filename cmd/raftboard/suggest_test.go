@@ -60,6 +60,8 @@ func TestATranslatedLineKeepsWhatTheUserGave(t *testing.T) {
 		"done a/1 it works":                       "complete a/1 --result 'it works' --text",
 		"assign a/1 bob":                          "edit a/1 --for bob",
 		"reply 7 yes":                             "send yes --reply-to 7",
+		"diff plan@1 plan@2":                      "history plan --diff",
+		`patch plan {"a":1}`:                      `mutate plan -- jq '. + {"a":1}'`,
 		"who a/1":                                 "why a/1",
 		"wait a/1":                                "watch a/1 --count 1",
 		"KEYS *":                                  "list",

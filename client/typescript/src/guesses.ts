@@ -17,13 +17,21 @@ const JOB_MEMBERS = new Map<PropertyKey, keyof Job>([
   ["result_of", "resultOf"],
 ]);
 const JOB_ARGUMENTS: Partial<Record<keyof Job, string>> = { progress: "(50)", resultOf: "(key)" };
+const PARK = 'import Permanent from "raftboard", and throw new Permanent("the reason") to park the item at once';
+const POSTPONE = 'import RetryAfter from "raftboard", and throw new RetryAfter(30_000) to put the item back';
 const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attemptsMade", "write job.attempt - 1"],
   ["attempts", "write job.attempt"],
   ["name", "write job.key"],
   ["complete", "return the result"],
   ["ack", "return the result"],
-  ["fail", "throw an error"],
+  ["fail", `throw an error to try again, or ${PARK}`],
+  ["park", PARK],
+  ["discard", PARK],
+  ["retry", POSTPONE],
+  ["release", POSTPONE],
+  ["attachments", "its files are in the directory job.inputDir"],
+  ["files", "its files are in the directory job.inputDir"],
   ["attach", "write the files into job.outputDir"],
 ]);
 

@@ -9,6 +9,7 @@ export type Change<T> = (value: T | undefined) => T | Promise<T>;
 export async function applyChange<T>(session: Session, key: string, change: Change<T>, old: T | undefined): Promise<T> {
   const example = `await board.mutate("${key}", (n) => n + 1, { default: 0 })`;
   const missing = `${key} does not exist yet, so your function got undefined: give a first value, as in \`${example}\``;
+  const before = old instanceof Object ? encode(old) : undefined;
   let value: T;
   try {
     value = await change(old);
@@ -23,11 +24,10 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
       "return the new value, as in (old) => ({ ...old, done: true })",
     );
   }
-  if (Array.isArray(old) && value === old.length) {
-    session.warn(`mutate replaces the array ${key} by its length, which push returns: write (list) => [...list, item]`);
-  } else if (old instanceof Object && typeof value !== "object") {
-    const fix = "return the whole new value, as in (old) => ({ ...old, done: true })";
-    session.warn(`mutate replaces all of ${key} by a ${typeof value}: ${fix}`);
+  const returnsPart = before !== undefined && typeof value !== "object";
+  if (returnsPart && encode(old) !== before) {
+    const message = `the function for ${key} changed the value in place and returned a ${typeof value}, as push does, so nothing was written`;
+    throw failure("bad_encoding", message, "return the whole value, as in (list) => { list.push(item); return list; }");
   }
   if (old !== undefined) return value;
   if (typeof value === "string" && value.includes("undefined")) session.warn(missing);

@@ -51,6 +51,13 @@ const ADVICE: Record<string, Advice> = {
   delete_all: (pattern) => write(`await board.deleteAll("${pattern}")`),
 };
 
+/** What follows a request of ROUTE_WORDS. */
+const SEQUELS: Record<string, string> = {
+  claim:
+    '; its answer has key, input and lease. End it with board.request("POST", "claims/" + answer.lease + "/complete", { body: { result } }), ' +
+    'or with "/release" and no body. board.work(pattern, fn) does all of this, and renews the lease',
+};
+
 const EVERYDAY_CALLS =
   "get(key), set(key, value), mutate(key, fn), append(key, value), list(pattern), deleteAll(pattern), watch(pattern), search(text), " +
   "lock(name, fn), postTo(queue, value), postAndWait(queue, value), work(pattern, fn), results(pattern), postAll(items), " +
@@ -71,7 +78,8 @@ export function refuseOtherWords(prototype: object): void {
     }
   };
   for (const [names, advice] of Object.entries(ADVICE)) add(names, (key, second) => advice(key.replaceAll(":", "/") || "name", second));
-  for (const [names, code] of Object.entries(ROUTE_WORDS)) add(`${names} ${snakeCase(names)}`, (...given) => write(code(...given)));
+  for (const [names, code] of Object.entries(ROUTE_WORDS))
+    add(`${names} ${snakeCase(names)}`, (...given) => write(code(...given)) + (SEQUELS[names] ?? ""));
 }
 
 /** A name that no table knows stays undefined, so that a check for a feature still works. */

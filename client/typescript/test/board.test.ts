@@ -55,11 +55,14 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
     assert.match(warnings.join(), /not done \(1, of which 0 parked/);
   });
 
-  test("mutate warns if its function returns what push has returned", async () => {
-    const { board, warnings } = await freshBoard(node);
+  test("mutate writes nothing if its function returns what push has returned", async () => {
+    const { board } = await freshBoard(node);
     await board.set("draft", ["a"]);
-    await board.mutate("draft", (list) => (list as string[]).push("b"));
-    assert.match(warnings.join(), /by its length/);
+    await assert.rejects(
+      board.mutate("draft", (list) => (list as string[]).push("b")),
+      /return the whole value/,
+    );
+    assert.equal((await board.mutate("draft", (list) => (list as string[]).join())).value, "a");
   });
 
   test("mutate retries three times, revives a deleted key and keeps files", async () => {

@@ -32,6 +32,9 @@ func (q *request) correction(refused *boardpb.Result) (members jsonform.Object) 
 	if !mend.Applies(refused) || IsUpload(q.r) {
 		return nil
 	}
+	if strings.HasPrefix(q.r.Header.Get("Content-Type"), "multipart/") {
+		return jsonform.Obj("try_note", uploadSteps)
+	}
 	g := &guess{request: q}
 	usable := g.findRoute() && g.gather() && g.clearObstacles(refused)
 	if g.namespace != nil {

@@ -138,3 +138,12 @@ func TestNamespacesThatAreAddedAtOnceAllStay(t *testing.T) {
 		c.call(200, "POST /namespaces", `{"pattern":"claims/a/**","mode":"leased"}`).want(`{"removed":["claims/*/**"]}`)
 	})
 }
+
+func TestAGuessedHeaderOrFormIsPointedOut(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /append/facts/a", "1", "X-Agent: dave").want(`{"header_note":"~X-Agent is ignored"}`)
+		c.call(200, "POST /append/facts/a", "1", "X-Agent: dave", "Raftboard-Agent: dave").want(`{"header_note":null}`)
+		c.call(400, "POST /items", "--x", "Content-Type: multipart/form-data; boundary=x").want(`{"try_note":"~curl -T FILE"}`)
+	})
+}

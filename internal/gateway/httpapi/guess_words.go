@@ -20,6 +20,9 @@ const (
 const everydayRoutes = "GET / lists the routes; the usual ones below /v1/boards/NAME are GET and PUT /keys/KEY, GET /history/KEY, POST /append/KEY, " +
 	"GET /find?text=, POST /items, POST /claims, GET /queue?pattern=, GET /results?pattern=, GET and POST /inbox, and GET /who"
 
+const uploadSteps = "no route takes a form: send a file with curl -T FILE to /v1/boards/NAME/uploads?name=FILE, " +
+	`and put the member attachment of its answer into POST /items, as in {"to":"QUEUE","value":"TEXT","attachments":[ATTACHMENT]}`
+
 // pathWords is a constant: the first row that matches counts.
 var pathWords = []pathWord{
 	{"", "set put write", "PUT /keys/{key}", ""},
@@ -61,6 +64,7 @@ var pathWords = []pathWord{
 	{"", "inbox messages message mail send tell ask broadcast", "POST /inbox", ""},
 	{"GET", "agents team presence", "GET /who", ""},
 	{"GET", "changes feed", "GET /events", ""},
+	{"", "upload attach", "", uploadSteps},
 	{"", "heartbeat renew release", "", "take the member lease from the answer of POST /claims, and send POST /claims/LEASE/heartbeat or /claims/LEASE/release"},
 	{"", "schedule schedules cron", "", "raftboard has no repeating jobs; let cron send POST /items, or delay one item with delay_ms"},
 	{"", "webhook webhooks", "", "nodes call no URLs; GET /events streams the changes, and GET /results/KEY waits for one item"},

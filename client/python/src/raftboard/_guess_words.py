@@ -65,8 +65,8 @@ ATTRIBUTES = {
         "acquire mutex elect election campaign": _LOCK,
         "pipeline multi transaction": "write `board.txn([{'set': {'key': key, 'value': value}}])`",
         "tell message notify send_message broadcast announce": "write `board.send('ann', 'text')`, or name 'all'",
-        "messages receive recv read_messages unread": "`board.inbox()` gives the new messages to this client's name",
-        "agents members workers team": "write `[agent for agent in board.who()]`",
+        "messages receive recv read_messages unread": "write `[message for message in board.inbox()]`",
+        "agents members workers team": "write `board.who()`",
         "cited_by citations provenance lineage sources": "board.trace('findings/db@1') shows what cites what",
         "retract withdraw refute": "board.invalidate('findings/db@1', 'the reason') marks a record as wrong",
         "assign reassign": "board.edit(key, assignee='ann') keeps an item for one name",
@@ -90,6 +90,10 @@ ATTRIBUTES = {
         "ack done finish result": "return the result from the job, or call `lease.complete(value)`",
         "nack reject retry": "raise an exception in the job, or call `lease.fail('the reason')`",
         "update_progress updateProgress set_progress update_state report": "write `lease.progress(50)`",
+        "attachments attachment files file path": "the item's files are `list(lease.input_dir.iterdir())`",
+        "attach upload output save": "write the files of the result into the directory `lease.output_dir`",
+        "park skip discard": "write `raise raftboard.Permanent('the reason')`",
+        "extend renew touch": "leave it out, because the lease is renewed in the background",
         "log": "write `lease.logger.info('text')`",
     },
     "Result": {
@@ -135,6 +139,7 @@ SYNONYMS = {
     "timeout": "wait",
     "delay": "countdown eta",
     "needs": "depends_on requires blocked_by",
+    "attach": "attachments attachment files file",
     "assignee": "assign assign_to assigned_to for_ owner",
     "default": "initial",
     "limit": "k n top_k",
@@ -167,6 +172,7 @@ KEYWORDS = {
             "with `with board.claim(queue) as lease: lease.complete(value)`, and read lease.input in that block"
         ),
     },
+    "search": {"prefix": "use pattern= instead; each hit has .ref, .key, .author and .snippet"},
     "fail": {
         "retry requeue retryable permanent fatal final": "pass park=True for an item that must not be tried again"
     },

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from ._session import Request
 
 _QUEUE_ROUTES = ("items", "claims", "results", "queue", "queues")
-_MODE_OF_ROUTE = {"keys": "shared", "append": "append"} | dict.fromkeys(_QUEUE_ROUTES, "leased")
+_MODE_OF_ROUTE = {"keys": "shared", "append": "append", "find": "append"} | dict.fromkeys(_QUEUE_ROUTES, "leased")
 _CALLS_OF_MODE = {"append": "board.append", "leased": "board.post or board.claim"}
 
 

@@ -24,6 +24,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/keys/itemname"
 )
@@ -242,6 +243,10 @@ func limitGarbage(ctx context.Context) {
 }
 
 func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.File, err error) {
+	if info, err := os.Stat(f.path); err == nil && info.IsDir() {
+		posting := a.console.Hint("{post-to-from $queue -} --attach-from line", cmp.Or(f.queue, "claims"))
+		return nil, exitcode.Usagef("for an item with each of its files: find "+hint.Quote(f.path)+" -type f | "+posting, "%s is a directory", f.path)
+	}
 	if f.queue != "" {
 		f.template = f.queue + unnamedRow + "{@row}"
 	}

@@ -94,7 +94,7 @@ func (r *reader) decode(text window, found survey) (window, error) {
 		bad = found.replaced // the decoders replace what they cannot read
 	}
 	if bad > 0 {
-		return text, errorAt(bad, encodingHint, "the text is not valid %v", enc)
+		return text, errorAt(bad, "give a PDF or a picture to --attach; for a text, "+encodingHint, "the text is not valid %v", enc)
 	}
 	if found.nul > 0 {
 		return text, errorAt(found.nul, `if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`, "the text has a NUL byte")

@@ -33,6 +33,9 @@ raftboard invalidate facts/port@1 --reason 'measured on the wrong host'`,
 			if err := a.console.PrintResult(r, fmt.Sprintf("invalidated %s  rev %d", ref, r.GetRev())); err != nil {
 				return err
 			}
+			if r.GetVersion() > 1 && !strings.Contains(args[0], "@") {
+				a.console.Suggest("note: a key alone names its newest version; {history $key} lists the others", args[0])
+			}
 			a.console.Suggest("who has read it: {who-read $ref}", ref)
 			return a.sayFirstReason(ctx, ref, reason)
 		}})

@@ -2,6 +2,7 @@ package guess
 
 import (
 	"encoding/json"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,6 +47,8 @@ func (l *Line) absorb(form *Line) {
 			fields = append(fields, flag, pair[0], pair[1])
 		}
 		jq(append(fields, ". + $ARGS.named")...)
+	case l.theirs("patch merge") && len(rest) == 1 && strings.HasPrefix(rest[0], "{"):
+		jq(". + " + rest[0])
 	case l.theirs("assign reassign handoff") && len(rest) == 1:
 		l.add("for", rest[0])
 	case l.theirs("reply answer") && number.MatchString(l.args[0]):
@@ -67,7 +70,13 @@ func (l *Line) absorb(form *Line) {
 func (l *Line) feedValues() bool {
 	values := l.args[1:]
 	allJSON := !slices.ContainsFunc(values, func(v string) bool { return !json.Valid([]byte(v)) })
-	areItems := l.theirs("lpush rpush") || l.lead != "" && allJSON
+	allFiles := !slices.ContainsFunc(values, func(v string) bool { _, err := os.Stat(v); return err != nil })
+	if allFiles && l.lead != "" && !slices.ContainsFunc([]string{"result", "attach", "from"}, l.has) { // as after docs/*.txt
+		l.drop("text")
+		l.note("this posts the names; add --attach-from line to send the files too")
+	}
+	standAlone := allJSON || allFiles
+	areItems := l.theirs("lpush rpush") || l.lead != "" && standAlone
 	fitLines := !slices.ContainsFunc(values, func(v string) bool { return v == "" || strings.Contains(v, "\n") })
 	takesOneValue := slices.ContainsFunc([]string{"result", "text", "attach", "from"}, l.has)
 	if !areItems || !fitLines || takesOneValue {

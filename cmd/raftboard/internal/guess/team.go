@@ -38,6 +38,12 @@ func (l *Line) mendTeamCommand() {
 	switch {
 	case l.is("send") && slices.Contains([]string{"everyone", "everybody", "*"}, subject):
 		l.args[0], l.changed = recipient.All, true
+	case l.is("diff") && (len(l.args) > 1 || strings.Contains(subject, "@")):
+		key, _, _ := strings.Cut(subject, "@")
+		l.cmd, _ = findCommand(l.cmd.Root(), []string{"history"})
+		l.args = []string{key}
+		l.add("diff")
+		l.note("this compares the newest version with the one before; get KEY@1 --raw prints any other")
 	case l.is("who") && len(l.args) == 1 && strings.Contains(subject, "/"):
 		l.askAbout()
 	case l.is("wait") && len(l.args) == 1 && !l.has("loop"):

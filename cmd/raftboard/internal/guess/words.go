@@ -24,7 +24,7 @@ var Words = []Word{
 	{"kv", "list", "set, get, list, delete and watch work on keys; a bucket is the first part of a key, as in config/port"},
 	{"incr, inc, increment, counter", "mutate KEY -- jq .+1", ""},
 	{"decr, decrement", "mutate KEY -- jq .-1", ""},
-	{"incrby, incrbyfloat, decrby, hincrby, hset, hmset, hdel, getset, cas, patch", "mutate KEY -- jq FILTER", "a filter such as '. + 5' or '.age = 7' makes the new value"},
+	{"incrby, incrbyfloat, decrby, hincrby, hset, hmset, hdel, getset, cas, patch, merge", "mutate KEY -- jq FILTER", "a filter such as '. + 5' or '.age = 7' makes the new value"},
 	{"hget, hmget, hexists, hkeys, hvals", "get KEY --raw", "a value is one JSON document, from which jq can pick a field"},
 	{"multi, mset, transaction", "txn --help", ""},
 	{"rename, mv, cp, copy", "", "keys cannot be renamed or copied; get the value, and set the new key"},
@@ -61,6 +61,8 @@ var Words = []Word{
 	// Queues.
 	{"enqueue, push, lpush, rpush, add, submit, call, queue add, queue push, queue put, queue post, job add", "post --to QUEUE VALUE", ""},
 	{"request, req", "post --to QUEUE VALUE --result", ""},
+	{"upload, attach", "post --to QUEUE --attach FILE", "set and append take --attach too"},
+	{"download", "get KEY --download DIR", "results takes --download too"},
 	{"queue create, queue new, queue declare", "post --to QUEUE VALUE", "a queue begins with its first item"},
 	{"worker, consume, process, queue work, queue process", "work PATTERN -- CMD", ""},
 	{"xargs, parallel", "work PATTERN -I {} --until-empty -- CMD {}", "post --to QUEUE --from - first makes an item of each line"},
@@ -214,6 +216,9 @@ var Flags = []Flag{
 	{"work", "exec cmd command", "", script, ""},
 	{"work", "n L max-args", "", noWay, "each command gets one item, as an argument with -I {}; --batch gives it several on standard input"},
 	{"work", "rate rate-limit limiter", "", noWay, "a rate holds for all workers of a queue, so queue limit sets it, with --rate"},
+	{"results", "output-dir out-dir out dir save", "", noWay, "--download saves only attached files; for a file with each result, use: " +
+		`for k in $(raftboard results PATTERN -o name); do raftboard results $k --text > DIR/${k##*/}; done`},
+	{"post", "dir directory folder glob files", "", noWay, "for an item with each file: find DIR -type f | raftboard post --to QUEUE --from - --attach-from line"},
 	{"results", "f watch", "--follow", nothing, ""},
 	{"results", "failed errors", "--all", nothing, ""},
 	{"results", "state status", "", noWay, "results prints the done items, and with --all the others too; claims --parked lists the failed ones"},

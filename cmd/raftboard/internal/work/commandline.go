@@ -142,7 +142,7 @@ func (l commandLine) warnOfDoubts() {
 		console.Warn("hint: %s", l.advise(advice, m))
 	}
 	if m != nil && l.pattern != "" {
-		console.Suggest("note: this worker goes on all the same; {retry $pattern --status done} puts all done items back", l.pattern)
+		console.Suggest("note: this worker goes on all the same; {retry $pattern --status done,parked} puts all ended items back", l.pattern)
 	}
 }
 
@@ -153,6 +153,12 @@ func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
 		return func([]byte) ([]string, error) { return c.Argv, nil }
 	}
 	return c.Filler()
+}
+
+// mayMissFiles tells whether the command seems to expect an item's file on standard input, or its path as the argument.
+func (l commandLine) mayMissFiles(input []byte) bool {
+	knowsOfFiles := l.has("require-finish") || strings.Contains(strings.Join(l.command.Argv, " "), "RAFTBOARD_IN")
+	return !knowsOfFiles && (string(input) == "null" || l.command.Placeholder != "")
 }
 
 // adviceOnInput says how to serve an input that the filler has refused.

@@ -233,7 +233,7 @@ type workRun struct {
 
 	line    commandLine
 	argvFor func(input []byte) ([]string, error)
-	advised sync.Map // the advice on unfit inputs that was given
+	advised sync.Map // the advice on inputs that was given
 }
 
 // work runs the worker. With a batch of 0, each command gets one bare item.
@@ -359,6 +359,9 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	defer release()
 	files := w.filesOf(dirs, lease)
 	files.warnOfInputs()
+	if lease.HasAttachments() && w.line.mayMissFiles(input) {
+		w.noteOnce(`an item's files are in the directory $RAFTBOARD_IN, and not in its input; pass them as in: sh -c 'PROGRAM "$RAFTBOARD_IN"/*'`)
+	}
 	if w.branch == nil {
 		if done, found, err := files.storeKept(ctx); found {
 			return done, err
@@ -382,11 +385,14 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 
 // parkUnfit parks an item whose input can be no argument, since another attempt would not change that.
 func (w *workRun) parkUnfit(cause error) error {
-	advice := w.line.adviceOnInput(cause)
+	w.noteOnce(w.line.adviceOnInput(cause))
+	return client.Permanent(cause)
+}
+
+func (w *workRun) noteOnce(advice string) {
 	if _, given := w.advised.LoadOrStore(advice, true); !given {
 		w.display.say("note: " + advice)
 	}
-	return client.Permanent(cause)
 }
 
 func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, input []byte, place land.Place, log job.Log) (client.Done, error) {
