@@ -59,7 +59,7 @@ func TestATranslatedLineKeepsWhatTheUserGave(t *testing.T) {
 		"del a b":                                 "delete KEY",
 		"done a/1 it works":                       "complete a/1 --result 'it works' --text",
 		"assign a/1 bob":                          "edit a/1 --for bob",
-		"reply 7 yes":                             "send yes --reply-to 7",
+		"ask May-I?":                              "send human 'May-I?' --wait 5m",
 		"diff plan@1 plan@2":                      "history plan --diff",
 		`patch plan {"a":1}`:                      `mutate plan -- jq '. + {"a":1}'`,
 		"who a/1":                                 "why a/1",

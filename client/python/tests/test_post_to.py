@@ -46,6 +46,18 @@ def test_a_post_that_its_job_does_not_wait_for_is_made(strict):
     assert len({post.result() for post in posts}) == strict.counts("claims/child/*")["ready"] == 20
 
 
+def test_a_post_that_a_step_does_not_wait_for_outlasts_a_failed_attempt(strict):
+    def job(lease):
+        lease.step("post", lambda: posts.append(pool.submit(strict.post_to, "claims/child", 1)))
+        assert lease.attempt > 1
+
+    posts = []
+    strict.post_all(raftboard.Item(f"claims/{n}", n) for n in range(100))
+    with ThreadPoolExecutor(20) as pool:
+        strict.work("claims/*", job, concurrency=10, until_empty=True, retry_after=0)
+    assert len({post.result() for post in posts}) == strict.counts("claims/child/*")["ready"] == 100
+
+
 def test_a_plain_thread_is_told_to_name_its_job(strict, caplog):
     def post(**options):
         thread = threading.Thread(target=strict.post_to, args=("claims/child", 1), kwargs=options)

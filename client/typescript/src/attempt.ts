@@ -180,7 +180,7 @@ export class Attempt {
         return step as Promise<never>;
       },
       log: (...parts) => this.journal.log(format(...parts)),
-      progress: (text) => this.journal.progress(text),
+      progress: (...parts) => this.journal.progress(parts.length > 1 ? format(...parts) : parts[0]),
       count: (name, amount) => this.journal.count(name, amount),
       resultOf: async (needed) => {
         const ref = needs.find((need: Answer) => need.key === needed)?.result_ref;

@@ -1,5 +1,6 @@
 // Orders a list of items and splits it into requests.
 import { createHash } from "node:crypto";
+import { failure } from "./errors.js";
 import { encode } from "./json.js";
 import type { Answer, Item } from "./types.js";
 
@@ -15,6 +16,10 @@ export function matcher(pattern: string): RegExp {
 }
 
 export function itemJson({ delayMs, assignee, needs, after, ...same }: Partial<Item>): Answer {
+  if ([same.attachments].flat().some((file) => typeof file === "string")) {
+    const hint = "write `{ attachments: await board.upload(paths) }`; the job finds the files in job.inputDir";
+    throw failure("bad_request", "attachments takes uploaded files, not paths", hint, { field: "attachments" });
+  }
   return { ...same, delay_ms: delayMs, for: assignee, needs: needs && [...new Set(needs)], after: after && [...new Set(after)] };
 }
 

@@ -24,11 +24,7 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
       "return the new value, as in (old) => ({ ...old, done: true })",
     );
   }
-  const returnsPart = before !== undefined && typeof value !== "object";
-  if (returnsPart && encode(old) !== before) {
-    const message = `the function for ${key} changed the value in place and returned a ${typeof value}, as push does, so nothing was written`;
-    throw failure("bad_encoding", message, "return the whole value, as in (list) => { list.push(item); return list; }");
-  }
+  if (before !== undefined && typeof value !== "object") checkChangeInPlace(session, key, before, encode(old), value);
   if (old !== undefined) return value;
   if (typeof value === "string" && value.includes("undefined")) session.warn(missing);
   try {
@@ -37,4 +33,14 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
     throw hasCode(error, "bad_encoding") && error.details.message.endsWith("is NaN") ? withHint(error, missing) : error;
   }
   return value;
+}
+
+/** A function that changes its argument and returns something else most likely meant to keep the changed argument. */
+function checkChangeInPlace(session: Session, key: string, before: string, after: string, returned: unknown): void {
+  if (after === before) return;
+  const message = `the function for ${key} changed the value in place and returned a ${typeof returned}`;
+  const hint = "return the whole value, as in (list) => { list.push(item); return list; }";
+  const hasPushed = typeof returned === "number" && after.length > before.length;
+  if (hasPushed) throw failure("bad_encoding", `${message}, as push does, so nothing was written`, hint);
+  session.warn(`${message}, which replaces it: ${hint}`);
 }

@@ -53,6 +53,8 @@ const ADVICE: Record<string, Advice> = {
 
 /** What follows a request of ROUTE_WORDS. */
 const SEQUELS: Record<string, string> = {
+  send: '; the recipient reads it with board.request("GET", "inbox")',
+  limit: "; for a rate, write rate: { count: 10, per_ms: 1000 } in place of max_running",
   claim:
     '; its answer has key, input and lease. End it with board.request("POST", "claims/" + answer.lease + "/complete", { body: { result } }), ' +
     'or with "/release" and no body. board.work(pattern, fn) does all of this, and renews the lease',
@@ -79,7 +81,7 @@ export function refuseOtherWords(prototype: object): void {
   };
   for (const [names, advice] of Object.entries(ADVICE)) add(names, (key, second) => advice(key.replaceAll(":", "/") || "name", second));
   for (const [names, code] of Object.entries(ROUTE_WORDS))
-    add(`${names} ${snakeCase(names)}`, (...given) => write(code(...given)) + (SEQUELS[names] ?? ""));
+    add(`${names} ${snakeCase(names)}`, (...given) => write(code(...given)) + (SEQUELS[names.split(" ")[0] ?? ""] ?? ""));
 }
 
 /** A name that no table knows stays undefined, so that a check for a feature still works. */

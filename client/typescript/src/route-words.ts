@@ -25,7 +25,8 @@ export const ROUTE_WORDS: Record<string, Code> = {
   "counts count llen size stats": counts,
   getJobCounts: (name) => counts(BULLMQ_STATES.includes(name) ? "" : name),
   "status state getState getJob getJobState why": (name) => (isKey(name) ? get(`why/${name}`) : counts(name)),
-  "cancel revoke": (name) => post("items/cancel", selection(name)),
+  "cancel revoke": (name, reason) =>
+    post("items/cancel", selection(name) + (typeof reason === "string" ? `, reason: ${text(reason, "")}` : "")),
   "retry retryJobs requeue unpark": (name) =>
     post("items/retry", `${selection(name)}, status: ${isKey(name) ? '["parked", "cancelled"]' : '["parked"]'}`),
   reopen: (name) => post("items/retry", `${selection(name)}, status: ["done"]`),
@@ -33,7 +34,10 @@ export const ROUTE_WORDS: Record<string, Code> = {
   "purge clean": (name) => post("purge", `pattern: ${isKey(name) ? JSON.stringify(name) : scope(name)}`),
   "pause pauseQueue": rule("paused: true"),
   "resume resumeQueue": rule("paused: false"),
-  "limit limitQueue": rule("max_running: 4"),
+  "limit limitQueue": (queue, options) => {
+    const { concurrency, running, maxRunning } = Object(options);
+    return rule(`max_running: ${Number(concurrency ?? running ?? maxRunning ?? options) || 4}`)(queue);
+  },
   openQueue: rule("open: true"),
   finishQueue: rule("open: false"),
   "rules queues": (queue) => get("queues", pattern(queue)),

@@ -262,8 +262,8 @@ export interface Job<Input = unknown> {
   step<T, Args extends unknown[]>(name: string, fn: (...args: Args) => T | PromiseLike<T>, ...args: Args): Promise<Stored<T>>;
   /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
   log(...parts: unknown[]): void;
-  /** Says how far the job is. A number or an object is shown as text. */
-  progress(state: string | number | object): void;
+  /** Says how far the job is. A number or an object is shown as text, and several arguments as by `log`. */
+  progress(state: string | number | object, ...more: unknown[]): void;
   /** Adds to a count such as "tokens" or "usd". Call it inside the step that has paid, so that it counts once. An undefined amount adds nothing. */
   count(name: string, amount: number | undefined): void;
 }

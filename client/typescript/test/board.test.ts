@@ -57,12 +57,12 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
 
   test("mutate writes nothing if its function returns what push has returned", async () => {
     const { board } = await freshBoard(node);
-    await board.set("draft", ["a"]);
+    await board.set("draft", ["c", "a"]);
     await assert.rejects(
       board.mutate("draft", (list) => (list as string[]).push("b")),
       /return the whole value/,
     );
-    assert.equal((await board.mutate("draft", (list) => (list as string[]).join())).value, "a");
+    assert.equal((await board.mutate("draft", (list) => (list as string[]).sort().join())).value, "a,c");
   });
 
   test("mutate retries three times, revives a deleted key and keeps files", async () => {

@@ -29,8 +29,8 @@ const WORKING: [line: string, answer: unknown][] = [
   ['return (await board.mutate("cache/n", (n) => n + 1, { default: 0 })).value', 1],
   ['return board.lock("deploy", () => 7, { waitMs: Infinity })', 7],
   [
-    `${worker("(job) => { job.progress({ page: 1 }); job.progress(50); }")} return (await board.request("GET", "logs", { query: { key: "claims/b" } })).attempts[0].progress`,
-    "50",
+    `${worker("(job) => { job.progress({ page: 1 }); job.progress(50, 'left'); }")} return (await board.request("GET", "logs", { query: { key: "claims/b" } })).attempts[0].progress`,
+    "50 left",
   ],
 ];
 
@@ -74,6 +74,8 @@ const TOLD: [line: string, message: string][] = [
   ['await raftboard.connect({ ...options, agent: "bob" })', '{ name: "bob" }'],
   ['await board.postTo("claims", 1, { priority: "high" })', "from 0, which is claimed first, to 9"],
   ['await board.mutate("cache/b", (cart) => cart.items.push(1), { default: { items: [] } })', "returned a number, as push does"],
+  ['await board.postTo("claims", 1, { attachments: ["a.txt"] })', "board.upload(paths)"],
+  ['await board.limit("claims", { concurrency: 1 })', "max_running: 1 "],
   ['await board.ask("bob", "Now?")', 'to: ["bob"], text: "Now?"'],
   ['await board.set("cache::a b", 1)', '"cache/a-b"'],
   ['await board.post("claims/https://a.test/?p=1", 1)', '"claims/" + createHash('],

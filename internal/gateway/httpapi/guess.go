@@ -33,7 +33,7 @@ func (q *request) correction(refused *boardpb.Result) (members jsonform.Object) 
 		return nil
 	}
 	if strings.HasPrefix(q.r.Header.Get("Content-Type"), "multipart/") {
-		return jsonform.Obj("try_note", uploadSteps)
+		return jsonform.Obj("try_note", "no route takes a form; "+uploadSteps)
 	}
 	g := &guess{request: q}
 	usable := g.findRoute() && g.gather() && g.clearObstacles(refused)

@@ -25,6 +25,8 @@ func (g *guess) curl() string {
 			return ""
 		case indexOf(in.path, v.name) >= 0:
 			path = strings.Replace(path, "{"+v.name+"}", escapeInURL(g.shown(v.name, v.text)), 1)
+		case member >= 0 && g.find(v.name).text != v.text: // the path and the body disagree
+			return ""
 		case member >= 0:
 			members = append(members, `"`+v.name+`":`+g.shown(v.name, compact(v.asJSON(&in.members[member]))))
 		default:

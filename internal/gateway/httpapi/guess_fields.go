@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -86,6 +85,7 @@ func (g *guess) gather() bool {
 		text := string(body)
 		_ = json.Unmarshal(body, &text) // plain text stays as it is
 		g.put("text", text)
+		return json.Valid(body) || isProse(body)
 	case !isObject && len(body) > 0:
 		return false
 	default:
@@ -162,6 +162,9 @@ func (g *guess) moveValueToBody() {
 // there will be no corrected request.
 func (g *guess) take(v given) {
 	for _, name := range g.namesFor(v.name) {
+		if name != v.name && g.find(name) != nil { // the path has given that one
+			continue
+		}
 		renamed := given{name, v.text, v.raw}
 		if name != v.name && strings.HasSuffix(name, "_ms") && !strings.HasSuffix(v.name, "_ms") {
 			renamed = given{name: name, text: inMillis(v.text)}
@@ -184,13 +187,22 @@ func (g *guess) take(v given) {
 		key.text += "@" + v.text
 		return
 	}
-	// In a read, the other words more likely ask for a filter.
-	actsAsSomebody := g.target.method != http.MethodGet || g.target.id == "readInbox"
-	if v.name == "as" || actsAsSomebody && hasWord("agent author worker from by sender", v.name) {
+	if g.namesCaller(v.name) {
 		g.agent = v.text
 		return
 	}
 	g.given = append(g.given, v)
+}
+
+// namesCaller is false where the word more likely asks for a filter, as in a read or for a pattern of items.
+func (g *guess) namesCaller(word string) bool {
+	switch {
+	case g.target.id == "readInbox", g.target.name() == "POST /locks":
+		return hasWord("as agent worker", word)
+	case hasWord("setKey appendItem postItems claim sendMessage invalidateRecord", g.target.id):
+		return hasWord("as agent author worker from by sender", word)
+	}
+	return word == "as"
 }
 
 func (g *guess) namesFor(typed string) []string {

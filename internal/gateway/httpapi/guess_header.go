@@ -1,20 +1,22 @@
 package httpapi
 
 import (
-	"net/http"
 	"regexp"
+	"slices"
 )
 
 // nameHeader is a constant: the headers in which people guess that they give their name.
 var nameHeader = regexp.MustCompile(`^(X-)?(Raftboard-|Board-)?(As|Agent|Author|Actor|User|Name|Worker|Principal)(-Id|-Name)?$`)
+
+// notesNameHeader is a constant: the everyday routes for which the caller's name matters.
+var notesNameHeader = []string{"setKey", "appendItem", "postItems", "claim", "sendMessage", "readInbox"}
 
 // noteOnNameHeader is for a caller who has tried to give a name, and is a guest all the same. A node cannot refuse
 // an unknown header, because proxies add their own.
 func (q *request) noteOnNameHeader() string {
 	hasName := q.r.Header.Get("Authorization")+q.r.Header.Get("Raftboard-As")+q.r.Header.Get(headerAgent) != ""
 	hasCertificate := q.r.TLS != nil && len(q.r.TLS.PeerCertificates) > 0
-	nameMatters := q.endpoint.method == http.MethodPost || q.endpoint.id == "setKey" || q.endpoint.id == "readInbox"
-	if hasName || hasCertificate || !nameMatters {
+	if hasName || hasCertificate || !slices.Contains(notesNameHeader, q.endpoint.id) {
 		return ""
 	}
 	for header := range q.r.Header {

@@ -44,7 +44,7 @@ func (g *guess) findRoute() bool {
 	}
 	if row := g.rowFor(verb); row != nil {
 		g.note(row.note)
-		if paused := pausedBy[verb]; paused != "" {
+		if paused := pausedBy[verb]; paused != "" && row.route == "POST /queues" {
 			g.put("paused", paused)
 		}
 		if verb == "broadcast" {
@@ -99,6 +99,9 @@ func (g *guess) cutVerb(words []string) (verb string, rest []string) {
 	belowQueue := last > 1 && hasWord(queueWords, words[0])
 	belowClaims := last > 0 && words[0] == "claims"
 	endsInVerb := belowQueue || belowClaims
+	if belowQueue && hasWord("messages message send", words[last]) { // other queues call their items so
+		return "items", words[1:last]
+	}
 	if endsInVerb && g.rowFor(words[last]) != nil {
 		return strings.ToLower(words[last]), words[1:last]
 	}

@@ -79,6 +79,10 @@ func TestAGuessedRequestIsAnsweredWithOneThatWorks(t *testing.T) {
 			{"POST /messages", `{"to":"ann","message":"Stop"}`, `POST /inbox {"to":"ann","text":"Stop"}`},
 			{"POST /send/ann", `"Stop"`, `POST /inbox {"to":"ann","text":"Stop"}`},
 			{"GET /inbox/ann", "", `GET /inbox?name=ann`},
+			{"GET /empty/emails/*", "", `GET /queue?pattern=emails/*`},
+			{"DELETE /queues/emails/pause", "", `GET /queues`},
+			{"POST /queues/emails/messages", "1", `POST /items {"to":"emails","value":1}`},
+			{"POST /assign/claims/a", `{"to":"guest"}`, `POST /items/edit {"pattern":"claims/a","for":"guest"}`},
 			{"GET /agents", "", `GET /who`},
 			{"POST /claim", "", `POST /claims {"next":"claims/**"}`},
 			{"POST /claims", `{"queue":"emails"}`, `POST /claims {"next":"emails/**"}`},
@@ -99,6 +103,8 @@ func TestACorrectedRequestDoesNoHarmAndRepeatsNoSecret(t *testing.T) {
 		for line, body := range map[string]string{
 			"PUT /keys/plan/a": `{"broken":`, "PUT /keys/draft?if_version=7": "2", "PUT /keys/draft?if_version=0": "2",
 			"GET /close": "", "POST /purge": `{"pattern":"claims/*","only_mine":true}`, "POST /expire/draft": "", "DELETE /jobs/17": "",
+			"POST /items/cancel": `{"pattern":"claims/*","by":"bob"}`, "GET /inbox?from=bob": "", "POST /send/ann": `{"text":"x`,
+			"POST /pause/claims":      `{"paused":false}`,
 			"POST /frobnicate/emails": "", "POST /pause": `{"queue":""}`,
 		} {
 			c.call(0, line, body).want(`{"try":null}`)
@@ -144,6 +150,10 @@ func TestAGuessedHeaderOrFormIsPointedOut(t *testing.T) {
 	run(t, func(t *testing.T, c *session) {
 		c.call(200, "POST /append/facts/a", "1", "X-Agent: dave").want(`{"header_note":"~X-Agent is ignored"}`)
 		c.call(200, "POST /append/facts/a", "1", "X-Agent: dave", "Raftboard-Agent: dave").want(`{"header_note":null}`)
+		for _, call := range [][2]string{{"PUT /keys/draft", "1"}, {"POST /items", `{"to":"claims","value":1}`}, {"POST /claims", `{"next":"claims/*"}`},
+			{"POST /inbox", `{"to":"ann","text":"hi"}`}, {"GET /inbox", ""}} {
+			c.call(200, call[0], call[1], "X-User: dave").want(`{"header_note":"~X-User"}`)
+		}
 		c.call(400, "POST /items", "--x", "Content-Type: multipart/form-data; boundary=x").want(`{"try_note":"~curl -T FILE"}`)
 	})
 }

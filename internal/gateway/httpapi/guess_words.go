@@ -11,16 +11,17 @@ type pathWord struct {
 }
 
 const (
-	writeMethods = "POST PUT PATCH"
-	keyWords     = "keys key kv values value data store"
-	queueWords   = "queues queue jobs job tasks task items item"
-	noExpiry     = "keys do not expire; a lock does"
+	writeMethods  = "POST PUT PATCH"
+	changeMethods = writeMethods + " DELETE"
+	keyWords      = "keys key kv values value data store"
+	queueWords    = "queues queue jobs job tasks task items item"
+	noExpiry      = "keys do not expire; a lock does"
 )
 
 const everydayRoutes = "GET / lists the routes; the usual ones below /v1/boards/NAME are GET and PUT /keys/KEY, GET /history/KEY, POST /append/KEY, " +
 	"GET /find?text=, POST /items, POST /claims, GET /queue?pattern=, GET /results?pattern=, GET and POST /inbox, and GET /who"
 
-const uploadSteps = "no route takes a form: send a file with curl -T FILE to /v1/boards/NAME/uploads?name=FILE, " +
+const uploadSteps = "to attach a file, send it with curl -T FILE to /v1/boards/NAME/uploads?name=FILE, " +
 	`and put the member attachment of its answer into POST /items, as in {"to":"QUEUE","value":"TEXT","attachments":[ATTACHMENT]}`
 
 // pathWords is a constant: the first row that matches counts.
@@ -46,18 +47,18 @@ var pathWords = []pathWord{
 	{"", "complete ack done finish fail nack", "", `take the member lease from the answer of POST /claims, and send POST /claims/LEASE/complete with a result, or /claims/LEASE/fail with a reason`},
 	{"", "cancel", "POST /items/cancel", ""},
 	{"", "retry requeue rerun unpark", "POST /items/retry", ""},
-	{"", "pause resume unpause", "POST /queues", ""},
+	{writeMethods, "pause resume unpause", "POST /queues", ""},
 	{"", "limit rate throttle", "", `send POST /queues with a body such as {"pattern":"emails/**","max_running":4} or {"pattern":"emails/**","rate":{"count":10,"per_ms":1000}}`},
-	{"", "purge clean", "POST /purge", ""},
-	{"", "clear drain empty flush", "POST /items/cancel", "this withdraws unfinished items, and POST /purge removes finished ones"},
-	{"", "edit priority assign", "POST /items/edit", ""},
+	{changeMethods, "purge clean", "POST /purge", ""},
+	{changeMethods, "clear drain empty flush", "POST /items/cancel", "this withdraws unfinished items, and POST /purge removes finished ones"},
+	{writeMethods, "edit priority assign", "POST /items/edit", ""},
 	{"", "failures failed parked errors dead dlq", "GET /failures", ""},
-	{"GET", "count counts stats size length len depth pending progress", "GET /queue", ""},
+	{"GET", "count counts stats size length len depth pending progress empty", "GET /queue", ""},
 	{"GET", "logs", "GET /logs", ""},
 	{"GET", "workers", "GET /workers", ""},
 	{"GET", "wait", "GET /results/{key}", ""},
 	{"", "trace cited-by cites citations provenance lineage", "GET /trace", ""},
-	{"", "invalidate retract", "POST /invalidate", ""},
+	{writeMethods, "invalidate retract", "POST /invalidate", ""},
 	{"GET", "readers who-read", "GET /readers", ""},
 	{"GET", "view context", "GET /view", ""},
 	{"GET", "inbox messages message mail", "GET /inbox", ""},
@@ -65,6 +66,8 @@ var pathWords = []pathWord{
 	{"GET", "agents team presence", "GET /who", ""},
 	{"GET", "changes feed", "GET /events", ""},
 	{"", "upload attach", "", uploadSteps},
+	{writeMethods, "files file", "", `POST /memory writes a shared text file, with the header Raftboard-Agent and {"command":"create","path":"/shared_memory/NAME","file_text":"TEXT"}; ` + uploadSteps},
+	{"", "pause paused resume", "GET /queues", `this lists the rules; POST /queues with a pattern and "paused":true or false changes one`},
 	{"", "heartbeat renew release", "", "take the member lease from the answer of POST /claims, and send POST /claims/LEASE/heartbeat or /claims/LEASE/release"},
 	{"", "schedule schedules cron", "", "raftboard has no repeating jobs; let cron send POST /items, or delay one item with delay_ms"},
 	{"", "webhook webhooks", "", "nodes call no URLs; GET /events streams the changes, and GET /results/KEY waits for one item"},
@@ -142,7 +145,7 @@ var fieldWords = []struct{ theirs, ours string }{
 	{"error", "reason"},
 	{"message content body", "text"},
 	{"to for", "name"},
-	{"assign assignee owner", "for"},
+	{"assign assignee owner to", "for"},
 	{"cites", "cite"},
 	{"key", "ref"},
 	{"text plain", "raw"},

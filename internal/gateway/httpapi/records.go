@@ -3,7 +3,7 @@ package httpapi
 // recordShapes describes the objects of package jsonform that several groups of routes answer with.
 func recordShapes() shapes {
 	return shapes{
-		"Result": `outcome? code? key? version?:int generation?:int ttl_ms?:int rev?:int loop? loop_ttl_ms?:int replayed?:bool
+		"Result": `outcome? code? key? version?:int generation?:int ttl_ms?:int rev?:int loop? loop_ttl_ms?:int replayed?:bool header_note?
 			renewed?:bool late?:bool attempts?:int file?:FileAnswer path? text? value?:any value_gone?:bool author? author_time?:time
 			your_version?:int your_generation?:int holder? holder_loop? expires_in_ms?:int in_the_way?:[string] reason? result_ref?
 			previous?:[Previous] posted_version?:int needs?:[Need] your_lease?:Ended counts?:Counts next?:int ended?:[Ended]

@@ -139,7 +139,6 @@ SYNONYMS = {
     "timeout": "wait",
     "delay": "countdown eta",
     "needs": "depends_on requires blocked_by",
-    "attach": "attachments attachment files file",
     "assignee": "assign assign_to assigned_to for_ owner",
     "default": "initial",
     "limit": "k n top_k",
@@ -187,6 +186,7 @@ KEYWORDS = {
     "post post_to post_and_wait": {
         "wait result timeout": _CALL,
         "to queue": _POST,
+        "attachments attachment files file": "use attach= instead; the job finds the files in the Path lease.input_dir",
         "name id job_id task_id key accept_identical unique dedupe dedup deduplicate dedupe_key": (
             "an item with a key of your own is posted once: write `board.post(key, value, accept_identical=True)`, "
             "with a key such as 'emails/7'; for a URL or other free text, end the key in its hash"
@@ -198,6 +198,7 @@ KEYWORDS = {
         "rate rate_limit limiter": "a rate holds for all workers: write `board.limit_queue(pattern, rate='100/m')`",
         "name as_ author by agent sender from_": "a client acts under one name: pass name='ann' when you connect",
         "tags tag labels confidence metadata meta": "a record has no tags or scores, so put them into its value",
+        "attachments attachment files file": "use attach= instead",
         "text raw": "leave it out, because a str is stored and read as it is",
         "strict": "leave it out, because this board is strict",
     },

@@ -57,6 +57,12 @@ def lease_of_job(session: Session) -> str | None:
     return setting(None, "LEASE") or None
 
 
+def was_ended_by_job(handle: str | None) -> bool:
+    """Tell a lease that the caller's own job has ended from one that the board has taken away."""
+    holds = (origin.hold for origin in place_of_caller().origins if origin.hold)
+    return any(hold.grant.get("lease") == handle and (hold.ended or hold.ending) for hold in holds)
+
+
 @cache
 def _warn_of_unknown_job() -> None:
     log.warning(

@@ -5,8 +5,8 @@ from typing import Any
 
 from ._backlog import Item, item_json
 from ._disk import Attach
-from ._errors import UnknownOutcome, needs_new_node
-from ._job_posts import lease_of_job, name_call
+from ._errors import LeaseLost, UnknownOutcome, needs_new_node
+from ._job_posts import lease_of_job, name_call, was_ended_by_job
 from ._lease import ItemGrant
 from ._records import Result, encode, given
 from ._refusals import checked
@@ -85,6 +85,11 @@ class PostCalls(WaitCalls):
         try:
             with needs_new_node("0.6.0", "a node that names items"):
                 return checked(await self._send(request), strict=True)
+        except LeaseLost:
+            if lease is not None or idempotency_key or not was_ended_by_job(handle):
+                raise
+            # The job has not waited for this post, so nobody would see the error.
+            return await self._post_unnamed(item, attach, progress, "", None, needs_result)
         except UnknownOutcome as error:
             if handle and call and error.idempotency_key:
                 session.unanswered_posts[error.idempotency_key] = handle, call

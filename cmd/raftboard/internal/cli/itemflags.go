@@ -29,7 +29,7 @@ func (f *ItemFlags) Declare(c *cobra.Command, comp Completer, usage ItemUsage) {
 	fs.Func("priority", usage.Priority, func(text string) error {
 		priority, ok := userfile.Priority(text)
 		if !ok {
-			return errors.New("a priority is " + userfile.PriorityForms)
+			return errors.New("a priority is " + userfile.PriorityForms + "; 0 is claimed first")
 		}
 		f.Priority = &priority
 		return nil

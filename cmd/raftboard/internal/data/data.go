@@ -68,6 +68,9 @@ raftboard set draft '{"title":"Plan B"}' --if-version 1`,
 		Args: cobra.RangeArgs(1, 2),
 		Run: func(ctx context.Context, args []string) error {
 			raw, err := value.ReadBeside(attach, a.console.In, args[1:])
+			if value.Text && string(raw) == `""` && cli.First(args[1:]) == "-" { // as after a command that has failed
+				a.console.Warn("warning: standard input is empty, so the value is an empty text")
+			}
 			if err != nil {
 				return err
 			}

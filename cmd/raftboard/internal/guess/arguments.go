@@ -3,12 +3,12 @@ package guess
 import (
 	"encoding/json"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/userfile"
 )
 
 // theirs tells whether the user typed one of these commands of other tools.
@@ -20,6 +20,9 @@ func (l *Line) theirs(names string) bool {
 func (l *Line) absorb(form *Line) {
 	if l.theirs("broadcast announce") {
 		l.args = slices.Insert(l.args, 0, form.args[0])
+	}
+	if l.theirs("ask") && len(l.args) == 1 && strings.ContainsAny(l.args[0], " ?") {
+		l.args = slices.Insert(l.args, 0, "human")
 	}
 	if len(l.args) < 2 {
 		return
@@ -47,13 +50,10 @@ func (l *Line) absorb(form *Line) {
 			fields = append(fields, flag, pair[0], pair[1])
 		}
 		jq(append(fields, ". + $ARGS.named")...)
-	case l.theirs("patch merge") && len(rest) == 1 && strings.HasPrefix(rest[0], "{"):
+	case l.theirs("patch merge") && len(rest) == 1 && json.Valid([]byte(rest[0])):
 		jq(". + " + rest[0])
 	case l.theirs("assign reassign handoff") && len(rest) == 1:
 		l.add("for", rest[0])
-	case l.theirs("reply answer") && number.MatchString(l.args[0]):
-		l.add("reply-to", l.args[0])
-		l.args[0] = strings.Join(rest, " ")
 	case l.theirs("rollback revert undo"): // the row's note says how to name the version
 	case l.theirs("hget hmget hexists"): // the row's note says how to pick the field
 	case l.theirs("lrange xrange xrevrange"):
@@ -116,8 +116,8 @@ func (l *Line) Finish() {
 	}
 	hasValue := len(l.args) != 1 || slices.ContainsFunc([]string{"file", "from", "attach"}, l.has)
 	if l.is("set", "append", "post") && !hasValue {
-		l.args = append(l.args, userfile.Standard)
-		l.note("- reads the value from standard input")
+		l.args = append(l.args, "VALUE")
+		l.note("write - in place of VALUE to read standard input")
 	}
 	if !l.is("work", "run") || len(l.child) == 0 {
 		return
@@ -128,4 +128,15 @@ func (l *Line) Finish() {
 		l.note("--time-limit limits the command, and --timeout only each call to the board")
 	}
 	l.mendChild()
+}
+
+// postedLine is a constant: what post prints for a person.
+var postedLine = regexp.MustCompile(`^posted (\S+) +version \d+ +rev \d+$`)
+
+// takeKeyOfPost is for a script that has taken all the output of post for the key.
+func (l *Line) takeKeyOfPost() {
+	if match := postedLine.FindStringSubmatch(strings.Join(l.args, " ")); match != nil {
+		l.args, l.changed = match[1:], true
+		l.note("with -o name, post prints only the key")
+	}
 }

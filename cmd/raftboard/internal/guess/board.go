@@ -2,6 +2,7 @@ package guess
 
 import (
 	"context"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -144,6 +145,9 @@ func (l *Line) mendValue(con *cli.Console, refused error) bool {
 	invalid, prose := userfile.RefusesValue(refused)
 	if prose {
 		l.add("text")
+		if info, err := os.Stat(given); err == nil && !info.IsDir() {
+			l.note(given + " is a file, and this stores only its name; @FILE reads its content, and --attach FILE sends it as a file")
+		}
 	}
 	return prose || !invalid
 }

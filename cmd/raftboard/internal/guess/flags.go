@@ -69,6 +69,9 @@ func (s *scanner) belongsToChild(word string) bool {
 		name, _, _ := strings.Cut(word, "=")
 		isOurs := strings.HasPrefix(name, "--") && s.cmd.LocalFlags().Lookup(name[2:]) != nil
 		isJobs := s.is("work") && strings.TrimRight(word, "0123456789") == "-j" // other short flags may well be the program's
+		if isJobs {
+			s.note("-j goes to the worker here; if it is your program's, move it to the end")
+		}
 		return !isOurs && !isJobs
 	}
 	if s.is("work", "mutate") && len(s.args) == 1 && !slices.Contains(s.rest, "--") {

@@ -49,6 +49,7 @@ func (l *Line) mendTeamCommand() {
 	case l.is("wait") && len(l.args) == 1 && !l.has("loop"):
 		if isKey := strings.Index(subject, "/") > 0 && !strings.Contains(subject, ":"); isKey {
 			l.cmd, _ = findCommand(l.cmd.Root(), []string{"watch"})
+			l.keepGlobalFlags()
 			l.add("count", "1")
 			l.note("this waits for the next change; results PATTERN --wait forever waits for items to end")
 		}

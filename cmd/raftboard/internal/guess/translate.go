@@ -43,7 +43,10 @@ func Translate(root *cobra.Command, typed []string) *Line {
 	if understood && l.is("set", "append", "post") {
 		understood = l.gatherValue()
 	}
-	l.placeSpareArguments()
+	if understood {
+		l.takeKeyOfPost()
+		l.placeSpareArguments()
+	}
 	switch {
 	case form != nil:
 		l.absorb(form)

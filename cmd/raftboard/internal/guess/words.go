@@ -8,8 +8,10 @@ type Word struct {
 }
 
 const (
-	noExpiry    = "keys do not expire; a lock does, and the setting keep_done_ms removes finished items"
-	allChanges  = "watch --from 1 --no-follow prints the changes of the whole board"
+	noExpiry   = "keys do not expire; a lock does, and the setting keep_done_ms removes finished items"
+	allChanges = "watch --from 1 --no-follow prints the changes of the whole board"
+	fileWays   = "raftboard set KEY --attach FILE stores any file, get KEY --download DIR fetches it, and post takes --attach too; " +
+		"raftboard files create /shared_memory/NAME --file FILE shares a text that agents edit"
 	noSchedules = "raftboard has no repeating jobs; let cron run post, or delay one item with --delay"
 )
 
@@ -44,7 +46,8 @@ var Words = []Word{
 	{"note, record, remember, share, finding", "append KEY VALUE", ""},
 	{"findings, notes, facts", "get PATTERN", "PATTERN names the keys, as in 'findings/**'; search finds them by their words"},
 	{"cited-by, cites, citations, sources, provenance, lineage, refs, backlinks, dependents, deps, graph", "trace REF", ""},
-	{"retract, withdraw, refute, dispute, supersede", "invalidate REF", ""},
+	{"retract, refute, dispute, supersede", "invalidate REF", ""},
+	{"withdraw", "", "raftboard cancel KEY withdraws an item, and raftboard invalidate KEY@VERSION marks a finding as wrong"},
 	{"readers, seen-by", "who-read REF", ""},
 	{"context, summary, brief", "view PATTERN…", ""},
 	{"cite, link, tag, comment, verify, confirm", "", "a record does not change; append a new one that names it with --cite KEY@VERSION"},
@@ -61,8 +64,8 @@ var Words = []Word{
 	// Queues.
 	{"enqueue, push, lpush, rpush, add, submit, call, queue add, queue push, queue put, queue post, job add", "post --to QUEUE VALUE", ""},
 	{"request, req", "post --to QUEUE VALUE --result", ""},
-	{"upload, attach", "post --to QUEUE --attach FILE", "set and append take --attach too"},
-	{"download", "get KEY --download DIR", "results takes --download too"},
+	{"file, upload, attach, download, files put, files add, files upload, files write, files get, files download", "", fileWays},
+	{"files ls, files list, files cat, files read, files show", "files view [PATTERN]", ""},
 	{"queue create, queue new, queue declare", "post --to QUEUE VALUE", "a queue begins with its first item"},
 	{"worker, consume, process, queue work, queue process", "work PATTERN -- CMD", ""},
 	{"xargs, parallel", "work PATTERN -I {} --until-empty -- CMD {}", "post --to QUEUE --from - first makes an item of each line"},
@@ -96,7 +99,7 @@ var Words = []Word{
 	{"tell, message, msg, dm, notify, mail", "send NAME TEXT", ""},
 	{"ask", "send NAME TEXT --wait 5m", "the name human reaches a person"},
 	{"broadcast, announce", "send all TEXT", ""},
-	{"reply, answer", "send TEXT --reply-to 1", "--reply-to takes the number of the message"},
+	{"reply, answer", "", "to answer the message with a number that inbox shows: raftboard send --reply-to NUMBER TEXT"},
 	{"say, chat", "transcript post TEXT", ""},
 	{"messages, recv, receive, unread", "inbox", ""},
 	{"questions", "inbox --questions", ""},
@@ -185,6 +188,7 @@ var Flags = []Flag{
 	{"inbox", "unread new", "", nothing, ""},
 	{"inbox", "for to agent", "--of", value, ""},
 	{"post edit", "assign assignee assign-to owner", "--for", value, ""},
+	{"wait watch", "equals until value eq", "", noWay, `to wait for a value, use: until [ "$(raftboard get KEY --text)" = VALUE ]; do sleep 1; done`},
 	{"watch", "rev revision since", "--from", value, ""},
 	{"list claims", "count", "", noWay, "to count, use -o name and wc -l, with a --limit above their number; queue list counts the items of each queue"},
 	{"list search history claims", "n count top max", "--limit", value, ""},

@@ -31,6 +31,7 @@ const everydayLines = `the everyday commands:
   raftboard history KEY                    list the versions of a key; get KEY@1 reads one
   raftboard trace REF                      show what cites what; invalidate REF marks a record wrong
   raftboard claim --next 'QUEUE/*'         take an item yourself; complete or release ends that
+  raftboard set KEY --attach FILE          store a file; get KEY --download DIR fetches it
   raftboard send NAME|all|human TEXT       send a message; inbox reads yours, and who lists the agents`
 
 // Choices returns the lines that show what a command takes, for a call that could not be corrected.

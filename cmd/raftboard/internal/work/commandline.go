@@ -155,10 +155,10 @@ func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
 	return c.Filler()
 }
 
-// mayMissFiles tells whether the command seems to expect an item's file on standard input, or its path as the argument.
-func (l commandLine) mayMissFiles(input []byte) bool {
+// mayMissFiles tells whether the command seems to expect an item's file on standard input, or in its working directory.
+func (l commandLine) mayMissFiles(input []byte, failed bool) bool {
 	knowsOfFiles := l.has("require-finish") || strings.Contains(strings.Join(l.command.Argv, " "), "RAFTBOARD_IN")
-	return !knowsOfFiles && (string(input) == "null" || l.command.Placeholder != "")
+	return !knowsOfFiles && (string(input) == "null" || failed)
 }
 
 // adviceOnInput says how to serve an input that the filler has refused.

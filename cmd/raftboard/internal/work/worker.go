@@ -359,9 +359,6 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	defer release()
 	files := w.filesOf(dirs, lease)
 	files.warnOfInputs()
-	if lease.HasAttachments() && w.line.mayMissFiles(input) {
-		w.noteOnce(`an item's files are in the directory $RAFTBOARD_IN, and not in its input; pass them as in: sh -c 'PROGRAM "$RAFTBOARD_IN"/*'`)
-	}
 	if w.branch == nil {
 		if done, found, err := files.storeKept(ctx); found {
 			return done, err
@@ -380,6 +377,9 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 		return done, w.landItem(ctx, files, argv, input, env, log)
 	}
 	done, err = w.runIn(ctx, files, argv, input, land.Place{Env: env}, log)
+	if lease.HasAttachments() && w.line.mayMissFiles(input, commandFailed(err)) {
+		w.noteOnce(`an item's files are in the directory $RAFTBOARD_IN; to pass them to a program: sh -c 'PROGRAM "$RAFTBOARD_IN"/*'`)
+	}
 	return files.store(w.aborted, done, err, commandFailed(err))
 }
 
