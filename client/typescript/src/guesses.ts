@@ -19,6 +19,7 @@ const JOB_MEMBERS = new Map<PropertyKey, keyof Job>([
 const JOB_ARGUMENTS: Partial<Record<keyof Job, string>> = { progress: "(50)", resultOf: "(key)" };
 const PARK = 'import Permanent from "raftboard", and throw new Permanent("the reason") to park the item at once';
 const POSTPONE = 'import RetryAfter from "raftboard", and throw new RetryAfter(30_000) to put the item back';
+const BOARD_CALLS = ["post", "postTo", "postAndWait", "append", "set", "mutate", "search", "lock"];
 const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attemptsMade", "write job.attempt - 1"],
   ["attempts", "write job.attempt"],
@@ -26,6 +27,8 @@ const JOB_ADVICE = new Map<PropertyKey, string>([
   ["complete", "return the result"],
   ["ack", "return the result"],
   ["fail", `throw an error to try again, or ${PARK}`],
+  ...BOARD_CALLS.map((name) => [name, `call it on the board, as in await board.${name}(…)`] as const),
+  ["spawn", "write await board.postTo(queue, value)"],
   ["park", PARK],
   ["discard", PARK],
   ["retry", POSTPONE],

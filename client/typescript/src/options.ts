@@ -108,11 +108,16 @@ const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) =
 /** For a call where an option such as dryRun or timeout must not be ignored. Released calls only warn. */
 export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
   const problems: string[] = [];
-  checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options);
+  checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options, "");
   if (problems.length) throw new TypeError(`nothing was done, because ${problems.join("; ")}`);
 }
 
-export function checkOptions(session: Pick<Session, "warnSeldom">, call: keyof typeof OPTIONS, options: unknown): void {
+export function checkOptions(
+  session: Pick<Session, "warnSeldom">,
+  call: keyof typeof OPTIONS,
+  options: unknown,
+  effect = " (the call goes on without it)",
+): void {
   const known = OPTIONS[call];
   if (options !== undefined && typeof options !== "object") {
     const fix = adviceFor(call, String(options)) ?? `its options are an object with any of ${known.join(", ")}`;
@@ -127,6 +132,6 @@ export function checkOptions(session: Pick<Session, "warnSeldom">, call: keyof t
     namesByFix.set(fix, [...(namesByFix.get(fix) ?? []), name]);
   }
   for (const [fix, names] of namesByFix) {
-    session.warnSeldom(`option ${call} ${names}`, `${call} has no option ${names.join(" or ")}: ${fix}`);
+    session.warnSeldom(`option ${call} ${names}`, `${call} has no option ${names.join(" or ")}: ${fix}${effect}`);
   }
 }

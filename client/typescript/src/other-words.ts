@@ -54,6 +54,7 @@ const ADVICE: Record<string, Advice> = {
 /** What follows a request of ROUTE_WORDS. */
 const SEQUELS: Record<string, string> = {
   send: '; the recipient reads it with board.request("GET", "inbox")',
+  writeFile: '; board.request("GET", "files" + path) reads it',
   limit: "; for a rate, write rate: { count: 10, per_ms: 1000 } in place of max_running",
   claim:
     '; its answer has key, input and lease. End it with board.request("POST", "claims/" + answer.lease + "/complete", { body: { result } }), ' +
@@ -63,7 +64,7 @@ const SEQUELS: Record<string, string> = {
 const EVERYDAY_CALLS =
   "get(key), set(key, value), mutate(key, fn), append(key, value), list(pattern), deleteAll(pattern), watch(pattern), search(text), " +
   "lock(name, fn), postTo(queue, value), postAndWait(queue, value), work(pattern, fn), results(pattern), postAll(items), " +
-  'history(key) and view(pattern); request(method, path) has the rest, such as "inbox", "who", "claims", "trace" and "invalidate"';
+  'history(key), view(pattern), upload(paths) and download(key, directory); request(method, path) has the rest, such as "inbox", "who", "claims", "trace" and "invalidate"';
 
 /** Promises, printers and test frameworks look for these on any object. */
 const PROBED = /^([^a-z]|(to|is)[A-Z]|(then|inspect|href|length|name|nodeType|tagName|asymmetricMatch)$)/;

@@ -18,6 +18,7 @@ const rule = (change: string) => (queue: string) => post("queues", `pattern: ${i
 const counts = (queue: string) => `(${get("queue", pattern(queue))}).counts`;
 const ref = (name: string) => `ref: ${text(name, "facts/a@1")}`;
 const phase = (name: string) => `phases/${name || "design"}`;
+const sharedPath = (path: string) => `/shared_memory/${path.replace(/^\/?(shared_memory\/)?/, "") || "notes.md"}`;
 const BULLMQ_STATES = ["wait", "waiting", "active", "completed", "failed", "delayed", "paused"];
 const AS_AGENT = 'headers: { "Raftboard-Agent": "ann" }';
 
@@ -74,7 +75,11 @@ export const ROUTE_WORDS: Record<string, Code> = {
   "addTrigger trigger": (name) => post("triggers", `name: ${text(name, "review")}, on: "facts/*", post: "claims/review/"`),
   removeTrigger: (name) => `await board.request("DELETE", "triggers/${name || "review"}")`,
   callTool: (name, input) => post(`tools/${name || "bb_list"}`, JSON.stringify(input ?? {}).slice(1, -1)),
-  readFile: (path) => get(`files/${path.replace(/^\//, "")}`),
+  "readFile getFile": (path) => get(`files${sharedPath(path)}`),
+  "writeFile putFile createFile": (path, content) => {
+    const body = `command: "create", path: ${JSON.stringify(sharedPath(path))}, file_text: ${text(content, "text")}`;
+    return `await board.request("POST", "memory", { ${AS_AGENT}, body: { ${body} } })`;
+  },
   memory: () => `await board.request("POST", "memory", { ${AS_AGENT}, body: { command: "view", path: "/shared_memory" } })`,
   notice: () => `await board.request("POST", "notice", { ${AS_AGENT} })`,
   say: (content) => post("transcript", `content: ${text(content, "hello")}`),

@@ -76,6 +76,8 @@ const TOLD: [line: string, message: string][] = [
   ['await board.mutate("cache/b", (cart) => cart.items.push(1), { default: { items: [] } })', "returned a number, as push does"],
   ['await board.postTo("claims", 1, { attachments: ["a.txt"] })', "board.upload(paths)"],
   ['await board.limit("claims", { concurrency: 1 })', "max_running: 1 "],
+  ['await board.postTo("plan", 1)', "give the queue another name"],
+  [worker("(job) => job.postTo"), "board.postTo("],
   ['await board.ask("bob", "Now?")', 'to: ["bob"], text: "Now?"'],
   ['await board.set("cache::a b", 1)', '"cache/a-b"'],
   ['await board.post("claims/https://a.test/?p=1", 1)', '"claims/" + createHash('],
@@ -123,7 +125,7 @@ const REQUESTED = `status("claims/a") why("claims/a") edit("claims/a") cancel("c
   claim("claims") logs("claims/a") steps("claims/a") claimBatch("claims") cancel("claims") retry("claims") reopen("claims") purge("claims")
   trace("facts/a") whoRead("facts/a@1") invalidate("facts/a@1") send("all","hi") ask("Now?") addTrigger() removeTrigger() say("hi")
   inbox() questions() news() who() locks() triggers() files() phases() transcript() workers() standings() directory() bids()
-  broadcast("hi") inbox("ann") assign("claims/a","ann") planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(
+  writeFile("a.md","hi") readFile("a.md") broadcast("hi") inbox("ann") assign("claims/a","ann") planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(
   /\s+/,
 );
 

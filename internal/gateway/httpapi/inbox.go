@@ -29,7 +29,7 @@ func inboxRoutes() group {
 		{method: "GET", path: onBoard + "/who", id: "listAgents", summary: "List who is on the board, and what each one does",
 			handler: handle(listAgents), answer: "rev:int agents:[Agent] total:int retry_waits?:[RetryWait] retries_unlisted?:int"},
 	}, shapes: shapes{
-		"Inbox":             "rev:int messages:[Letter] more:int read_through:int",
+		"Inbox":             "rev:int messages:[Letter] more:int read_through:int header_note?",
 		"Letter":            "message:int from from_item? to:[string] text reply_to?:int person?:bool superseded_by?:int archived_by?:int ...Mark desk at:time",
 		"InvalidatedSource": "ref by used_in",
 		"SentBack":          "key by",

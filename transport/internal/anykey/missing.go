@@ -116,7 +116,10 @@ func (m *Missing) addTrigger(t *boardpb.TriggerAdd) {
 	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, boardpb.TriggerEvent_TRIGGER_EVENT_STALLED:
 		m.addQueue(t.On)
 	default:
-		m.mention(t.On)
+		// A trigger on findings would never fire for findings/a, so the board must refuse it.
+		if hasKeysBelow := m.schema.Find(t.On+"/x") != nil; !hasKeysBelow {
+			m.mention(t.On)
+		}
 	}
 }
 

@@ -69,6 +69,10 @@ ATTRIBUTES = {
         "agents members workers team": "write `board.who()`",
         "cited_by citations provenance lineage sources": "board.trace('findings/db@1') shows what cites what",
         "retract withdraw refute": "board.invalidate('findings/db@1', 'the reason') marks a record as wrong",
+        "write_file put_file create_file save_file attach": (
+            "board.set(key, None, attach=[path]) stores any file; for a text that agents edit, "
+            "write `board.memory({'command': 'create', 'path': '/shared_memory/a.md', 'file_text': 'text'})`"
+        ),
         "assign reassign": "board.edit(key, assignee='ann') keeps an item for one name",
         "complete finish done ack fail release unclaim heartbeat": (
             "the lease has complete, fail and release: `with board.claim(pattern) as lease: lease.complete(value)`"
@@ -92,6 +96,9 @@ ATTRIBUTES = {
         "update_progress updateProgress set_progress update_state report": "write `lease.progress(50)`",
         "attachments attachment files file path": "the item's files are `list(lease.input_dir.iterdir())`",
         "attach upload output save": "write the files of the result into the directory `lease.output_dir`",
+        "post post_to post_and_wait spawn enqueue append set mutate send search board": (
+            "a job makes such calls on the board itself, as in `board.post_to(queue, value)`"
+        ),
         "park skip discard": "write `raise raftboard.Permanent('the reason')`",
         "extend renew touch": "leave it out, because the lease is renewed in the background",
         "log": "write `lease.logger.info('text')`",

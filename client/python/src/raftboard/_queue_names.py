@@ -2,9 +2,13 @@
 
 from ._patterns import may_overlap
 from ._session import Session, get
+from ._snippets import for_caller
 
 
 def may_name_queue(session: Session, name: str) -> bool:
+    if session.config.strict and isinstance(name, list | tuple | set):
+        advice = for_caller("`[board.result(key) for key in keys]`", session.config.is_async)
+        raise TypeError(f"give one queue or pattern, not a list: for the results of some keys, write {advice}")
     is_plain = bool(name) and "*" not in name
     is_name = "/" not in name or name.endswith("/")
     return session.config.strict and is_plain and is_name

@@ -43,7 +43,7 @@ func (l *Line) mendTeamCommand() {
 		l.cmd, _ = findCommand(l.cmd.Root(), []string{"history"})
 		l.args = []string{key}
 		l.add("diff")
-		l.note("this compares the newest version with the one before; get KEY@1 --raw prints any other")
+		l.note("this compares the newest two versions; for others: diff <(raftboard get KEY@1 --text) <(raftboard get KEY@2 --text)")
 	case l.is("who") && len(l.args) == 1 && strings.Contains(subject, "/"):
 		l.askAbout()
 	case l.is("wait") && len(l.args) == 1 && !l.has("loop"):

@@ -9,7 +9,7 @@ type Word struct {
 
 const (
 	noExpiry   = "keys do not expire; a lock does, and the setting keep_done_ms removes finished items"
-	allChanges = "watch --from 1 --no-follow prints the changes of the whole board"
+	allChanges = "watch --from 1 --no-follow prints the changes of the whole board with their times, by which nothing filters"
 	fileWays   = "raftboard set KEY --attach FILE stores any file, get KEY --download DIR fetches it, and post takes --attach too; " +
 		"raftboard files create /shared_memory/NAME --file FILE shares a text that agents edit"
 	noSchedules = "raftboard has no repeating jobs; let cron run post, or delay one item with --delay"
@@ -86,7 +86,8 @@ var Words = []Word{
 	{"prioritize, bump, promote", "edit KEY --priority high", ""},
 	{"unclaim, abandon", "release KEY", ""},
 	{"extend", "heartbeat KEY", ""},
-	{"limit, throttle, rate-limit, budget", "queue limit PATTERN", ""},
+	{"limit, throttle, rate-limit", "queue limit PATTERN", "it takes --running 4 or --rate 100/m"},
+	{"budget", "", "raftboard queue limit PATTERN --budget usd=5 sets a budget, and a job reports its cost with raftboard progress --add usd=0.1"},
 	{"pause", "queue pause PATTERN", ""},
 	{"resume, unpause", "queue resume PATTERN", ""},
 	{"beat, cron, schedule, repeat", "", noSchedules},
@@ -156,6 +157,7 @@ var commonFlags = []Flag{
 	{Theirs: "w watch", Ours: "--follow"},
 	{Theirs: "a A", Ours: "--all"},
 	{Theirs: "y", Ours: "--yes"},
+	{Theirs: "to queue post-to", Ours: "--post", Takes: value},
 	{Theirs: "cites", Ours: "--cite", Takes: value},
 	{Theirs: "m message note why because error", Ours: "--reason", Takes: value},
 	{Theirs: "last tail top", Ours: "--limit", Takes: value},
@@ -181,7 +183,8 @@ var Flags = []Flag{
 	{"set append send claim complete", "by author agent sender", "--as", value, ""},
 	{"set append", "tag tags label confidence", "", noWay, "a record has no tags or scores; put them into its JSON value, whose words search finds"},
 	{"search", "prefix pattern under namespace", "--in", value, ""},
-	{"search get history", "by author agent", "", noWay, "this has no filter by author; list PATTERN --author NAME lists the keys that somebody wrote last"},
+	{"search", "by author agent", "", noWay, `to see one author's hits: raftboard search TEXT --limit 50 -o json | jq '.hits[] | select(.author == "NAME")'`},
+	{"get history", "by author agent", "", noWay, "this has no filter by author; list PATTERN --author NAME lists the keys that somebody wrote last"},
 	{"send", "to", "", subject, ""},
 	{"send", "from", "--as", value, ""},
 	{"send", "text", "", nothing, ""},
@@ -189,7 +192,8 @@ var Flags = []Flag{
 	{"inbox", "for to agent", "--of", value, ""},
 	{"post edit", "assign assignee assign-to owner", "--for", value, ""},
 	{"wait watch", "equals until value eq", "", noWay, `to wait for a value, use: until [ "$(raftboard get KEY --text)" = VALUE ]; do sleep 1; done`},
-	{"watch", "rev revision since", "--from", value, ""},
+	{"watch", "rev revision", "--from", value, ""},
+	{"watch", "since", "", noWay, "--from takes a rev: " + allChanges},
 	{"list claims", "count", "", noWay, "to count, use -o name and wc -l, with a --limit above their number; queue list counts the items of each queue"},
 	{"list search history claims", "n count top max", "--limit", value, ""},
 	{"post", "queue Q", "--to", value, ""},
@@ -213,7 +217,7 @@ var Flags = []Flag{
 	{"work", "burst drain exit-when-empty", "--until-empty", nothing, ""},
 	{"work", "once", "--until-empty", nothing, "this works off the whole queue; run --next takes a single item"},
 	{"work", "limit count max max-items max-jobs max-tasks", "", noWay,
-		"a worker cannot stop after a number of items; to try one, give its key in place of the pattern, with --until-empty"},
+		"to run only two items: for k in $(raftboard claims PATTERN --free --limit 2 -o name); do raftboard work $k --until-empty -- CMD; done"},
 	{"work", "dry-run", "", noWay, "work has no dry run; claims PATTERN --free lists the items that it would take"},
 	{"work", "batch-size", "--batch", value, "the command reads a line of JSON for each item, and prints a line for each"},
 	{"work", "budget max-cost", "", noWay, "a budget holds for all workers of a queue, so queue limit sets it, with --budget usd=5; jobs report with progress --add usd=0.1"},
