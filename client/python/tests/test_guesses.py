@@ -142,6 +142,7 @@ def test_a_guessed_method_or_keyword_names_ours(prompt):
         "board.work('a', function, limit=2)": "cannot stop after",
         "board.set('seen:https://a.test/?p=1', 1)": "'seen/' + hashlib.sha256(",
         "[row for row in board.results(['a/1'])]": "board.result(key) for key in keys",
+        "board.map('a', values)": f"[{wait}board.result(key) for key in [{wait}board.post_to(",
         "raftboard.Retry(after=2)": "RetryAfter(30)",
         "board.frobnicate()": "everyday calls are get(key)",
         "board.status('a/1')": "why/{key}",

@@ -6,10 +6,13 @@ import type { Session } from "./session.js";
 
 export type Change<T> = (value: T | undefined) => T | Promise<T>;
 
+/** Unlike encode, it takes every value that the board may hold, such as 1e999. */
+const fingerprint = (value: unknown) => JSON.stringify(value, (_name, part) => (typeof part === "bigint" ? String(part) : part));
+
 export async function applyChange<T>(session: Session, key: string, change: Change<T>, old: T | undefined): Promise<T> {
   const example = `await board.mutate("${key}", (n) => n + 1, { default: 0 })`;
   const missing = `${key} does not exist yet, so your function got undefined: give a first value, as in \`${example}\``;
-  const before = old instanceof Object ? encode(old) : undefined;
+  const before = old instanceof Object ? fingerprint(old) : undefined;
   let value: T;
   try {
     value = await change(old);
@@ -24,7 +27,7 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
       "return the new value, as in (old) => ({ ...old, done: true })",
     );
   }
-  if (before !== undefined && typeof value !== "object") checkChangeInPlace(session, key, before, encode(old), value);
+  if (before !== undefined && typeof value !== "object") checkChangeInPlace(session, key, before, fingerprint(old), value);
   if (old !== undefined) return value;
   if (typeof value === "string" && value.includes("undefined")) session.warn(missing);
   try {

@@ -20,7 +20,7 @@ const ref = (name: string) => `ref: ${text(name, "facts/a@1")}`;
 const phase = (name: string) => `phases/${name || "design"}`;
 const sharedPath = (path: string) => `/shared_memory/${path.replace(/^\/?(shared_memory\/)?/, "") || "notes.md"}`;
 const BULLMQ_STATES = ["wait", "waiting", "active", "completed", "failed", "delayed", "paused"];
-const AS_AGENT = 'headers: { "Raftboard-Agent": "ann" }';
+const AS_AGENT = 'headers: { "Raftboard-Agent": "my-session" }';
 
 export const ROUTE_WORDS: Record<string, Code> = {
   "counts count llen size stats": counts,

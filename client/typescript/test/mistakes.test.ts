@@ -65,7 +65,7 @@ describe("a first program", { concurrency: true }, () => {
     await board.work("claims/*", () => 1, { until_empty: true, signal: AbortSignal.abort() } as object);
     await connect({ ...options, timeout: 1 } as object);
     await board.postAll([{ key: "claims/b", value: 1, delay_ms: 1 } as never]);
-    const spellings = warnings.flatMap((text) => /write (\w+)$/.exec(text)?.[1] ?? []);
+    const spellings = warnings.flatMap((text) => /write (\w+) \(the call/.exec(text)?.[1] ?? []);
     assert.deepEqual(spellings, ["acceptIdentical", "ifVersion", "untilEmpty", "timeoutMs", "delayMs"]);
   });
 

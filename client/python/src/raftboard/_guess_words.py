@@ -41,8 +41,9 @@ ATTRIBUTES = {
         "purge": "`board.request('POST', 'purge', {'pattern': pattern})` removes the done items",
         "expire setex ttl persist lease": _EXPIRY,
         "enqueue delay apply_async send_task submit push lpush rpush add add_job queue": _POST,
-        "post_many enqueue_many post_batch map": "write `[board.post_to(queue, value) for value in values]`",
+        "post_many enqueue_many post_batch": "write `[board.post_to(queue, value) for value in values]`",
         "wait wait_for wait_result wait_for_result get_result call apply AsyncResult": _CALL,
+        "map gather": "write `[board.result(key) for key in [board.post_to(queue, value) for value in values]]`",
         "task worker process consume run": _TASK,
         "dequeue pop lpop rpop blpop brpop take": (
             "`with board.claim(next=pattern, wait=30) as lease: ...` takes one item, which lease.complete ends"

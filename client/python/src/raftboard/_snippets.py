@@ -28,7 +28,7 @@ class _Awaiting(ast.NodeTransformer):
 
     def visit_comprehension(self, node: ast.comprehension) -> ast.AST:
         node.is_async = _calls_board(node.iter)
-        return node
+        return node if node.is_async else self.generic_visit(node)
 
     def visit_For(self, node: ast.For) -> ast.AST:
         return ast.AsyncFor(node.target, node.iter, [self.visit(line) for line in node.body], [])

@@ -2,11 +2,13 @@ package guess
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 
+	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/internal/errors/mend"
@@ -26,10 +28,7 @@ var verbs = map[string]mend.Verb{
 
 // Mend clears what stands in the line's way on the board. The console must have been prepared for this line.
 func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, refused error) {
-	if within := l.valueOf("in"); within != "" && !strings.ContainsAny(within, "/*") {
-		l.drop("in")
-		l.add("in", within+"/**")
-	}
+	l.widenFlags(refused)
 	verb, known := verbs[strings.TrimSpace(l.verb()+" "+l.lead)]
 	if !known || len(l.args) == 0 || placeholder.MatchString(l.args[0]) {
 		return
@@ -70,6 +69,22 @@ func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, r
 	readsInput := l.is("set", "append", "post") && slices.Contains(l.Words(), userfile.Standard)
 	if l.changed && readsInput && l.feed == nil {
 		l.note("give " + l.verb() + " the same standard input again")
+	}
+}
+
+// widenFlags corrects a bare name in a flag that takes a pattern.
+func (l *Line) widenFlags(err error) {
+	undeclared := ""
+	if refused, is := errors.AsType[*exitcode.Refused](err); is {
+		undeclared = refused.Result.Key
+	}
+	for _, o := range l.flags {
+		name := cli.First(o.words[1:])
+		isBare := name != "" && !strings.ContainsAny(name, "/*")
+		wasRefused := name == undeclared && slices.Contains([]string{"post after", "trigger add on"}, l.verb()+" "+o.name)
+		if isBare && (wasRefused || o.name == "in") {
+			o.words[1], l.changed = name+"/**", true
+		}
 	}
 }
 

@@ -178,7 +178,7 @@ var Flags = []Flag{
 	{"get list", "rev revision", "--at-rev", value, ""},
 	{"list", "values", "", noWay, "get and dump print the values of a pattern"},
 	{"get", "version", "", noWay, "KEY@1 names version 1 of a key"},
-	{"list", "by agent from", "--author", value, ""},
+	{"list", "by agent from", "--author", value, "--author looks only at the newest version of each key"},
 	{"list get search", "since", "", noWay, "this has no filter by time; list --sort rev orders the keys by their last change"},
 	{"set append send claim complete", "by author agent sender", "--as", value, ""},
 	{"set append", "tag tags label confidence", "", noWay, "a record has no tags or scores; put them into its JSON value, whose words search finds"},

@@ -131,7 +131,7 @@ func (d *Downloader) Finish(err error) error {
 	case err == nil && d.files == 0:
 		d.console.Suggest("note: there were no files to download; {history KEY} shows those of each version, such as an item's input")
 	case err == nil:
-		d.console.Warn("downloaded %s to %s", d.Sum(), d.dir)
+		d.console.Warn("downloaded %s to %s, with a folder for each key", d.Sum(), d.dir)
 	}
 	return err
 }
