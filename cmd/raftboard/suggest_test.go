@@ -62,6 +62,7 @@ func TestATranslatedLineKeepsWhatTheUserGave(t *testing.T) {
 		"ask May-I?":                              "send human 'May-I?' --wait 5m",
 		"diff plan@1 plan@2":                      "history plan --diff",
 		`patch plan {"a":1}`:                      `mutate plan -- jq '. + {"a":1}'`,
+		"patch plan 7":                            "mutate KEY -- jq FILTER",
 		"who a/1":                                 "why a/1",
 		"wait a/1":                                "watch a/1 --count 1",
 		"KEYS *":                                  "list",

@@ -298,7 +298,9 @@ export class Board {
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
       if (call && keyToRepeat) this.#callsInDoubt.set(keyToRepeat, call);
-      if (hasCode(error, "wrong_mode")) throw withHint(error, `the keys below ${queue} are no items, so give the queue another name`);
+      if (hasCode(error, "wrong_mode") && error.details.key?.startsWith(`${queue}/`)) {
+        throw withHint(error, `the keys below ${queue} are no items, so give the queue another name`);
+      }
       if (!hasCode(error, "bad_request") || !isUnsupported(error)) rethrowWithOptions(error);
       throw failure("not_active", "generated keys need nodes of 0.6.0", "upgrade them, or choose a key and use post");
     }

@@ -27,7 +27,7 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
       "return the new value, as in (old) => ({ ...old, done: true })",
     );
   }
-  if (before !== undefined && typeof value !== "object") checkChangeInPlace(session, key, before, fingerprint(old), value);
+  if (before !== undefined && typeof value !== "object") checkChangeInPlace(key, before, fingerprint(old), value);
   if (old !== undefined) return value;
   if (typeof value === "string" && value.includes("undefined")) session.warn(missing);
   try {
@@ -39,11 +39,12 @@ export async function applyChange<T>(session: Session, key: string, change: Chan
 }
 
 /** A function that changes its argument and returns something else most likely meant to keep the changed argument. */
-function checkChangeInPlace(session: Session, key: string, before: string, after: string, returned: unknown): void {
-  if (after === before) return;
+function checkChangeInPlace(key: string, before: string, after: string, returned: unknown): void {
+  const characters = (text: string) => [...text].sort().join("");
+  if (characters(after) === characters(before)) return; // It has at most sorted the value, as in (list) => list.sort()[0].
+  const isNewText = typeof returned === "string" && !(before + after).includes(JSON.stringify(returned));
+  if (isNewText) return; // Unlike the result of an assignment or of pop, it was made on purpose.
   const message = `the function for ${key} changed the value in place and returned a ${typeof returned}`;
   const hint = "return the whole value, as in (list) => { list.push(item); return list; }";
-  const hasPushed = typeof returned === "number" && after.length > before.length;
-  if (hasPushed) throw failure("bad_encoding", `${message}, as push does, so nothing was written`, hint);
-  session.warn(`${message}, which replaces it: ${hint}`);
+  throw failure("bad_encoding", `${message}, so nothing was written`, hint);
 }

@@ -62,7 +62,7 @@ describe("the client", { concurrency: 4, timeout: 180_000 }, () => {
       board.mutate("draft", (list) => (list as string[]).push("b")),
       /return the whole value/,
     );
-    assert.equal((await board.mutate("draft", (list) => (list as string[]).sort().join())).value, "a,c");
+    assert.equal((await board.mutate("draft", (list) => (list as string[]).splice(0).join())).value, "c,a");
   });
 
   test("mutate retries three times, revives a deleted key and keeps files", async () => {

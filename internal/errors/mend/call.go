@@ -91,22 +91,28 @@ func Of(ctx context.Context, b *client.Board, call Call) (Fix, bool) {
 
 func (f *Fix) isPattern() bool { return strings.Contains(f.Key, "*") }
 
+// cutVersion takes the @N off the key of a read.
+func (f *Fix) cutVersion() (key, version string) {
+	if f.Verb == Get {
+		version = versionSuffix.FindString(f.Key)
+	}
+	return strings.TrimSuffix(f.Key, version), version
+}
+
 // sampleKey is a key that the call may touch.
 func (f *Fix) sampleKey() string {
 	if f.Verb == PostTo {
 		return f.Key + "/x"
 	}
-	key := f.Key
-	if f.Verb == Get {
-		key = versionSuffix.ReplaceAllString(key, "")
-	}
+	key, _ := f.cutVersion()
 	return strings.ReplaceAll(key, "*", "x")
 }
 
 // reshape corrects the form of the key, and tells a name for many keys from a key.
 func (f *Fix) reshape(spaces namespaces) {
-	if hashed, found := hashURL(f.Key); found {
-		f.Key = hashed
+	name, version := f.cutVersion()
+	if hashed, found := hashURL(name); found {
+		f.Key = hashed + version
 		f.Notes = append(f.Notes, "a key cannot hold a URL, so this has the first 32 digits of the URL's SHA-256")
 	}
 	isPrefix := strings.HasSuffix(f.Key, "/") || strings.HasSuffix(f.Key, ":")

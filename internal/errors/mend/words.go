@@ -37,7 +37,7 @@ func Key(key string) string {
 // hashURL replaces a URL at the end of a key. Leaving out its punctuation instead would give two URLs the same key.
 func hashURL(key string) (hashed string, found bool) {
 	url := trailingURL.FindString(key)
-	if url == "" || strings.Contains(url, "*") || versionSuffix.MatchString(url) {
+	if url == "" || strings.Contains(url, "*") {
 		return key, false
 	}
 	sum := sha256.Sum256([]byte(url))

@@ -19,7 +19,7 @@ func (g *guess) curl() string {
 	in := g.target.handler.input
 	path := g.target.documentedPath()
 	var query, members []string
-	for _, v := range g.given {
+	for i, v := range g.given {
 		switch member := indexOf(in.members, v.name); {
 		case !g.accepts(v):
 			return ""
@@ -27,6 +27,7 @@ func (g *guess) curl() string {
 			path = strings.Replace(path, "{"+v.name+"}", escapeInURL(g.shown(v.name, v.text)), 1)
 		case member >= 0 && g.find(v.name).text != v.text: // the path and the body disagree
 			return ""
+		case member >= 0 && g.find(v.name) != &g.given[i]: // they say the same
 		case member >= 0:
 			members = append(members, `"`+v.name+`":`+g.shown(v.name, compact(v.asJSON(&in.members[member]))))
 		default:

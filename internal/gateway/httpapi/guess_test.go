@@ -83,6 +83,7 @@ func TestAGuessedRequestIsAnsweredWithOneThatWorks(t *testing.T) {
 			{"DELETE /queues/emails/pause", "", `GET /queues`},
 			{"POST /queues/emails/messages", "1", `POST /items {"to":"emails","value":1}`},
 			{"POST /assign/claims/a", `{"to":"guest"}`, `POST /items/edit {"pattern":"claims/a","for":"guest"}`},
+			{"POST /enqueue/emails", `{"queue":"emails","value":1}`, `POST /items {"to":"emails","value":1}`},
 			{"GET /agents", "", `GET /who`},
 			{"POST /claim", "", `POST /claims {"next":"claims/**"}`},
 			{"POST /claims", `{"queue":"emails"}`, `POST /claims {"next":"emails/**"}`},

@@ -50,7 +50,7 @@ func (l *Line) absorb(form *Line) {
 			fields = append(fields, flag, pair[0], pair[1])
 		}
 		jq(append(fields, ". + $ARGS.named")...)
-	case l.theirs("patch merge") && len(rest) == 1 && json.Valid([]byte(rest[0])):
+	case l.theirs("patch merge") && len(rest) == 1 && isObject(rest[0]):
 		jq(". + " + rest[0])
 	case l.theirs("assign reassign handoff") && len(rest) == 1:
 		l.add("for", rest[0])
@@ -115,9 +115,9 @@ func (l *Line) Finish() {
 		l.note("the line below only shows what matches; add --yes to delete it")
 	}
 	hasValue := len(l.args) != 1 || slices.ContainsFunc([]string{"file", "from", "attach"}, l.has)
-	if l.is("set", "append", "post") && !hasValue {
-		l.args = append(l.args, "VALUE")
-		l.note("write - in place of VALUE to read standard input")
+	if l.is("set", "append", "post") && !hasValue && hasRedirectedInput() {
+		l.args = append(l.args, "-")
+		l.note("- reads the value from standard input, so give that again")
 	}
 	if !l.is("work", "run") || len(l.child) == 0 {
 		return
@@ -128,6 +128,13 @@ func (l *Line) Finish() {
 		l.note("--time-limit limits the command, and --timeout only each call to the board")
 	}
 	l.mendChild()
+}
+
+func isObject(text string) bool { return strings.HasPrefix(text, "{") && json.Valid([]byte(text)) }
+
+func hasRedirectedInput() bool {
+	info, err := os.Stdin.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice == 0
 }
 
 // postedLine is a constant: what post prints for a person.

@@ -65,7 +65,7 @@ var Words = []Word{
 	{"enqueue, push, lpush, rpush, add, submit, call, queue add, queue push, queue put, queue post, job add", "post --to QUEUE VALUE", ""},
 	{"request, req", "post --to QUEUE VALUE --result", ""},
 	{"file, upload, attach, download, files put, files add, files upload, files write, files get, files download", "", fileWays},
-	{"files ls, files list, files cat, files read, files show", "files view [PATTERN]", ""},
+	{"files ls, files list, files cat, files read, files show", "files view [PATTERN]", "a path begins with /shared_memory/"},
 	{"queue create, queue new, queue declare", "post --to QUEUE VALUE", "a queue begins with its first item"},
 	{"worker, consume, process, queue work, queue process", "work PATTERN -- CMD", ""},
 	{"xargs, parallel", "work PATTERN -I {} --until-empty -- CMD {}", "post --to QUEUE --from - first makes an item of each line"},
