@@ -142,7 +142,7 @@ func (l commandLine) warnOfDoubts() {
 		console.Warn("hint: %s", l.advise(advice, m))
 	}
 	if m != nil && l.pattern != "" {
-		console.Suggest("note: this worker goes on all the same; {retry $pattern --status done,parked} puts all ended items back", l.pattern)
+		console.Suggest("note: this worker goes on all the same; {retry $pattern --status done,parked} runs the items again, including those that other workers did well", l.pattern)
 	}
 }
 
