@@ -80,8 +80,11 @@ npm_tools() {
 }
 
 # browser_tools [PACKAGE...] installs Debian's Chromium, certutil and the other packages, if any is missing.
-browser_tools() {
-  local packages=(chromium libnss3-tools "$@")
+browser_tools() { debian_packages chromium libnss3-tools "$@"; }
+
+# debian_packages PACKAGE... installs the packages, if any is missing.
+debian_packages() {
+  local packages=("$@")
   if ! dpkg -s "${packages[@]}" >/dev/null 2>&1; then
     apt-get update -qq && apt-get install -qq -y --no-install-recommends -o DPkg::Lock::Timeout=300 "${packages[@]}" >/dev/null ||
       { echo "install Debian's ${packages[*]}, which needs root" >&2; exit 1; }
