@@ -267,9 +267,10 @@ func TestNodeKnowsNoWire(t *testing.T) {
 
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
-		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/client/typed/boardtest", "testing"}
+		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/internal/testing/needs",
+		module + "/client/typed/boardtest", "testing"}
 	for _, s := range sources(t) {
-		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "client/typed/boardtest", "jepsen") {
+		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "internal/testing/needs", "client/typed/boardtest", "jepsen") {
 			continue
 		}
 		for _, path := range s.imports() {

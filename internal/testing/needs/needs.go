@@ -1,0 +1,59 @@
+package needs
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+)
+
+// Linux skips the test on other systems.
+func Linux(t testing.TB, reason string) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux: " + reason)
+	}
+}
+
+// Unix skips the test on Windows.
+func Unix(t testing.TB, reason string) {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix: " + reason)
+	}
+}
+
+// RealWindows skips the test under Wine, and nowhere else.
+func RealWindows(t testing.TB, reason string) {
+	t.Helper()
+	if underWine() {
+		t.Skip("cannot run under Wine: " + reason)
+	}
+}
+
+// Programs skips the test unless all of the programs are on PATH.
+func Programs(t testing.TB, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skipf("needs the program %s: %v", name, err)
+		}
+	}
+}
+
+// Symlinks skips the test where Windows refuses symbolic links, which take Developer Mode or an administrator.
+func Symlinks(t testing.TB) {
+	t.Helper()
+	if runtime.GOOS != "windows" {
+		return
+	}
+	link := filepath.Join(t.TempDir(), "link")
+	err := os.Symlink("target", link)
+	if err == nil {
+		_, err = os.Readlink(link) // Wine reports success and creates nothing
+	}
+	if err != nil {
+		t.Skipf("needs symbolic links: %v", err)
+	}
+}
