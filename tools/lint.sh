@@ -17,7 +17,7 @@ changed() {
   git ls-files --others --exclude-standard -- "$@"
 }
 
-lint --build-tags compat,deploy,hosts,long,workers "${@:-./...}"
+lint --build-tags compat,deploy,hosts,long,wine,workers "${@:-./...}"
 [ $# = 0 ] || exit $status
 
 # These tags replace files, so each needs a pass of its own. It covers the packages where such a file changed.

@@ -28,6 +28,9 @@ jobs:
           - full-race-virtual
           - full-seeds
           - full-fuzz
+          - full-windows
+          - full-windows-clients
+          - full-arm
     uses: ./.github/workflows/gate.yml
     with:
       part: ${{ matrix.part }}
