@@ -1,73 +1,142 @@
-//go:build long
+//go:build medium || long
 
 package raftboard_test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 )
 
 // A cross-compilation takes minutes. Checking the types takes seconds, and finds a missing system call too.
-func TestTheBinaryTypeChecksOnOtherPlatforms(t *testing.T) {
-	for system, arch := range map[string]string{"windows": "amd64", "darwin": "arm64", "linux": "arm64"} {
-		t.Run(system, func(t *testing.T) {
-			list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,GoFiles,ImportMap", "./cmd/raftboard")
-			list.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
-			list.Stderr = t.Output()
-			listed, err := list.Output()
-			if err != nil {
-				t.Fatal(err)
-			}
-			fset, checked := token.NewFileSet(), map[string]*types.Package{"unsafe": types.Unsafe}
-			for packages := json.NewDecoder(bytes.NewReader(listed)); packages.More(); { // imports come first
-				p := listedPackage{checked: checked}
-				if err := packages.Decode(&p); err != nil {
-					t.Fatal(err)
-				}
-				if err := p.check(fset, arch); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if checked[module+"/cmd/raftboard"] == nil {
-				t.Error("go list left out the binary")
+func TestEverythingTypeChecksOnOtherPlatforms(t *testing.T) {
+	sources(t) // so that go test notices a new file, and uses no cached result
+	fset, parsed := token.NewFileSet(), map[string]*ast.File{}
+	for _, target := range []string{"darwin-arm64", "windows-amd64", "linux-arm64"} {
+		t.Run(target, func(t *testing.T) {
+			system, arch, _ := strings.Cut(target, "-")
+			c := typeChecker{fset: fset, parsed: parsed, sizes: types.SizesFor("gc", arch), checked: map[string]*checkedPackage{}}
+			for _, tag := range []string{"", "medium", "long"} {
+				t.Run(cmp.Or(tag, "default"), func(t *testing.T) { c.checkAll(t, listPackages(t, system, arch, tag)) })
 			}
 		})
 	}
 }
 
+// listedPackage is a package as go list describes it. One that is built for the tests of q has the path "p [q.test]".
 type listedPackage struct {
-	ImportPath, Dir string
-	GoFiles         []string
-	ImportMap       map[string]string
-	checked         map[string]*types.Package
+	ImportPath, Dir, ForTest      string
+	GoFiles, TestGoFiles, Imports []string
+	ImportMap                     map[string]string
+	Error                         *struct{ Err string }
 }
 
-func (p listedPackage) Import(path string) (*types.Package, error) {
-	if vendored, ok := p.ImportMap[path]; ok {
-		path = vendored
+// listPackages puts each package after those that it imports.
+func listPackages(t *testing.T, system, arch, tag string) (packages []listedPackage) {
+	list := exec.CommandContext(t.Context(), "go", "list", "-e", "-deps", "-test", "-tags="+tag,
+		"-json=ImportPath,Dir,ForTest,GoFiles,TestGoFiles,Imports,ImportMap,Error", "./...")
+	list.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+arch, "CGO_ENABLED=0")
+	list.Stderr = t.Output()
+	listed, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return p.checked[path], nil
-}
-
-func (p listedPackage) check(fset *token.FileSet, arch string) (err error) {
-	if p.checked[p.ImportPath] != nil {
-		return nil
-	}
-	files := make([]*ast.File, len(p.GoFiles))
-	for i, name := range p.GoFiles {
-		if files[i], err = parser.ParseFile(fset, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution); err != nil {
-			return err
+	for stream := json.NewDecoder(bytes.NewReader(listed)); stream.More(); {
+		var p listedPackage
+		if err := stream.Decode(&p); err != nil {
+			t.Fatal(err)
+		}
+		if p.Error != nil {
+			t.Errorf("%s: %s", p.ImportPath, p.Error.Err)
+		}
+		if generatedMain := strings.HasSuffix(p.ImportPath, ".test"); !generatedMain {
+			packages = append(packages, p)
 		}
 	}
-	config := types.Config{Importer: p, Sizes: types.SizesFor("gc", arch), IgnoreFuncBodies: !within(p.ImportPath, module)}
-	p.checked[p.ImportPath], err = config.Check(p.ImportPath, fset, files, nil)
-	return err
+	return packages
+}
+
+func (p listedPackage) path() string {
+	path, _, _ := strings.Cut(p.ImportPath, " ")
+	return path
+}
+
+// needsBodies chooses one copy of each package of this module. Of the others, only the declarations count.
+func (p listedPackage) needsBodies() bool {
+	if p.ForTest != "" {
+		return strings.TrimSuffix(p.path(), "_test") == p.ForTest
+	}
+	return within(p.ImportPath, module) && len(p.TestGoFiles) == 0
+}
+
+// typeChecker checks the packages of one platform. It repeats only those that a build tag changes.
+type typeChecker struct {
+	fset    *token.FileSet
+	parsed  map[string]*ast.File
+	sizes   types.Sizes
+	checked map[string]*checkedPackage
+}
+
+type checkedPackage struct {
+	types   *types.Package
+	files   []string
+	imports importedPackages
+}
+
+type importedPackages map[string]*types.Package
+
+func (i importedPackages) Import(path string) (*types.Package, error) { return i[path], nil }
+
+func (c typeChecker) checkAll(t *testing.T, packages []listedPackage) {
+	c.checked["unsafe"] = &checkedPackage{types: types.Unsafe}
+	for _, p := range packages {
+		if p.ImportPath != "unsafe" {
+			c.check(t, p)
+		}
+	}
+	if binary := module + "/cmd/raftboard"; c.checked[binary+" ["+binary+".test]"] == nil {
+		t.Error("go list left out the tests of the binary")
+	}
+}
+
+func (c typeChecker) check(t *testing.T, p listedPackage) {
+	imports := importedPackages{}
+	for _, path := range p.Imports {
+		imports[path] = c.checked[path].types
+	}
+	for written, path := range p.ImportMap {
+		imports[written] = c.checked[path].types
+	}
+	if before := c.checked[p.ImportPath]; before != nil && slices.Equal(before.files, p.GoFiles) && maps.Equal(before.imports, imports) {
+		return
+	}
+	var files []*ast.File
+	for _, name := range p.GoFiles {
+		files = append(files, c.parse(t, filepath.Join(p.Dir, name)))
+	}
+	config := types.Config{Importer: imports, Sizes: c.sizes, IgnoreFuncBodies: !p.needsBodies(), Error: func(err error) { t.Error(err) }}
+	result, _ := config.Check(p.path(), c.fset, files, nil) // config.Error has had every error
+	c.checked[p.ImportPath] = &checkedPackage{types: result, files: p.GoFiles, imports: imports}
+}
+
+func (c typeChecker) parse(t *testing.T, path string) *ast.File {
+	if c.parsed[path] == nil {
+		file, err := parser.ParseFile(c.fset, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.parsed[path] = file
+	}
+	return c.parsed[path]
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +12,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/system/platform"
 )
 
 // BenchmarkStep measures what one command costs a machine that holds 100,000 keys and as many
@@ -141,11 +141,11 @@ func (r *rig) benchmark(b *testing.B, batch int, of func(loop string) func(n uin
 // processorTime is what this process has used of both cores, in ns, the garbage collector's part too:
 // a figure that others on the machine hardly change.
 func processorTime(b *testing.B) int64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
+	spent := platform.CPUTime()
+	if spent == 0 {
+		b.Fatal("the system does not report processor time")
 	}
-	return u.Utime.Nano() + u.Stime.Nano()
+	return spent.Nanoseconds()
 }
 
 // BenchmarkDecode measures what it costs to make commands of an entry's bytes.

@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"raftboard/internal/system/platform"
 )
 
 // Each example gets a new board and an empty directory, so it has to set up all that it needs.
@@ -157,8 +159,11 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 			defer cancel()
 			// The node gets free ports, and a failing line must not leave it running.
 			shell := exec.CommandContext(ctx, "sh", "-ec", "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+script)
-			shell.Dir, shell.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
-			shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
+			shell.Dir, shell.SysProcAttr = dir, platform.OwnGroup()
+			shell.Cancel = func() error {
+				platform.KillOrphanedGroup(shell.Process.Pid)
+				return nil
+			}
 			shell.Env = append(os.Environ(), "TMPDIR="+dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
 				"RAFTBOARD_ENDPOINTS="+grpc)
 			out, err := shell.CombinedOutput()

@@ -9,9 +9,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"raftboard/internal/system/platform"
 )
 
 // shellBlocksOf returns the blocks of a page that a reader pastes into a shell, a script or a crontab.
@@ -49,8 +50,11 @@ func (s *pageShell) run(script string) string {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
 	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, append(os.Environ(), s.env...), &stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.SysProcAttr = platform.OwnGroup()
+	cmd.Cancel = func() error {
+		platform.KillOrphanedGroup(cmd.Process.Pid)
+		return nil
+	}
 	out, err := cmd.Output()
 	if err != nil {
 		s.t.Fatalf("%s: %v\n%s%s", script, err, out, &stderr)

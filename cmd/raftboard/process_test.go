@@ -18,6 +18,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/platform"
 	"raftboard/node/tracefile"
 )
 
@@ -25,6 +26,7 @@ import (
 type background struct {
 	t     testing.TB
 	cmd   *exec.Cmd
+	group *platform.Group
 	lines chan string
 }
 
@@ -52,12 +54,11 @@ func begin(t testing.TB, env []string, cmd *exec.Cmd) *background {
 	b.cmd.Dir = t.TempDir()
 	b.cmd.Env = append(os.Environ(), "RAFTBOARD_AS=worker-1", "TMPDIR="+b.cmd.Dir)
 	b.cmd.Env = append(b.cmd.Env, env...)
-	b.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // what it leaves behind is ended with it
 	stderr, err := b.cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := b.cmd.Start(); err != nil {
+	if b.group, err = platform.StartGroup(b.cmd, platform.OwnGroup()); err != nil { // what it leaves behind is ended with it
 		t.Fatal(err)
 	}
 	go func() { // ends with the process
@@ -69,7 +70,7 @@ func begin(t testing.TB, env []string, cmd *exec.Cmd) *background {
 		}
 	}()
 	t.Cleanup(func() {
-		syscall.Kill(-b.cmd.Process.Pid, syscall.SIGKILL)
+		b.group.Kill()
 		b.cmd.Wait() // an error once it has been waited for
 	})
 	return b
@@ -130,7 +131,7 @@ func TestANodeAnswersItsSignals(t *testing.T) {
 	}
 	b.signal(syscall.SIGHUP)
 	b.says("certificates are read again")
-	b.signal(syscall.SIGUSR1)
+	b.signal(platform.SIGUSR1)
 	if line := b.says("SIGUSR1: state"); !strings.Contains(line, "leader") {
 		t.Errorf("the state is not in %q", line)
 	}
@@ -179,7 +180,7 @@ func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 	call("post", "claims/k1", "1")
 	holder := launch(t, "run", "--claim", "claims/k1", "--ttl", "2s", "--endpoints", endpoint, "--", "sleep", "3600")
 	holder.says("claimed claims/k1")
-	syscall.Kill(-holder.cmd.Process.Pid, syscall.SIGKILL)
+	holder.group.Kill()
 	// A longer lease that begins after the kill is the clock: when it ends, the holder's must have ended.
 	call("post", "claims/clock", "1")
 	call("claim", "claims/clock", "--ttl", "3s")
@@ -205,7 +206,7 @@ func TestT13AKilledWriterLeavesWholeMessagesOnADesk(t *testing.T) {
 			writer.says(fmt.Sprintf("said %d", n))
 			acknowledged = append(acknowledged, fmt.Sprintf("life %d, message %d", life, n))
 		}
-		syscall.Kill(-writer.cmd.Process.Pid, syscall.SIGKILL) // it is at the next one, somewhere
+		writer.group.Kill() // it is at the next one, somewhere
 		for line := range writer.lines {
 			if n, said := strings.CutPrefix(line, "said "); said {
 				acknowledged = append(acknowledged, fmt.Sprintf("life %d, message %s", life, n))

@@ -26,6 +26,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/deploy/localcluster"
+	"raftboard/internal/system/platform"
 )
 
 var hashDir = flag.String("hash-dir", "", "the directory whose files the workers hash (default: 60 generated files)")
@@ -308,7 +309,7 @@ func TestAKilledWaiterHoldsNobodyUp(t *testing.T) {
 		process.signal(syscall.SIGKILL)
 		process.ends()
 	}
-	suspended.signal(syscall.SIGSTOP)
+	suspended.signal(platform.SIGSTOP)
 	for _, key := range []string{"claims/c", "claims/d", "claims/b"} {
 		c.run("release", key, "--gen", "1", "--loop", holder)
 	}
@@ -317,7 +318,7 @@ func TestAKilledWaiterHoldsNobodyUp(t *testing.T) {
 	// The waiter under a long loop was granted generation 2, and never confirmed it.
 	c.prints("generation 3 ", "claim", "claims/b", "--wait", "1m")
 	c.awaitLine("claims/a", 0)
-	suspended.signal(syscall.SIGCONT)
+	suspended.signal(platform.SIGCONT)
 	c.awaitLine("claims/a", 1)
 	c.run("release", "claims/a", "--gen", "1", "--loop", holder)
 	c.endsWith(0, suspended)

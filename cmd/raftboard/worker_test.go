@@ -20,6 +20,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/testing/needs"
 )
 
 // commandLine runs raftboard processes against one cluster.
@@ -83,14 +84,17 @@ func (c commandLine) awaitLine(key string, n int) {
 
 func (c commandLine) fifo() string {
 	path := filepath.Join(c.TempDir(), "fifo")
-	c.check(syscall.Mkfifo(path, 0o600))
+	needs.FIFO(c, path)
 	return path
 }
 
 // signalGroup sends a signal as a terminal does.
 func (c commandLine) signalGroup(process *background, s syscall.Signal) {
 	c.Helper()
-	c.check(syscall.Kill(-process.cmd.Process.Pid, s))
+	needs.Unix(c, "it sends a signal to a process group")
+	group, err := os.FindProcess(-process.cmd.Process.Pid)
+	c.check(err)
+	c.check(group.Signal(s))
 }
 
 func (c commandLine) board() *client.Board {

@@ -11,10 +11,9 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"raftboard/internal/system/platform"
 )
 
 // namespaces is where iproute2 keeps the named ones.
@@ -80,7 +79,7 @@ func dropSpace(name string) error {
 // goroutine never unlocks it. The first thread of a process cannot end, so another is taken.
 func (s *space) live(entered chan<- error) {
 	runtime.LockOSThread()
-	if unix.Gettid() == os.Getpid() {
+	if onFirstThread() {
 		other := make(chan error)
 		go s.live(other)
 		err := <-other
@@ -89,7 +88,7 @@ func (s *space) live(entered chan<- error) {
 		return
 	}
 	defer close(s.gone)
-	err := unix.Setns(int(s.file.Fd()), unix.CLONE_NEWNET)
+	err := enterNamespace(s.file)
 	entered <- err
 	if err != nil {
 		return
@@ -116,12 +115,12 @@ func (s *space) inside(do func() error) error {
 		return err
 	}
 	defer home.Close()
-	if err := unix.Setns(int(s.file.Fd()), unix.CLONE_NEWNET); err != nil {
+	if err := enterNamespace(s.file); err != nil {
 		runtime.UnlockOSThread()
 		return fmt.Errorf("entering namespace %s: %w", s.name, err)
 	}
 	err = do()
-	if back := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); back != nil {
+	if back := enterNamespace(home); back != nil {
 		return errors.Join(err, fmt.Errorf("leaving namespace %s: %w", s.name, back)) // the thread stays locked, and ends with its goroutine
 	}
 	runtime.UnlockOSThread()
@@ -178,7 +177,7 @@ func tool(stdin, name string, args ...string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = strings.NewReader(stdin)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a Ctrl-C is the harness's to answer
+	cmd.SysProcAttr = platform.OwnGroup() // a Ctrl-C is the harness's to answer
 	var out, complaint bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &complaint
 	if err := cmd.Run(); err != nil {

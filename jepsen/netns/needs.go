@@ -6,13 +6,19 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"time"
 )
 
+var errNeedsLinux = errors.New("the driver of real processes needs the network namespaces of Linux: use the driver sim")
+
 // Needs says what this machine lacks to run the driver, and what to do about it; nil if
 // nothing. It tries out what it can, and leaves nothing behind.
 func Needs() error {
+	if runtime.GOOS != "linux" {
+		return errNeedsLinux
+	}
 	if os.Geteuid() != 0 {
 		return errors.New("the driver of real processes makes namespaces, file systems and cgroups, and needs root: run it as root, or use the driver sim")
 	}

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"raftboard/internal/system/platform"
 	"raftboard/jepsen/history"
 	"raftboard/transport"
 )
@@ -204,7 +205,7 @@ func (n *node) start() error {
 	l.cmd.Env, l.cmd.Stdout, l.cmd.Stderr = append(n.environment(), n.plant(n.failpoint)...), out, out
 	// A group of its own, so that a Ctrl-C is the harness's to answer; the end of the thread
 	// that forks it, and so of the harness, is its end.
-	l.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	l.cmd.SysProcAttr = groupThatDiesWithThread()
 	if err := n.space.fork(l.cmd.Start); err != nil {
 		return fmt.Errorf("netns: start %s: %w", n.name, err)
 	}
@@ -320,9 +321,9 @@ func (n *node) halted(stop bool) error {
 		}
 		return nil
 	}
-	sig := syscall.SIGCONT
+	sig := platform.SIGCONT
 	if stop {
-		sig = syscall.SIGSTOP
+		sig = platform.SIGSTOP
 	}
 	if err := n.life.cmd.Process.Signal(sig); err != nil {
 		return err

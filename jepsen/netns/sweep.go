@@ -91,7 +91,7 @@ func endAll(name string) error {
 		if bad != nil {
 			return bad
 		}
-		if failed := syscall.Kill(pid, syscall.SIGKILL); failed != nil && !errors.Is(failed, syscall.ESRCH) {
+		if failed := killProcess(pid); failed != nil && !errors.Is(failed, syscall.ESRCH) {
 			err = errors.Join(err, failed)
 		}
 	}

@@ -5,24 +5,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
 	volumeBytes = 256 << 20
 	// busyPatience bounds the wait for a file system that somebody is still about to let go.
 	busyPatience = 5 * time.Second
-)
-
-// The requests of ioctl(2) that x/sys does not name.
-const (
-	fsShutdown  = 0x8004587D // FS_IOC_SHUTDOWN
-	noLogFlush  = 2          // EXT4_GOING_FLAGS_NOLOGFLUSH: the journal is not written out
-	fsFreeze    = 0xC0045877 // FIFREEZE
-	fsThaw      = 0xC0045878 // FITHAW
-	commitEvery = 300        // seconds; long, so that only what was synced is sure to be kept
+	commitEvery  = 300 // seconds; long, so that only what was synced is sure to be kept
 )
 
 // volume is a file system of its own in a file, mounted by way of a loop device that the
@@ -69,17 +60,17 @@ func (v *volume) mount() error {
 // cut is the loss of power: nothing that is not on the disk now will ever be. Open files
 // answer with errors from here on.
 func (v *volume) cut() error {
-	return v.control(func(fd int) error { return unix.IoctlSetPointerInt(fd, fsShutdown, noLogFlush) })
+	return v.control(shutDownFileSystem)
 }
 
 // freeze writes out what is in memory and lets every write wait, until thaw; both do nothing
 // where that is so already.
 func (v *volume) freeze() error {
-	return ignore(unix.EBUSY, v.control(func(fd int) error { return unix.IoctlSetInt(fd, fsFreeze, 0) }))
+	return ignore(syscall.EBUSY, v.control(freezeFileSystem))
 }
 
 func (v *volume) thaw() error {
-	return ignore(unix.EINVAL, v.control(func(fd int) error { return unix.IoctlSetInt(fd, fsThaw, 0) }))
+	return ignore(syscall.EINVAL, v.control(thawFileSystem))
 }
 
 func ignore(expected, err error) error {
@@ -109,15 +100,15 @@ func (v *volume) unmount(dead bool) error {
 		return nil
 	}
 	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-		err := unix.Unmount(v.at, 0)
+		err := unmountNow(v.at)
 		if err != nil && dead && time.Since(began) > busyPatience {
-			err = unix.Unmount(v.at, unix.MNT_DETACH)
+			err = unmountLazily(v.at)
 		}
 		if err == nil {
 			v.mounted = false
 			return nil
 		}
-		if gone := errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOENT); gone || time.Since(began) > 2*busyPatience {
+		if gone := errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOENT); gone || time.Since(began) > 2*busyPatience {
 			return fmt.Errorf("unmount %s: %w", v.at, err)
 		}
 	}
@@ -139,20 +130,20 @@ func (v *volume) fill() error {
 	}
 	size := info.Size()
 	for step := int64(volumeBytes); step >= 4096; {
-		err := unix.Fallocate(int(file.Fd()), 0, size, step)
+		err := allocate(file, size, step)
 		switch {
 		case err == nil:
 			size += step
-		case errors.Is(err, unix.ENOSPC):
+		case errors.Is(err, syscall.ENOSPC):
 			step /= 2
-		case !errors.Is(err, unix.EINTR):
+		case !errors.Is(err, syscall.EINTR):
 			return err
 		}
 	}
 	if err := file.Sync(); err != nil {
 		return err
 	}
-	if _, err := file.WriteAt(make([]byte, 1<<20), size); !errors.Is(err, unix.ENOSPC) {
+	if _, err := file.WriteAt(make([]byte, 1<<20), size); !errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("%s is not full: a write was answered with %w", v.at, err)
 	}
 	return nil

@@ -8,12 +8,12 @@ import (
 	"runtime"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"raftboard/cmd/raftboard/hook"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/needs"
 	"raftboard/transport"
 )
 
@@ -94,9 +94,7 @@ func TestWhatIsNoAnswerIsAnError(t *testing.T) {
 // Else each write would be judged by what was said of the one before.
 func TestASecondAnswerIsNotTheAnswerToTheNextQuestion(t *testing.T) {
 	said := filepath.Join(t.TempDir(), "said")
-	if err := syscall.Mkfifo(said, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	needs.FIFO(t, said)
 	p := program(t, `read -r line; echo '{}'; echo '{"reject":"this was for the first"}'; [ -p `+said+` ] && echo >`+said+`; exec sleep 60`)
 	for range 4 { // one for each process
 		if _, err := p.BeforeWrite(t.Context(), write("x")); err != nil {
@@ -117,9 +115,7 @@ func TestASecondAnswerIsNotTheAnswerToTheNextQuestion(t *testing.T) {
 
 func TestAProgramThatHangsIsEndedInTimeWithWhatItStarted(t *testing.T) {
 	alive := filepath.Join(t.TempDir(), "alive") // open for as long as one of them runs
-	if err := syscall.Mkfifo(alive, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	needs.FIFO(t, alive)
 	p := program(t, "exec 3>"+alive+"; read -r line; sleep 60 & wait")
 	open, err := os.Open(alive)
 	if err != nil {

@@ -2,15 +2,10 @@ package wan
 
 import (
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
-
-const deviceName = "wan0"
 
 // openDevice creates a TUN device, which lasts until its file is closed.
 func openDevice(namespace string) (*os.File, error) {
@@ -31,15 +26,4 @@ func openDevice(namespace string) (*os.File, error) {
 		return nil, errors.Join(err, unix.Close(fd))
 	}
 	return os.NewFile(uintptr(fd), deviceName), nil
-}
-
-// ip runs commands of ip, one on each line, in a namespace.
-func ip(namespace, format string, args ...any) error {
-	commands := fmt.Sprintf(format, args...)
-	cmd := exec.Command("nsenter", "--net="+namespace, "ip", "-batch", "-")
-	cmd.Stdin = strings.NewReader(commands)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("ip %q: %w: %s", commands, err, out)
-	}
-	return nil
 }

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"raftboard/internal/system/platform"
 )
 
 // hold makes dir if it is not there, and this process its only holder until release; a dead
@@ -22,8 +23,8 @@ func hold(dir string) (release func(), err error) {
 		if err != nil {
 			return nil, err
 		}
-		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		err = platform.Lock(f)
+		if errors.Is(err, platform.ErrLocked) {
 			f.Close()
 			return nil, fmt.Errorf("a run of this plan is going on in %s: wait for its end, or give another --dir", dir)
 		}

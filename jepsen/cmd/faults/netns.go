@@ -10,9 +10,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
+	"raftboard/internal/system/platform"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
 	"raftboard/jepsen/netns"
@@ -95,7 +95,7 @@ func delegate(ctx context.Context, b *builds, p suite.Plan, dir string) suite.Ou
 		"--network", p.Network}
 	cmd := exec.CommandContext(ctx, self, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it has a cluster to take away
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                 // and a Ctrl-C that came twice would not let it
+	cmd.SysProcAttr = platform.OwnGroup()                                 // and a Ctrl-C that came twice would not let it
 	cmd.WaitDelay = time.Minute
 	cmd.Env = append(os.Environ(), "MUTANT="+p.Mutant)
 	var out bytes.Buffer

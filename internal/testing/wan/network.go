@@ -6,8 +6,12 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"os"
+	"os/exec"
+	"strings"
 	"sync"
 )
+
+const deviceName = "wan0"
 
 // Network carries packets between its hosts. Its methods may be called from any goroutine.
 type Network struct {
@@ -109,4 +113,15 @@ func (n *Network) Close() (err error) {
 	n.mu.Unlock()
 	n.running.Wait()
 	return err
+}
+
+// ip runs commands of ip, one on each line, in a namespace.
+func ip(namespace, format string, args ...any) error {
+	commands := fmt.Sprintf(format, args...)
+	cmd := exec.Command("nsenter", "--net="+namespace, "ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(commands)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %q: %w: %s", commands, err, out)
+	}
+	return nil
 }
