@@ -9,6 +9,9 @@
 // A template is always a constant of the source. Whatever a user wrote goes in as an argument, which is
 // escaped for its place and never read as a template.
 //
+// Templates are written for a POSIX shell, and the command line translates them on Windows. Other texts with shell
+// syntax go through the methods of Local.
+//
 // A node sends the shell's text in Result.hint and the data beside it. The state machine imports this
 // package, so it knows no clock, disk or network.
 package hint

@@ -10,23 +10,26 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Shell words a hint with commands.
-func Shell(w *boardpb.Wording) string { return ShellWith(w, nil) }
+// Shell words a hint with commands, as a node sends it.
+func Shell(w *boardpb.Wording) string { return POSIX.Word(w, nil) }
 
 // GlobalFlags returns the flags that go after a command, each with a space before it.
 type GlobalFlags func(command string, wanted Flags) string
 
-// ShellWith is Shell with global flags in each command.
-func ShellWith(w *boardpb.Wording, flags GlobalFlags) string {
-	return render(w, func(name string, words []word) string { return command(name, words, flags) })
+// ShellWith words a hint for the user's shell, with global flags in each command.
+func ShellWith(w *boardpb.Wording, flags GlobalFlags) string { return Local.Word(w, flags) }
+
+// Word words a hint with commands. The flags may be nil.
+func (s Syntax) Word(w *boardpb.Wording, flags GlobalFlags) string {
+	return s.render(w, func(name string, words []word) string { return s.command(name, words, flags) })
 }
 
 // HTTP words a hint with routes.
 func HTTP(w *boardpb.Wording) string {
-	return render(w, func(name string, words []word) string {
+	return POSIX.render(w, func(name string, words []word) string {
 		a := Actions[name]
 		if a.Route == "" || len(words) > a.slots() {
-			return command(name, words, nil)
+			return POSIX.command(name, words, nil)
 		}
 		route, body, hasBody := strings.Cut(withoutEmptyParts(a.Route, words), " with ")
 		if route = fillSlots(route, words, escapeURL); hasBody {
@@ -46,18 +49,18 @@ func HTTPFor(text string, candidates ...*boardpb.Wording) string {
 
 // Tools words a sentence for a model. Its braces name tools, and wordTool says what the model calls each.
 func Tools(w *boardpb.Wording, wordTool func(tool string) string) string {
-	return render(w, func(name string, _ []word) string { return wordTool(name) })
+	return POSIX.render(w, func(name string, _ []word) string { return wordTool(name) })
 }
 
-func command(name string, words []word, flags GlobalFlags) string {
+func (s Syntax) command(name string, words []word, flags GlobalFlags) string {
 	a, known := Actions[name]
 	if !known { // a newer node may name it
 		return "{" + name + "}"
 	}
 	form := withoutEmptyParts(a.Args, words)
-	args, given := fillSlots(form, words, Quote), strings.Fields(form)
+	args, given := fillSlots(form, words, s.Quote), strings.Fields(form)
 	for _, extra := range words[min(a.slots(), len(words)):] {
-		if args += " " + extra.escaped(Quote); extra.literal {
+		if args += " " + extra.escaped(s.Quote); extra.literal {
 			given = append(given, extra.text)
 		}
 	}
@@ -84,12 +87,11 @@ func (f Flags) without(given []string) Flags {
 	return f
 }
 
-// Each pattern is a constant: a slot of an action, an optional part of it, a word that a POSIX shell takes as it
-// is, and a character that has a meaning of its own in a URL or may not stand in one.
+// Each pattern is a constant: a slot of an action, an optional part of it,
+// and a character that has a meaning of its own in a URL or may not stand in one.
 var (
 	slot         = regexp.MustCompile(`\$[1-9]`)
 	optionalPart = regexp.MustCompile(`\[[^]]*]`)
-	plainWord    = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
 	urlSpecial   = regexp.MustCompile(`[^\w@:*./-]`)
 )
 
@@ -118,14 +120,6 @@ func withoutEmptyParts(form string, words []word) string {
 
 func fillSlots(form string, words []word, escape func(string) string) string {
 	return slot.ReplaceAllStringFunc(form, func(s string) string { return wordFor(s, words).escaped(escape) })
-}
-
-// Quote makes any text one word of a POSIX shell.
-func Quote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // escapeURL keeps slashes, because a key in a path keeps them too.

@@ -97,7 +97,7 @@ func (w word) escaped(escape func(string) string) string {
 
 // render puts the arguments into a template, and has wordAction word each action. It passes over the template once,
 // so it never reads what an argument holds.
-func render(w *boardpb.Wording, wordAction func(name string, words []word) string) string {
+func (s Syntax) render(w *boardpb.Wording, wordAction func(name string, words []word) string) string {
 	names := Names(w.GetTemplate())
 	value := func(name string) string {
 		if i := slices.Index(names, name); i < len(w.Args) {
@@ -105,15 +105,25 @@ func render(w *boardpb.Wording, wordAction func(name string, words []word) strin
 		}
 		return name
 	}
-	return mention.ReplaceAllStringFunc(w.GetTemplate(), func(found string) string {
+	expand := func(found string) string {
 		if found[0] == '$' {
 			return value(found)
 		}
 		fields := strings.Fields(found[1 : len(found)-1])
 		var words []word
 		for _, field := range fields[1:] {
-			words = append(words, word{argument.ReplaceAllStringFunc(field, value), !argument.MatchString(field)})
+			if argument.MatchString(field) {
+				words = append(words, word{text: argument.ReplaceAllStringFunc(field, value)})
+			} else {
+				words = append(words, word{text: s.Reword(field), literal: true})
+			}
 		}
 		return wordAction(fields[0], words)
-	})
+	}
+	template, text, done := w.GetTemplate(), "", 0
+	for _, at := range mention.FindAllStringIndex(template, -1) {
+		text += s.Reword(template[done:at[0]]) + expand(template[at[0]:at[1]])
+		done = at[1]
+	}
+	return text + s.Reword(template[done:])
 }

@@ -83,7 +83,7 @@ func ShowSaved(l *wirepb.Landing) string {
 	case l.OnlyOn != "":
 		return "git show " + hint.Quote(l.Ref)
 	}
-	return "git fetch origin " + hint.Quote(l.Ref) + " && git show FETCH_HEAD"
+	return hint.Local.AndThen("git fetch origin "+hint.Quote(l.Ref), "git show FETCH_HEAD")
 }
 
 // Superseded tells whether an attempt has landed with a result that its item no longer has.

@@ -85,7 +85,7 @@ func (g *guess) command(method, path, data string) string {
 	if g.r.TLS != nil || g.r.Header.Get("X-Forwarded-Proto") == "https" {
 		origin = "https://"
 	}
-	line += hint.Quote(origin+g.r.Host+strings.Replace(path, "{board}", url.PathEscape(g.shown("", g.boardName)), 1)) + data
+	line += hint.QuotePOSIX(origin+g.r.Host+strings.Replace(path, "{board}", url.PathEscape(g.shown("", g.boardName)), 1)) + data
 	if g.r.Header.Get("Authorization") != "" {
 		line += " -H 'Authorization: Bearer TOKEN'"
 	}
@@ -127,5 +127,5 @@ func quoteInJSON(word string) string {
 	if strings.Contains(word, `"`) && !strings.ContainsAny(word, `\'`) {
 		return "$'" + word + "'"
 	}
-	return hint.Quote(word)
+	return hint.QuotePOSIX(word)
 }

@@ -1,0 +1,115 @@
+package hint
+
+import (
+	"regexp"
+	"runtime"
+	"strings"
+)
+
+// A Syntax is the way in which a kind of shell wants its commands written.
+type Syntax bool
+
+const (
+	// POSIX is for sh, bash and zsh. A node sends it on every system, so that its answers do not depend on where it runs.
+	POSIX Syntax = false
+	// Windows is for PowerShell 5.1 and 7, and for cmd wherever one form serves both.
+	Windows Syntax = true
+	// Local is for the person who runs this program.
+	Local Syntax = runtime.GOOS == "windows"
+)
+
+// Each pattern is a constant.
+var (
+	plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
+	// PowerShell reads a leading @ as a variable and commas as a list, and it splits -a.b in two.
+	plainOnWindows = regexp.MustCompile(`^(([\w+:./\\]|--)[\w@+:./\\=#~-]*|-\w*)$`)
+	// Between double quotes, PowerShell or cmd would change these.
+	unsafeInDoubleQuotes = regexp.MustCompile("[\"“”„$`\r\n]|%.*%|\\\\$")
+	singleQuote          = regexp.MustCompile(`['‘’‚‛]`)
+
+	quotedWord   = regexp.MustCompile(`(^|[\s(=])'([^'\n]*)'\B`)
+	unsetLine    = regexp.MustCompile(`\bunset (RAFTBOARD_[A-Z_]+)`)
+	jobVariable  = regexp.MustCompile(`\$(RAFTBOARD_[A-Z_]+)`)
+	fileArgument = regexp.MustCompile(`(^|\s)(@FILE\b|@-)`)
+)
+
+// Quote makes any text one word of the user's shell.
+func Quote(text string) string { return Local.Quote(text) }
+
+// QuotePOSIX makes any text one word for sh, on every system.
+func QuotePOSIX(text string) string { return POSIX.Quote(text) }
+
+// Quote makes any text one word.
+func (s Syntax) Quote(text string) string {
+	switch {
+	case s == POSIX && plainWord.MatchString(text), s == Windows && plainOnWindows.MatchString(text):
+		return text
+	case s == Windows && !unsafeInDoubleQuotes.MatchString(text):
+		return `"` + text + `"`
+	}
+	return s.SingleQuote(text)
+}
+
+// SingleQuote puts any text into single quotes, which cmd does not know.
+func (s Syntax) SingleQuote(text string) string {
+	if s == Windows {
+		return "'" + singleQuote.ReplaceAllString(text, "$0$0") + "'"
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// Reword translates the quotes and variables of a text that was written for a POSIX shell.
+// The text must be a constant of the source, because what a user wrote must stay as it is.
+func (s Syntax) Reword(constant string) string {
+	if s == POSIX {
+		return constant
+	}
+	text := quotedWord.ReplaceAllStringFunc(constant, func(found string) string {
+		parts := quotedWord.FindStringSubmatch(found)
+		if unsafeInDoubleQuotes.MatchString(parts[2]) {
+			return found
+		}
+		return parts[1] + `"` + parts[2] + `"`
+	})
+	text = jobVariable.ReplaceAllString(text, "$$env:$1")
+	text = unsetLine.ReplaceAllString(text, "Remove-Item Env:$1")
+	return fileArgument.ReplaceAllString(text, `$1"$2"`)
+}
+
+// Choose picks one of two texts that differ by more than Reword translates.
+func (s Syntax) Choose(posix, windows string) string {
+	if s == Windows {
+		return windows
+	}
+	return posix
+}
+
+// Export is the command that sets a variable for later commands.
+func (s Syntax) Export(name, value string) string {
+	return s.Choose("export "+name+"="+s.Quote(value), "$env:"+name+" = "+s.SingleQuote(value))
+}
+
+// Unset is the command that removes variables.
+func (s Syntax) Unset(names ...string) string {
+	return s.Choose("unset "+strings.Join(names, " "), "Remove-Item Env:"+strings.Join(names, ", Env:"))
+}
+
+// AndThen runs the second command if the first one succeeds. Windows PowerShell 5.1 has no &&.
+func (s Syntax) AndThen(first, second string) string {
+	return s.Choose(first+" && "+second, first+"; if ($?) { "+second+" }")
+}
+
+// PrintLines is a command that prints each text as a line, for the start of a pipe.
+func (s Syntax) PrintLines(quotedWords ...string) string {
+	if s == POSIX {
+		return `printf '%s\n' ` + strings.Join(quotedWords, " ")
+	}
+	var texts []string
+	for _, word := range quotedWords {
+		if plainOnWindows.MatchString(word) { // it would be a command or a number
+			word = s.SingleQuote(word)
+		}
+		texts = append(texts, word)
+	}
+	return strings.Join(texts, ", ")
+}
