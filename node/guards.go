@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"raftboard/internal/system/platform"
 	"raftboard/node/wal"
 )
 
@@ -83,7 +83,7 @@ func storeError(dir string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		e.Hint = permissionHint(dir)
 	}
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if platform.IsDiskFull(err) {
 		e.What = "the volume is full: " + err.Error()
 		e.Hint = "acknowledged data is safe; free space on the volume of this directory, then start the node again"
 	}

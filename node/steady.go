@@ -24,7 +24,7 @@ func (s steadySnapshots) Create(version raft.SnapshotVersion, index, term uint64
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.Open(filepath.Join(s.dir, sink.ID()+".tmp", "state.bin")) // what the library writes to
+	file, err := os.OpenFile(filepath.Join(s.dir, sink.ID()+".tmp", "state.bin"), os.O_WRONLY, 0) // what the library writes to
 	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
@@ -46,11 +46,12 @@ func (s *steadySink) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (s *steadySink) Close() error { return errors.Join(s.SnapshotSink.Close(), s.release()) }
+func (s *steadySink) Close() error { return errors.Join(s.release(), s.SnapshotSink.Close()) }
 
-func (s *steadySink) Cancel() error { return errors.Join(s.SnapshotSink.Cancel(), s.release()) }
+func (s *steadySink) Cancel() error { return errors.Join(s.release(), s.SnapshotSink.Cancel()) }
 
-// release may come twice: raft closes a sink behind the state machine that closed it.
+// release comes first, because Windows cannot rename or remove a directory with an open file.
+// It may come twice: raft closes a sink behind the state machine that closed it.
 func (s *steadySink) release() error {
 	if err := s.file.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
 		return err

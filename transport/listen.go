@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"raftboard/internal/system/platform"
 	"raftboard/transport/certs"
 	"raftboard/transport/internal/wire"
 )
@@ -60,7 +61,7 @@ func (s *Server) openPort(flag, addr string) (net.Listener, error) {
 	}
 	if err != nil {
 		hint := "is another raftboard running? give a free address with --" + flag
-		if errors.As(err, new(*net.DNSError)) || errors.Is(err, syscall.EADDRNOTAVAIL) {
+		if errors.As(err, new(*net.DNSError)) || platform.IsErrno(err, syscall.EADDRNOTAVAIL) {
 			hint = fmt.Sprintf("this machine has no such address now; listen on all interfaces with --%s :%s --advertise %s", flag, port, host)
 		}
 		return nil, &ConfigError{Setting: flag, Problem: fmt.Sprintf("cannot listen on %s: %v", addr, err), Hint: hint}
@@ -98,7 +99,7 @@ func (l *retryListener) Accept() (net.Conn, error) {
 			return nil, err
 		case <-time.After(acceptPause):
 		}
-		if errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF) {
+		if errors.Is(err, net.ErrClosed) || platform.IsErrno(err, syscall.EINVAL, syscall.EBADF) {
 			l.server.portFailed(l.flag, err)
 			return nil, err
 		}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"raftboard/client"
-	"raftboard/internal/system/platform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -68,9 +67,6 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 		o.Site = func(int) (string, []string) { return "127.0.0.1", nil }
 	}
 	c := &Cluster{o: o}
-	if err := platform.CheckNodeSupport(); err != nil {
-		return c, err
-	}
 	var refused error
 	ports, reserved, err := reservePorts(4 * o.Nodes)
 	c.reserved = reserved

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -36,18 +37,22 @@ func Spawn(binary, dir, name string, args ...string) (*Process, error) {
 	cmd.Args[0] = "raftboard" // under this name a test binary of the command line is one
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, log, log
 	cmd.Env = ownEnv()
-	cmd.SysProcAttr = platform.OwnGroup()
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
-	if err := cmd.Start(); err != nil {
+	// A paused child cannot see its input close. If the parent dies, Unix resumes the group, and Windows ends it.
+	group, err := platform.StartGroup(cmd, platform.OwnGroup())
+	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
 	p := &Process{Name: name, Stdin: stdin, cmd: cmd, ended: make(chan struct{})}
 	go func() { // ends with the child, which kill ends at the latest
 		defer close(p.ended)
 		p.err = cmd.Wait()
+		if runtime.GOOS == "windows" {
+			group.Kill() // frees its handle
+		}
 	}()
 	return p, nil
 }
@@ -82,9 +87,12 @@ func (p *Process) Wait() error {
 	return p.err
 }
 
-// Signal reaches this child and nobody else.
+// Signal reaches this child and nobody else. On Windows it can only kill, pause and resume.
 func (p *Process) Signal(s os.Signal) error {
-	if err := p.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if !p.Alive() {
+		return nil
+	}
+	if err := platform.Signal(p.cmd.Process, s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("%s: %v: %w", p.Name, s, err)
 	}
 	return nil

@@ -1,10 +1,11 @@
 package wal
 
 import (
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
+
+	"raftboard/internal/system/platform"
 )
 
 // Files is the directory of a log. What was made or removed is sure to stay so after Sync.
@@ -49,11 +50,7 @@ func (d Dir) Open(name string) (File, error) {
 func (d Dir) Remove(name string) error { return os.Remove(filepath.Join(string(d), name)) }
 
 func (d Dir) Sync() error {
-	f, err := os.Open(string(d))
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return platform.SyncDir(string(d))
 }
 
 type osFile struct{ *os.File }

@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/deploy/localcluster"
+	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
 
@@ -93,7 +94,7 @@ func Run(ctx context.Context, o Options) (r *Report, err error) {
 			o.Say("demo", "data and logs are kept in "+home)
 			return
 		}
-		err = errors.Join(err, os.RemoveAll(home))
+		err = errors.Join(err, platform.WhenNotInUse(func() error { return os.RemoveAll(home) }))
 	}()
 	if err := d.prepare(ctx); err != nil {
 		return nil, err

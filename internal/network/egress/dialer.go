@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"raftboard/internal/system/platform"
 )
 
 const (
@@ -66,7 +68,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 			if failure.direct = a.err; tunnel == nil {
 				askProxy = time.After(0)
 			}
-			if errors.Is(a.err, syscall.ECONNREFUSED) { // the node may restart while a proxy hangs
+			if platform.IsErrno(a.err, syscall.ECONNREFUSED) { // the node may restart while a proxy hangs
 				redial = time.After(redialAfter)
 			}
 		case <-redial:

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"raftboard/internal/system/platform"
 )
 
 // refusal is the status that a proxy answered. Its own words are left out, because they may repeat the credentials.
@@ -57,7 +59,7 @@ func (e *Error) NextStep() string {
 	default:
 		step = "have the proxy allow CONNECT to " + e.addr + "; many proxies allow only port 443"
 	}
-	if errors.Is(e.direct, syscall.ECONNREFUSED) {
+	if platform.IsErrno(e.direct, syscall.ECONNREFUSED) {
 		return "if this machine needs no proxy to reach the nodes, check that they run; otherwise " + step
 	}
 	return step
@@ -69,7 +71,7 @@ func Advice(causes []error) string {
 	if proxied, is := errors.AsType[*Error](errors.Join(causes...)); is {
 		return proxied.NextStep()
 	}
-	hasRoute := func(err error) bool { return !errors.Is(err, syscall.ENETUNREACH) }
+	hasRoute := func(err error) bool { return !platform.IsErrno(err, syscall.ENETUNREACH) }
 	if len(causes) == 0 || slices.ContainsFunc(causes, hasRoute) {
 		return ""
 	}

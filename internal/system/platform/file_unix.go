@@ -46,3 +46,9 @@ func ReadNow(pipe uintptr, into []byte) int {
 	n, _ := syscall.Read(int(pipe), into)
 	return n
 }
+
+// OpenRemovable is os.Open for a file that somebody may remove while it is read.
+func OpenRemovable(path string) (*os.File, error) { return os.Open(path) }
+
+// EnableEscapes has nothing to do, because a terminal obeys escape sequences from the start.
+func EnableEscapes(*os.File) {}

@@ -8,11 +8,6 @@ import (
 // ErrLocked says that another process holds a file's lock.
 var ErrLocked = errors.New("another process has locked the file")
 
-// CheckNodeSupport returns an error on a system where a node cannot run. A node's durability rests on
-// syncing directories, which Windows cannot do.
-func CheckNodeSupport() error {
-	if runtime.GOOS == "windows" {
-		return errors.New("a node is not supported on Windows: run it on Linux, macOS or WSL, and connect to it with --endpoints")
-	}
-	return nil
-}
+// SyncsDirectories tells whether SyncDir has an effect. Windows documents no way to sync a directory, so a new or
+// renamed file may be gone after a power loss.
+const SyncsDirectories = runtime.GOOS != "windows"

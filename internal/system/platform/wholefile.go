@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"syscall"
 )
 
@@ -22,7 +21,7 @@ type WholeFile struct {
 	Temp string
 	// Check may read the closed file and refuse it.
 	Check func(temp string) error
-	// Publish gives the file its name. The default is os.Rename.
+	// Publish gives the file its name. The default is Rename.
 	Publish func(temp, path string) error
 }
 
@@ -48,7 +47,7 @@ func (w WholeFile) Write() error {
 		return err
 	}
 	if w.Publish == nil {
-		w.Publish = os.Rename
+		w.Publish = Rename
 	}
 	if err := w.Publish(temp, w.Path); err != nil {
 		return err
@@ -88,7 +87,7 @@ func ReserveAndRename(temp, path string) error {
 		return err
 	}
 	_ = empty.Close()
-	if err = os.Rename(temp, path); err != nil {
+	if err = Rename(temp, path); err != nil {
 		_ = os.Remove(path)
 	}
 	return err
@@ -112,8 +111,11 @@ func MakeDirs(path string, mode fs.FileMode) error {
 	return err
 }
 
-// SyncDir makes the names in a directory survive a power failure.
+// SyncDir makes the names in a directory survive a power failure, on a system that SyncsDirectories.
 func SyncDir(path string) error {
+	if !SyncsDirectories {
+		return nil
+	}
 	dir, err := os.Open(path)
 	if err != nil {
 		return err
@@ -123,9 +125,6 @@ func SyncDir(path string) error {
 
 // syncDirIfPossible accepts a system that cannot sync directories, and a directory that the user may write but not read.
 func syncDirIfPossible(path string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
 	err := SyncDir(path)
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) {
 		return nil

@@ -62,14 +62,14 @@ func (d *directory) put(_ context.Context, name string, size int64, data io.Read
 	if err != nil {
 		d.removeEmptyParent(name)
 	}
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if platform.IsDiskFull(err) {
 		return fmt.Errorf("%w on its volume", ErrFull)
 	}
 	return err
 }
 
 func (d *directory) get(_ context.Context, name string, offset int64) (io.ReadCloser, error) {
-	f, err := os.Open(d.path(name))
+	f, err := platform.OpenRemovable(d.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = d.checkRoot(); err == nil {
 			err = ErrMissing

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"syscall"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
@@ -38,7 +38,7 @@ func (l *streamLayer) gone(ctx context.Context, id string) (bool, error) {
 			l.mu.Lock()
 			hears := l.hearsLocked(id)
 			l.mu.Unlock()
-			if errors.Is(err, syscall.ECONNREFUSED) && !hears {
+			if platform.IsErrno(err, syscall.ECONNREFUSED) && !hears {
 				return true, nil
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/platform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -127,7 +128,7 @@ func (l *streamLayer) welcome(raw *trackedConn) {
 
 // hungUp tells whether a caller left by itself, as a follower does that looks whether its leader's process has ended.
 func hungUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
+	return errors.Is(err, io.EOF) || platform.IsErrno(err, syscall.EPIPE, syscall.ECONNRESET)
 }
 
 func (l *streamLayer) reject(conn net.Conn, err error) {

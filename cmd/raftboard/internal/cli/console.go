@@ -20,6 +20,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/login/invite"
+	"raftboard/internal/system/platform"
 )
 
 // Console is a command's input and output: answers go to Out, and warnings and hints to Stderr.
@@ -39,6 +40,8 @@ type Console struct {
 
 // NewConsole returns a console on the standard streams.
 func NewConsole(g *Globals) *Console {
+	platform.EnableEscapes(os.Stdout)
+	platform.EnableEscapes(os.Stderr)
 	terminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 	return &Console{g: g, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Out: &render.Printer{Out: os.Stdout, Form: render.FormTable},
 		StdinTerminal: terminal(os.Stdin), StdoutTerminal: terminal(os.Stdout), StderrTerminal: terminal(os.Stderr)}

@@ -161,7 +161,7 @@ func round(x float64) float64 { return float64(int64(x*10+0.5)) / 10 }
 
 // demoNodeCommand is serve with a lifeline: a node that deploy/localcluster starts ends when its parent does.
 func (a *app) demoNodeCommand() *cobra.Command {
-	c := a.serveCommand()
+	c := a.nodeCommand()
 	c.Use, c.Hidden, c.Short = "demo-node", true, "A node of a program that runs a cluster; it ends when its standard input closes"
 	// The nodes share their working directory. The parent cannot pass the flag, because it may run an older release.
 	_ = c.Flags().Lookup("attachments").Value.Set("attachments")

@@ -16,6 +16,7 @@ import (
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/login/profile"
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
 
@@ -74,16 +75,25 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		return exitcode.Usagef("raftboard serve --data-dir "+hint.Quote(cfg.DataDir), "%s belongs to a cluster that checks logins, and dev would open it to every user of this machine", cfg.DataDir)
 	}
 	fate := "data is kept in " + cfg.DataDir
-	if cfg.DataDir == "" {
+	temporary := cfg.DataDir == ""
+	if temporary {
 		dir, err := os.MkdirTemp("", "raftboard-dev-")
 		if err != nil {
 			return err
 		}
-		defer func() { _ = os.RemoveAll(dir) }()
+		defer func() {
+			if err := platform.WhenNotInUse(func() error { return os.RemoveAll(dir) }); err != nil {
+				a.console.Warn("warning: the data was not deleted, so delete %s yourself: %v", dir, err)
+			}
+		}()
 		cfg.DataDir, fate = dir, "data is deleted on exit (--data-dir keeps it)"
 	}
 	return a.serve(ctx, cfg, func(s *transport.Server) {
 		a.console.Warn("raftboard dev · one node · no auth · %s · not for production", fate)
+		if !temporary && !platform.SyncsDirectories {
+			a.console.Warn("The data survives a restart or a kill of this process. After a power loss or a crash of Windows, " +
+				"acknowledged writes may be missing, or the directory may not open.")
+		}
 		if cfg.RolesByName {
 			a.console.Warn("Roles go by name: orchestrator, supervisor-2 or operator-1 has that role, and everybody else is a worker.")
 		} else {

@@ -58,6 +58,19 @@ type serveFlags struct {
 }
 
 func (a *app) serveCommand() *cobra.Command {
+	c := a.nodeCommand()
+	if !platform.SyncsDirectories {
+		c.RunE = func(*cobra.Command, []string) error {
+			return &exitcode.Error{Status: exitcode.Other,
+				Msg:  "a production node is not supported on Windows, where a power loss could undo acknowledged writes",
+				Hint: "run serve on Linux, macOS or WSL, and connect to it with --endpoints; to try things out here, run: raftboard dev"}
+		}
+	}
+	return c
+}
+
+// nodeCommand is serve on any system.
+func (a *app) nodeCommand() *cobra.Command {
 	f := &serveFlags{cfg: transport.DefaultConfig()}
 	c := cli.Leaf(cli.Verb{Use: "serve", Short: "Run a node of a production cluster",
 		Long: `Start the first node with --init, and the others with --join and a string from raftboard invite --node.
@@ -270,9 +283,6 @@ func (a *app) logger(level, format string) (hclog.Logger, error) {
 
 // serve runs a node until a signal or until the node stops by itself. Once it is up, up is told.
 func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transport.Server)) error {
-	if err := platform.CheckNodeSupport(); err != nil {
-		return err
-	}
 	loaded, stopPacing := paceCollector(extraHeap(cfg.Memory))
 	defer stopPacing()
 	var server atomic.Pointer[transport.Server]

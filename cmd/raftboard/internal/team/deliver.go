@@ -2,7 +2,6 @@ package team
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"os"
 	"syscall"
@@ -27,7 +26,7 @@ func (a *app) deliver(view render.View, markRead func() error) error {
 	}
 	cli.SurviveClosedOutput()
 	switch err := writeToTheEnd(a.console.Out.Out, text.Bytes()); {
-	case errors.Is(err, syscall.EPIPE):
+	case platform.IsErrno(err, syscall.EPIPE):
 		a.console.Warn("note: the output was closed early, so the messages stay unread")
 	case err != nil:
 		return err
