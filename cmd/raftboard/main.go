@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
+	"raftboard/cmd/raftboard/internal/winshell"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/system/release"
 )
@@ -34,7 +35,12 @@ func realMain() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { time.AfterFunc(cli.SameSignal, stop) }) // a second signal ends a command at once
 	defer stop()
-	return exitcode.From(run(ctx, os.Args[1:]))
+	args, err := winshell.Arguments()
+	if err != nil {
+		a := newApp()
+		return exitcode.From(cli.Reporter{Console: a.console, Remote: a.remote}.Report(ctx, err))
+	}
+	return exitcode.From(run(ctx, args))
 }
 
 // run executes one command line. What went wrong has been said on stderr when it returns.

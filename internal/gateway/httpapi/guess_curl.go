@@ -47,60 +47,88 @@ func (g *guess) curl() string {
 	if len(query) > 0 {
 		path += "?" + strings.Join(query, "&")
 	}
-	line := g.command(g.target.method, path, g.data(members))
+	var headers []string
 	for _, f := range in.header {
-		line += g.headerFlag(f.name, strings.Join(g.r.Header.Values(f.name), ", "))
+		headers = append(headers, f.name)
 	}
+	line := g.command(g.target.method, path, g.data(members), headers...)
 	if g.namespace != nil {
 		body := string(jsonform.AppendJSON(nil, g.namespace, false))
-		return g.command(http.MethodPost, onBoard+"/namespaces", " -d "+quoteInJSON(body)) + " && " + line
+		return g.syntax().AndThen(g.command(http.MethodPost, onBoard+"/namespaces", body), line)
 	}
 	return line
 }
 
-// data returns the flag of curl that sends the body.
+// bodyInFile stands for a body that cannot be shown.
+const bodyInFile = "@FILE"
+
+// data returns the body to send.
 func (g *guess) data(members []string) string {
 	value, key := string(g.value), cmp.Or(g.find("key"), &given{}).text
 	switch {
 	case len(members) > 0:
-		return " -d " + quoteInJSON("{"+strings.Join(members, ",")+"}")
+		return "{" + strings.Join(members, ",") + "}"
 	case value == "":
 		return ""
 	case value[0] == '@' || !mend.MayShow(key, value):
 		g.note("FILE holds your body")
-		return " --data-binary @FILE"
+		return bodyInFile
 	}
-	return " -d " + quoteInJSON(value)
+	return value
 }
 
-func (g *guess) command(method, path, data string) string {
-	line, origin := "curl ", "http://"
-	implied := http.MethodGet
-	if data != "" {
-		implied = http.MethodPost
-	}
-	if method != implied {
-		line += "-X " + method + " "
-	}
+type correctedRequest struct {
+	method, url, body string
+	headers           []shownHeader
+}
+
+type shownHeader struct{ name, text string }
+
+// command words a request. It repeats the caller's headers that say who calls, and those of the route.
+func (g *guess) command(method, path, body string, routeHeaders ...string) string {
+	origin := "http://"
 	if g.r.TLS != nil || g.r.Header.Get("X-Forwarded-Proto") == "https" {
 		origin = "https://"
 	}
-	line += hint.QuotePOSIX(origin+g.r.Host+strings.Replace(path, "{board}", url.PathEscape(g.shown("", g.boardName)), 1)) + data
+	path = strings.Replace(path, "{board}", url.PathEscape(g.shown("", g.boardName)), 1)
+	c := correctedRequest{method: method, url: origin + g.r.Host + path, body: body}
 	if g.r.Header.Get("Authorization") != "" {
-		line += " -H 'Authorization: Bearer TOKEN'"
+		c.headers = append(c.headers, shownHeader{"Authorization", "Bearer TOKEN"})
 	}
-	line += g.headerFlag(headerAgent, cmp.Or(g.r.Header.Get(headerAgent), g.agent))
+	repeat := func(name, text string) {
+		if text != "" {
+			c.headers = append(c.headers, shownHeader{name, g.shown(name, text)})
+		}
+	}
+	repeat(headerAgent, cmp.Or(g.r.Header.Get(headerAgent), g.agent))
 	for _, name := range []string{"Raftboard-As", headerIncarnation, headerItem, headerJob} {
-		line += g.headerFlag(name, g.r.Header.Get(name))
+		repeat(name, g.r.Header.Get(name))
 	}
-	return line
+	for _, name := range routeHeaders {
+		repeat(name, strings.Join(g.r.Header.Values(name), ", "))
+	}
+	return g.syntax().Choose(c.forCurl(), c.forPowerShell())
 }
 
-func (g *guess) headerFlag(name, text string) string {
-	if text == "" {
-		return ""
+func (c correctedRequest) forCurl() string {
+	line, implied := "curl ", http.MethodGet
+	if c.body != "" {
+		implied = http.MethodPost
 	}
-	return " -H " + quoteInJSON(name+": "+g.shown(name, text))
+	if c.method != implied {
+		line += "-X " + c.method + " "
+	}
+	line += hint.QuotePOSIX(c.url)
+	switch {
+	case c.body == bodyInFile:
+		line += " --data-binary " + bodyInFile
+	case c.body != "":
+		line += " -d " + quoteInJSON(c.body)
+	}
+	for _, h := range c.headers {
+		line += " -H " + quoteInJSON(h.name+": "+h.text)
+	}
+	return line
 }
 
 func (g *guess) shown(name, text string) string {

@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/login/profile"
 )
 
@@ -184,6 +185,6 @@ func (a *app) warnOfVariables(current profile.Profile) {
 
 func (a *app) warnOfOtherProfile(current string) {
 	if named := cli.Getenv(profile.Variable); named != "" && named != current {
-		a.console.Warn("warning: %s=%s wins over the current profile; run: unset %[1]s", profile.Variable, named)
+		a.console.Warn("warning: %s=%s wins over the current profile; run: %s", profile.Variable, named, hint.Local.Unset(profile.Variable))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/gateway/lease"
 )
 
@@ -23,7 +24,7 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 	}
 	item, err := lease.Parse(text)
 	if err != nil {
-		return nil, exitcode.Usagef("unset RAFTBOARD_LEASE, which only a worker should set", "RAFTBOARD_LEASE holds no lease")
+		return nil, exitcode.Usagef(hint.Local.Reword("unset RAFTBOARD_LEASE, which only a worker should set"), "RAFTBOARD_LEASE holds no lease")
 	}
 	identity := []string{"as", "token", "token-file", "cert", "key"}
 	hasCredential := cli.Getenv("RAFTBOARD_TOKEN")+cli.Getenv("RAFTBOARD_TOKEN_FILE")+cli.Getenv("RAFTBOARD_CERT") != ""

@@ -106,21 +106,23 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 		a.console.Warn("Codex will start in no project while this node is down or refuses its token; without --url, it does")
 	}
 	if host.Name == "gemini" {
-		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or export GEMINI_CLI_TRUST_WORKSPACE=true")
+		a.console.Warn("Gemini CLI reads a project's settings only if you have trusted its folder, or %s", hint.Local.Export("GEMINI_CLI_TRUST_WORKSPACE", "true"))
 	}
 	p := a.g.ProfileInUse()
 	// The host would send the token to any server at --url, whereas the command line sends it only to the profile's cluster.
 	foreign := p != nil && !a.g.Typed("profile") && !slices.ContainsFunc(p.URLs, func(own string) bool { return sameServer(own, o.url) })
 	if server.Token && p != nil && !foreign && a.g.TokenFile == p.TokenFile() {
-		a.console.Warn("the host cannot read the profile %s, so before you start it: export RAFTBOARD_TOKEN=$(cat %s)", p.Name, hint.Quote(p.TokenFile()))
+		file := hint.Quote(p.TokenFile())
+		a.console.Warn("the host cannot read the profile %s, so before you start it: %s", p.Name,
+			hint.Local.Choose("export RAFTBOARD_TOKEN=$(cat "+file+")", "$env:RAFTBOARD_TOKEN = Get-Content -LiteralPath "+file))
 	} else if server.Token {
-		a.console.Warn("export RAFTBOARD_TOKEN before you start the host")
+		a.console.Warn("%s before you start the host", hint.Local.Choose("export RAFTBOARD_TOKEN", "set $env:RAFTBOARD_TOKEN"))
 	}
 	if server.Token && foreign && a.g.TokenFile == p.TokenFile() {
 		a.console.Warn("note: --url names no node of the profile %s; if it leads to that cluster, add --profile %[1]s to see where the token is", p.Name)
 	}
 	if o.url != "" && a.g.TLS.CA != "" && (!foreign || a.g.TLS.CA != p.CAFile()) {
-		a.console.Warn("the host must trust the nodes: export %s=%s", host.CAVariable, hint.Quote(cli.FromRoot(a.g.TLS.CA)))
+		a.console.Warn("the host must trust the nodes: %s", hint.Local.Export(host.CAVariable, cli.FromRoot(a.g.TLS.CA)))
 	}
 	if o.agent != "" {
 		a.console.Warn("all sessions under the name %s count as one agent: give each its own --agent", o.agent)

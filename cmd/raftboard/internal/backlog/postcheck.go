@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 )
 
@@ -121,7 +122,7 @@ func (c *backlogCheck) explain(list *postList) {
 	}
 	pattern := list.keys.String()
 	if strings.Count(pattern, "/") > 1 || strings.HasSuffix(pattern, "**") {
-		c.a.console.Warn("note: the keys are nested, and * matches one level only; give work and results the pattern '%s'", pattern)
+		c.a.console.Warn("note: the keys are nested, and * matches one level only; give work and results the pattern %s", hint.Quote(pattern))
 	}
 	if space := c.schema.Find(list.keys.first); space.KeepDoneMs > 0 || space.KeepDone > 0 && list.Len() > int(space.KeepDone) {
 		c.a.console.Warn("note: the namespace %s deletes older done items, whether or not their results were read; %s", space.Pattern, c.followAdvice(list))

@@ -245,7 +245,9 @@ func limitGarbage(ctx context.Context) {
 func (a *app) readBacklog(ctx context.Context, f fromFlags) (file *backlogfile.File, err error) {
 	if info, err := os.Stat(f.path); err == nil && info.IsDir() {
 		posting := a.console.Hint("{post-to-from $queue -} --attach-from line", cmp.Or(f.queue, "claims"))
-		return nil, exitcode.Usagef("for an item with each of its files: find "+hint.Quote(f.path)+" -type f | "+posting, "%s is a directory", f.path)
+		dir := hint.Quote(f.path)
+		listing := hint.Local.Choose("find "+dir+" -type f", "Get-ChildItem -LiteralPath "+dir+" -Recurse -File | Resolve-Path -Relative")
+		return nil, exitcode.Usagef("for an item with each of its files: "+listing+" | "+posting, "%s is a directory", f.path)
 	}
 	if f.queue != "" {
 		f.template = f.queue + unnamedRow + "{@row}"

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+
+	"raftboard/internal/errors/hint"
 )
 
 // Error is a fault in the file.
@@ -42,7 +44,7 @@ func shellWord(text string) string {
 	}) {
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return hint.Local.Choose(hint.POSIX.SingleQuote(text), hint.Windows.Quote(text))
 }
 
 // tally counts the rows or cells that a note is about.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/internal/errors/hint"
 )
 
 const (
@@ -97,7 +98,9 @@ func (r *reader) decode(text window, found survey) (window, error) {
 		return text, errorAt(bad, "give a PDF or a picture to --attach; for a text, "+encodingHint, "the text is not valid %v", enc)
 	}
 	if found.nul > 0 {
-		return text, errorAt(found.nul, `if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`, "the text has a NUL byte")
+		advice := hint.Local.Choose(`if NUL separates the rows, pipe the file through tr '\0' '\n'; if it pads the file, through tr -d '\0'`,
+			`pipe in its parts: (Get-Content FILE -Raw -Encoding UTF8) -split "\0"`)
+		return text, errorAt(found.nul, advice, "the text has a NUL byte")
 	}
 	if found.untidy {
 		tidy := r.newSpool()

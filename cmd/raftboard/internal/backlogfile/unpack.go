@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/spool"
+	"raftboard/internal/errors/hint"
 )
 
 const (
@@ -138,7 +139,7 @@ func refuseBinary(raw string, found survey) error {
 	}{
 		{0, "PAR1", "a Parquet file", convert + `duckdb -c "COPY (SELECT * FROM read_parquet('FILE')) TO 'rows.jsonl' (FORMAT json)"`},
 		{0, "ARROW1", "an Arrow file", convert + `DuckDB in Python: t = pyarrow.feather.read_table(FILE); duckdb.sql("COPY t TO 'rows.jsonl' (FORMAT json)")`},
-		{0, "SQLite format 3", "an SQLite database", "export the rows first, for example with sqlite3 -json FILE 'select * from TABLE'"},
+		{0, "SQLite format 3", "an SQLite database", hint.Local.Reword("export the rows first, for example with sqlite3 -json FILE 'select * from TABLE'")},
 		{0, "\xd0\xcf\x11\xe0", "an .xls workbook, or a workbook with a password", "save it as .xlsx without a password, or as CSV"},
 		{0, "\x28\xb5\x2f\xfd", "compressed with zstd", "unpack it with zstd -d first"},
 		{0, "\xfd7zXZ", "compressed with xz", "unpack it with xz -d first"},

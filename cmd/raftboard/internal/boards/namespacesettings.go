@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 )
 
@@ -83,7 +84,7 @@ func declareNamespace(s *boardpb.BoardSettings, target, value string) (known boo
 	}
 	i := slices.IndexFunc(s.Namespaces, func(ns *boardpb.Namespace) bool { return ns.GetPattern() == pattern })
 	if i < 0 && name != "mode" {
-		return true, exitcode.Usagef(fmt.Sprintf("put '%s:mode=MODE' before it", pattern), "%q names no namespace of this board", target)
+		return true, exitcode.Usagef(fmt.Sprintf(hint.Local.Reword("put '%s:mode=MODE' before it"), pattern), "%q names no namespace of this board", target)
 	}
 	if i < 0 {
 		i, s.Namespaces = len(s.Namespaces), append(s.Namespaces, &boardpb.Namespace{Pattern: pattern})
@@ -121,7 +122,7 @@ func (a *app) noteUnchangedTwins(s *boardpb.BoardSettings, args []string) {
 		isNumber := slices.ContainsFunc(namespaceSettings(), func(q namespaceSetting) bool { return q.name == name })
 		hasTwin := slices.ContainsFunc(s.Namespaces, func(ns *boardpb.Namespace) bool { return ns.GetPattern() == pattern+"/**" })
 		if isNumber && hasTwin {
-			a.console.Warn("note: %s is one level, so nested keys keep their %s; '%s*:%s' changes both", pattern, name, pattern, setting)
+			a.console.Warn(hint.Local.Reword("note: %s is one level, so nested keys keep their %s; '%s*:%s' changes both"), pattern, name, pattern, setting)
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/internal/winshell"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
@@ -75,6 +76,9 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	con.Out = &render.Printer{Out: con.Stdout, Form: form, Template: text, Terminal: con.StdoutTerminal, NoHeaders: g.noHeaders,
 		Color: g.color == "always" || g.color == "auto" && auto}
 	con.In, con.Command = userfile.NewReader(cmd.Context(), con.Stdin), cmd
+	if winshell.PipedByPowerShell5() {
+		con.In.DoubtStdin(func(text string) { con.WarnOfLoss("%s", text) })
+	}
 	return cmp.Or(checkArguments(cmd, args), roundUpDurations(cmd.Flags()))
 }
 

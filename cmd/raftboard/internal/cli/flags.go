@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/login/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
@@ -131,7 +132,7 @@ func readEnv(fs *pflag.FlagSet) error {
 			return
 		}
 		if e := fs.Set(f.Name, value); e != nil {
-			err = exitcode.Usagef("unset "+variable, "variable %s: %v", variable, e)
+			err = exitcode.Usagef(hint.Local.Unset(variable), "variable %s: %v", variable, e)
 		}
 	})
 	return err

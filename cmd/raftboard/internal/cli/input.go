@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/errors/hint"
 )
 
 // ValueFlags say where a value comes from when it is no argument.
@@ -40,7 +41,9 @@ func (v *ValueFlags) DeclareFile(fs *pflag.FlagSet) {
 func (v *ValueFlags) source(args []string) (string, error) {
 	switch {
 	case len(args) == 0 && v.File == "":
-		return "", exitcode.Usagef(`add a JSON value such as '"text"', or - to read it from standard input, or @FILE`, "a value is missing")
+		advice := hint.Local.Choose(`add a JSON value such as '"text"', or - to read it from standard input, or @FILE`,
+			`add a value, or - to read it from standard input, or "@FILE"; PowerShell drops an @FILE without quotes, and 5.1 an empty text`)
+		return "", exitcode.Usagef(advice, "a value is missing")
 	case len(args) == 0:
 		return v.File, nil
 	case v.File != "":

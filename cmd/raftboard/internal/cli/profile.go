@@ -69,7 +69,7 @@ func (rem *Remote) SignIn() error {
 func (g *Globals) refuseOtherCluster(p *profile.Profile) error {
 	if g.Profile == "" {
 		if err := p.CheckLoginVariable(); err != nil {
-			return exitcode.Usagef("raftboard login switches to that cluster; to stay, add --profile "+p.Name+" or unset RAFTBOARD_LOGIN", "%v", err)
+			return exitcode.Usagef("raftboard login switches to that cluster; to stay, add --profile "+p.Name+" or "+hint.Local.Unset("RAFTBOARD_LOGIN"), "%v", err)
 		}
 		return nil
 	}
@@ -138,7 +138,7 @@ func (g *Globals) WinningVariables() (names []string) {
 
 // Overruled tells a user that variables win over a profile.
 func Overruled(name string, variables []string) string {
-	return "variables win over the profile " + name + "; to use it as it is, run: unset " + strings.Join(variables, " ")
+	return "variables win over the profile " + name + "; to use it as it is, run: " + hint.Local.Unset(variables...)
 }
 
 // ProfileError adds the next step to an error of package profile.

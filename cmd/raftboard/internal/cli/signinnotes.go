@@ -9,6 +9,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/login/profile"
 	"raftboard/transport/certs"
 )
@@ -35,7 +36,8 @@ func (rem *Remote) signInNote(err error) string {
 		return fmt.Sprintf("the profile %s does not know these nodes' authority; if that was replaced, run raftboard login --profile %[1]s with a new string",
 			p.Name)
 	case p != nil && !g.login.endpoints && errors.Is(refusal.fromClient, certs.ErrNoTLS):
-		return fmt.Sprintf("the profile %s made this command use TLS; for a cluster without it, give --profile none or export RAFTBOARD_PROFILE=none", p.Name)
+		return fmt.Sprintf("the profile %s made this command use TLS; for a cluster without it, give --profile none or %s",
+			p.Name, hint.Local.Export("RAFTBOARD_PROFILE", "none"))
 	case p != nil && r != nil && !unknown && r.Field != client.FieldTLS && verb == "status":
 		return fmt.Sprintf("this command used the profile %s; on a node's machine, raftboard status --data-dir DIR needs none, and no leader", p.Name)
 	case p != nil && !unknown:

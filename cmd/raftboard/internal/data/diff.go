@@ -9,6 +9,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 )
 
 // MaxDiffLines bounds a comparison, which costs the product of both sides.
@@ -22,9 +23,13 @@ func (a *app) printDiff(versions []*boardpb.Entry) error {
 	after, before := versions[0], versions[1]
 	x, y := diffLines(before.GetValue()), diffLines(after.GetValue())
 	if len(x) > MaxDiffLines || len(y) > MaxDiffLines {
-		hint := a.console.Hint("diff <({get $key@$before --raw} | jq -r .) <({get $key@$after --raw} | jq -r .)",
+		advice := a.console.Hint("diff <({get $key@$before --raw} | jq -r .) <({get $key@$after --raw} | jq -r .)",
 			after.GetKey(), before.GetVersion(), after.GetVersion())
-		return exitcode.Usagef(hint, "more than %d lines: too many to compare here", MaxDiffLines)
+		if hint.Local == hint.Windows {
+			advice = a.console.Hint("Compare-Object -CaseSensitive ({get $key@$before --text}) ({get $key@$after --text})",
+				after.GetKey(), before.GetVersion(), after.GetVersion())
+		}
+		return exitcode.Usagef(advice, "more than %d lines: too many to compare here", MaxDiffLines)
 	}
 	var b strings.Builder
 	for _, v := range []struct {

@@ -16,6 +16,7 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
 )
@@ -344,6 +345,9 @@ func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
 		next = items[f.limit-1].GetKey()
 	}
 	empty := a.console.Hint(`no keys yet: {append facts/hello '"world"'}`)
+	if hint.Local == hint.Windows {
+		empty = a.console.Hint("no keys yet: {append facts/hello world --text}")
+	}
 	if patterns[0] != "**" || f != (listFlags{limit: f.limit, sort: f.sort}) || a.g.Execution != "" {
 		empty = "no such keys"
 	}

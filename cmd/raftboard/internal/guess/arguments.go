@@ -86,7 +86,7 @@ func (l *Line) feedValues() bool {
 	if allJSON {
 		format = "jsonl"
 	}
-	l.feed, l.args = append([]string{"printf", `%s\n`}, values...), l.args[:1]
+	l.feed, l.args = slices.Clone(values), l.args[:1]
 	l.add("from", "-")
 	l.add("format", format)
 	return true

@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/mend"
 )
 
@@ -161,7 +162,7 @@ func (l *Line) mendValue(con *cli.Console, refused error) bool {
 	if prose {
 		l.add("text")
 		if info, err := os.Stat(given); err == nil && !info.IsDir() {
-			l.note(given + " is a file, and this stores only its name; @FILE reads its content, and --attach FILE sends it as a file")
+			l.note(given + hint.Local.Reword(" is a file, and this stores only its name; @FILE reads its content, and --attach FILE sends it as a file"))
 		}
 	}
 	return prose || !invalid

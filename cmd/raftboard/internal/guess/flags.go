@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/mend"
 )
 
@@ -164,7 +165,7 @@ func (s *scanner) foreignFlag(name, given string, joined bool) bool {
 	if !known && s.Stray == "" {
 		s.Stray = name
 	}
-	s.note(row.Note)
+	s.note(hint.Local.Reword(row.Note))
 	if !known || row.Takes == noWay {
 		return false
 	}

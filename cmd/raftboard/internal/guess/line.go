@@ -25,7 +25,7 @@ type Line struct {
 	flags   []option
 	child   []string // the command after --
 	first   string   // a command that must run before
-	feed    []string // a command whose output is piped into ours
+	feed    []string // the lines that are piped into the command
 	changed bool
 }
 
@@ -118,10 +118,10 @@ func (l *Line) Quoted() string {
 		for _, word := range l.feed {
 			feed = append(feed, l.shown(cli.First(l.args), word))
 		}
-		text = strings.Join(feed, " ") + " | " + text
+		text = hint.Local.PrintLines(feed...) + " | " + text
 	}
 	if l.first != "" {
-		return l.first + " && " + text
+		return hint.Local.AndThen(l.first, text)
 	}
 	return text
 }
@@ -131,7 +131,7 @@ func (l *Line) shown(name, word string) string {
 		return l.shown(name, flag) + "=" + l.shown(flag, given)
 	}
 	switch {
-	case word == itemarg.Usual:
+	case word == itemarg.Usual && hint.Local == hint.POSIX:
 		return word
 	case mend.MayShow(name, word):
 		return hint.Quote(word)

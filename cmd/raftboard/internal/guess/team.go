@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/messages/recipient"
 )
 
@@ -43,7 +44,8 @@ func (l *Line) mendTeamCommand() {
 		l.cmd, _ = findCommand(l.cmd.Root(), []string{"history"})
 		l.args = []string{key}
 		l.add("diff")
-		l.note("this compares the newest two versions; for others: diff <(raftboard get KEY@1 --text) <(raftboard get KEY@2 --text)")
+		l.note("this compares the newest two versions; for others: " + hint.Local.Choose("diff <(raftboard get KEY@1 --text) <(raftboard get KEY@2 --text)",
+			`Compare-Object -CaseSensitive (raftboard get KEY@1 --text) (raftboard get KEY@2 --text)`))
 	case l.is("who") && len(l.args) == 1 && strings.Contains(subject, "/"):
 		l.askAbout()
 	case l.is("wait") && len(l.args) == 1 && !l.has("loop"):

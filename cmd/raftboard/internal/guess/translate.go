@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/mend"
 )
 
@@ -25,7 +26,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 			l.note("history KEY lists the versions of a key, logs KEY shows what a job has printed, and " + allChanges)
 		}
 		l.Unknown, rest = strings.Join(words[:length], " "), words[length:]
-		l.note(word.Note)
+		l.note(hint.Local.Reword(word.Note))
 		if word.Ours == "" {
 			l.cmd = nil
 			return l
@@ -61,7 +62,7 @@ func Translate(root *cobra.Command, typed []string) *Line {
 		l.note(dryRunNote)
 	case l.is("retry", "cancel") && l.changed && len(l.args) == 0:
 		l.args = []string{"PATTERN"}
-		l.note("PATTERN names a queue's items, as in 'emails/*'")
+		l.note(hint.Local.Reword("PATTERN names a queue's items, as in 'emails/*'"))
 	case l.is("status", "stats", "queue") && len(l.args) == 1:
 		l.askAbout()
 	case l.is("work", "mutate") && len(l.args) == 1 && len(l.child) == 0:
@@ -145,7 +146,7 @@ func (l *Line) fill(form *Line, understood bool) {
 	// These words are followed by a program or a file, where our commands want a queue.
 	otherSubject := form.has("from") || slices.Contains(form.child, "{}")
 	if tooMany && l.is("delete") {
-		l.note("delete takes one key at a time, or a pattern such as 'cache/*' with --yes")
+		l.note(hint.Local.Reword("delete takes one key at a time, or a pattern such as 'cache/*' with --yes"))
 	}
 	if !understood || tooMany || otherSubject {
 		l.args, l.child = nil, nil
@@ -198,7 +199,7 @@ func (l *Line) gatherValue() bool {
 		l.args[1] = strings.Join(l.args[1:], " ")
 		l.note("the quotes make one value of your words")
 		if l.is("post") {
-			l.note(`for an item each, use: printf '%s\n' A B C | raftboard post --to QUEUE --from -`)
+			l.note("for an item each, use: " + hint.Local.PrintLines("A", "B", "C") + " | raftboard post --to QUEUE --from -")
 		}
 	}
 	l.args = l.args[:2]

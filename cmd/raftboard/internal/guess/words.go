@@ -1,5 +1,7 @@
 package guess
 
+import "raftboard/internal/errors/hint"
+
 // A Word leads from the commands of other tools to ours.
 type Word struct {
 	Theirs string // in lower case, separated by commas
@@ -38,7 +40,8 @@ var Words = []Word{
 	{"import, load", "post --to QUEUE --from FILE", "append --from loads findings, and board import loads a board's snapshot"},
 	{"reset, clear, flush, flushall, flushdb, wipe", "delete PATTERN", "cancel and purge empty a queue, and retry runs it again"},
 
-	{"rollback, revert, undo", "history KEY", "to write version 1 over version 2: raftboard get KEY@1 --raw | raftboard set KEY - --if-version 2"},
+	{"rollback, revert, undo", "history KEY", "to write version 1 over version 2: " + hint.Local.Choose("raftboard get KEY@1 --raw | raftboard set KEY - --if-version 2",
+		`cmd /c "raftboard get KEY@1 --raw | raftboard set KEY - --if-version 2"`)},
 	{"blame", "history KEY", ""},
 	{"activity, changes, recent, feed, audit, timeline", "watch [PATTERN] --from 1 --no-follow", "--from takes a rev, and no time"},
 
@@ -183,7 +186,8 @@ var Flags = []Flag{
 	{"set append send claim complete", "by author agent sender", "--as", value, ""},
 	{"set append", "tag tags label confidence", "", noWay, "a record has no tags or scores; put them into its JSON value, whose words search finds"},
 	{"search", "prefix pattern under namespace", "--in", value, ""},
-	{"search", "by author agent", "", noWay, `to see one author's hits: raftboard search TEXT --limit 50 -o json | jq '.hits[] | select(.author == "NAME")'`},
+	{"search", "by author agent", "", noWay, "to see one author's hits: " + hint.Local.Choose(`raftboard search TEXT --limit 50 -o json | jq '.hits[] | select(.author == "NAME")'`,
+		`(raftboard search TEXT --limit 50 -o json | ConvertFrom-Json).hits | Where-Object author -eq NAME`)},
 	{"get history", "by author agent", "", noWay, "this has no filter by author; list PATTERN --author NAME lists the keys that somebody wrote last"},
 	{"send", "to", "", subject, ""},
 	{"send", "from", "--as", value, ""},
@@ -191,7 +195,8 @@ var Flags = []Flag{
 	{"inbox", "unread new", "", nothing, ""},
 	{"inbox", "for to agent", "--of", value, ""},
 	{"post edit", "assign assignee assign-to owner", "--for", value, ""},
-	{"wait watch", "equals until value eq", "", noWay, `to wait for a value, use: until [ "$(raftboard get KEY --text)" = VALUE ]; do sleep 1; done`},
+	{"wait watch", "equals until value eq", "", noWay, "to wait for a value, use: " + hint.Local.Choose(`until [ "$(raftboard get KEY --text)" = VALUE ]; do sleep 1; done`,
+		`while ((raftboard get KEY --text) -cne "VALUE") { Start-Sleep 1 }`)},
 	{"watch", "rev revision", "--from", value, ""},
 	{"watch", "since", "", noWay, "--from takes a rev: " + allChanges},
 	{"list claims", "count", "", noWay, "to count, use -o name and wc -l, with a --limit above their number; queue list counts the items of each queue"},
@@ -204,7 +209,8 @@ var Flags = []Flag{
 	{"post", "id job-id task-id name", "", noWay, "an item's key is its id, as in: post emails/welcome VALUE"},
 	{"post", "unique uniq dedupe dedup deduplicate distinct skip-existing skip-duplicates if-absent", "", noWay,
 		"an item with a key is posted once: with --from, write --key 'QUEUE/{@hash}' in place of --to; otherwise: post QUEUE/ID VALUE --accept-identical"},
-	{"post", "limit n head sample", "", noWay, "post takes all rows; for the first few: head FILE | raftboard post --to QUEUE --from -"},
+	{"post", "limit n head sample", "", noWay, "post takes all rows; for the first few: " + hint.Local.Choose("head FILE", `Get-Content FILE -Head 10 -Encoding UTF8`) +
+		" | raftboard post --to QUEUE --from -"},
 	{"post", "no-header lines", "--format=lines", nothing, "each line becomes one text"},
 	{"post", "ttl expires", "", value, "items do not expire while they wait; cancel withdraws them"},
 	{"post", "cron repeat every at eta", "", noWay, noSchedules},
@@ -217,7 +223,8 @@ var Flags = []Flag{
 	{"work", "burst drain exit-when-empty", "--until-empty", nothing, ""},
 	{"work", "once", "--until-empty", nothing, "this works off the whole queue; run --next takes a single item"},
 	{"work", "limit count max max-items max-jobs max-tasks", "", noWay,
-		"to run only two items: for k in $(raftboard claims PATTERN --free --limit 2 -o name); do raftboard work $k --until-empty -- CMD; done"},
+		"to run only two items: " + hint.Local.Choose("for k in $(raftboard claims PATTERN --free --limit 2 -o name); do raftboard work $k --until-empty -- CMD; done",
+			`foreach ($k in raftboard claims PATTERN --free --limit 2 -o name) { raftboard work $k --until-empty -- CMD }`)},
 	{"work", "dry-run", "", noWay, "work has no dry run; claims PATTERN --free lists the items that it would take"},
 	{"work", "batch-size", "--batch", value, "the command reads a line of JSON for each item, and prints a line for each"},
 	{"work", "budget max-cost", "", noWay, "a budget holds for all workers of a queue, so queue limit sets it, with --budget usd=5; jobs report with progress --add usd=0.1"},
@@ -225,8 +232,10 @@ var Flags = []Flag{
 	{"work", "n L max-args", "", noWay, "each command gets one item, as an argument with -I {}; --batch gives it several on standard input"},
 	{"work", "rate rate-limit limiter", "", noWay, "a rate holds for all workers of a queue, so queue limit sets it, with --rate"},
 	{"results", "output-dir out-dir out dir save", "", noWay, "--download saves only attached files; for a file with each result, use: " +
-		`for k in $(raftboard results PATTERN -o name); do raftboard results $k --text > DIR/${k##*/}; done`},
-	{"post", "dir directory folder glob files", "", noWay, "for an item with each file: find DIR -type f | raftboard post --to QUEUE --from - --attach-from line"},
+		hint.Local.Choose(`for k in $(raftboard results PATTERN -o name); do raftboard results $k --text > DIR/${k##*/}; done`,
+			`foreach ($k in raftboard results PATTERN -o name) { raftboard results $k --text > "DIR/$(Split-Path $k -Leaf)" }`)},
+	{"post", "dir directory folder glob files", "", noWay, "for an item with each file: " + hint.Local.Choose("find DIR -type f", `Get-ChildItem DIR -Recurse -File | Resolve-Path -Relative`) +
+		" | raftboard post --to QUEUE --from - --attach-from line"},
 	{"results", "f watch", "--follow", nothing, ""},
 	{"results", "failed errors", "--all", nothing, ""},
 	{"results", "state status", "", noWay, "results prints the done items, and with --all the others too; claims --parked lists the failed ones"},
@@ -246,8 +255,11 @@ var Flags = []Flag{
 	{"watch", "n lines tail", "", value, "watch prints what comes next; history KEY --limit N prints the last values"},
 	{"logs", "tail n lines", "", value, "pipe the log into tail for its last lines"},
 	{"lock", "n nonblock no-wait", "", nothing, "lock waits only with --wait"},
-	{"post work", "0 null", "", noWay, `post reads lines, so put this in your pipe: tr '\0' '\n' | raftboard post --to QUEUE --from -`},
+	{"post work", "0 null", "", noWay, "post reads lines, so put this in your pipe: " + hint.Local.Choose(`tr '\0' '\n'`, `ForEach-Object { $_ -split "\0" }`) +
+		" | raftboard post --to QUEUE --from -"},
 	{"work", "to then next output-queue", "", noWay, "a job can post to the next queue, as in: " +
-		"work 'a/*' -- sh -c 'out=$(CMD) && raftboard post --to b --text -- \"$out\"'; trigger posts an item for each result"},
+		hint.Local.Choose("work 'a/*' -- sh -c 'out=$(CMD) && raftboard post --to b --text -- \"$out\"'",
+			`raftboard post --to b --text --file FILE, at the end of its script`) +
+		"; trigger posts an item for each result"},
 	{"dev", "port p listen", "", noWay, "--grpc-addr and --http-addr each take an address, such as 127.0.0.1:9000"},
 }

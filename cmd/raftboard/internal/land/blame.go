@@ -12,6 +12,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/worker/landnote"
 )
 
@@ -184,7 +185,7 @@ func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
 	if !is[messageRefused](problem) {
 		return a.handOver(ctx, problem)
 	}
-	const advice = "start the workers with a template that is accepted, such as --commit-message 'chore: {key}: {title}'"
+	advice := hint.Local.Reword("start the workers with a template that is accepted, such as --commit-message 'chore: {key}: {title}'")
 	held := fmt.Errorf("the worker's commit message is refused, so %s: %w", advice, problem)
 	a.tell(ctx, landnote.HeldUp, held)
 	postponed := a.handOver(ctx, held)

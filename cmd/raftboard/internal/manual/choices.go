@@ -40,7 +40,7 @@ func Choices(cmd *cobra.Command, flag string) []string {
 	var lines []string
 	switch {
 	case !cmd.HasParent():
-		return strings.Split(everydayLines, "\n")
+		return strings.Split(localText(everydayLines), "\n")
 	case cmd.Name() == "serve", cmd.Hidden: // a supervisor shows the end of the log, so the cause must come last
 		return nil
 	case cli.OnlyGroups(cmd):
@@ -51,7 +51,7 @@ func Choices(cmd *cobra.Command, flag string) []string {
 	case flag != "":
 		return append(flagChoices(cmd), relativesWith(cmd, flag)...)
 	}
-	return append(lines, strings.Split("examples:\n"+indent(cmd.Example, "  "), "\n")...)
+	return append(lines, strings.Split("examples:\n"+indent(localExample(cmd.Example), "  "), "\n")...)
 }
 
 func flagChoices(cmd *cobra.Command) []string {
@@ -61,7 +61,7 @@ func flagChoices(cmd *cobra.Command) []string {
 		output.text += ", csv"
 	}
 	for _, f := range append(describeFlags(cmd.NonInheritedFlags()), output) {
-		text, _, _ := strings.Cut(f.text, "; ")
+		text, _, _ := strings.Cut(localText(f.text), "; ")
 		text, _, _ = strings.Cut(text, " (default")
 		lines = append(lines, fmt.Sprintf("  %-22s %s", f.usage, text))
 	}

@@ -40,9 +40,9 @@ func Help(cmd *cobra.Command, _ []string) {
 	if cli.OnlyGroups(cmd) {
 		usage = cmd.CommandPath() + " COMMAND [ARGUMENTS] [FLAGS]"
 	}
-	cmd.Printf("%s\n\nExamples:\n%s\n\nUsage:\n  %s\n", cmd.Short, indent(cmd.Example, "  "), usage)
+	cmd.Printf("%s\n\nExamples:\n%s\n\nUsage:\n  %s\n", cmd.Short, indent(localExample(cmd.Example), "  "), usage)
 	if cmd.Long != "" {
-		cmd.Printf("\n%s\n", fill(cmd.Long, helpWidth))
+		cmd.Printf("\n%s\n", fill(localText(cmd.Long), helpWidth))
 	}
 	if below := cli.Subcommands(cmd); len(below) > 0 {
 		listCommands(cmd, "Commands", below)
@@ -63,7 +63,7 @@ func Overview(root *cobra.Command, _ []string) error {
 }
 
 func quickStart(root *cobra.Command) {
-	root.Printf("%s\n\nTo try it, run \"raftboard dev\", and paste this into a second terminal:\n%s\n", root.Short, indent(root.Example, "  "))
+	root.Printf("%s\n\nTo try it, run \"raftboard dev\", and paste this into a second terminal:\n%s\n", root.Short, indent(localExample(root.Example), "  "))
 }
 
 func rootHelp(root *cobra.Command) {
@@ -131,7 +131,7 @@ func listFlags(out *cobra.Command, title string, fs *pflag.FlagSet) {
 	}
 	out.Printf("\n%s:\n", title)
 	for _, f := range flags {
-		text := indent(fill(f.text, helpWidth-column), strings.Repeat(" ", column))
+		text := indent(fill(localText(f.text), helpWidth-column), strings.Repeat(" ", column))
 		if len(f.usage)+4 > column {
 			out.Printf("  %s\n%s\n", f.usage, text)
 		} else {

@@ -41,7 +41,7 @@ func (a *app) versionCommand() *cobra.Command {
 func (a *app) completionCommand() *cobra.Command {
 	var c *cobra.Command
 	c = cli.Leaf(cli.Verb{Use: "completion bash|zsh|fish|powershell", Short: "Print the completion script for a shell",
-		Example: `source <(raftboard completion bash)`,
+		Example: `eval "$(raftboard completion bash)"`,
 		Args:    cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
 			root := c.Root()

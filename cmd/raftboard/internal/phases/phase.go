@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -66,7 +67,7 @@ raftboard phase define analysis --needs survey`,
 				return a.definePhases(ctx, file)
 			}
 			if info, err := os.Stat(args[0]); args[0] == "-" || err == nil && !info.IsDir() {
-				a.console.Warn("warning: %s is taken as the name of a phase; to read it as a document, write @%[1]s", args[0])
+				a.console.Warn("warning: %s is taken as the name of a phase; to read it as a document, write %s", args[0], hint.Quote("@"+args[0]))
 			}
 			p := &boardpb.PhaseSpec{Id: args[0], Name: name, Dependencies: needs, Strict: strict}
 			for _, text := range expect {

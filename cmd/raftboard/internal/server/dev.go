@@ -113,18 +113,19 @@ func (a *app) dev(ctx context.Context, cfg transport.Config, level string) error
 		}
 		endpoint := ""
 		if s.GRPCAddr() != "127.0.0.1:8970" {
-			endpoint = "export RAFTBOARD_ENDPOINTS=" + s.GRPCAddr() + "; "
+			endpoint = hint.Local.Export("RAFTBOARD_ENDPOINTS", s.GRPCAddr()) + "; "
 		}
 		if name, err := profile.UserStore().Selected(cli.Getenv(profile.Variable)); name != "" || err != nil {
-			a.console.Warn("note: you are logged in, so commands go to your profile's cluster. For this node, export %s=%s; "+
-				"in an agent's configuration, add --profile %[2]s.", profile.Variable, profile.None)
-			endpoint = "export " + profile.Variable + "=" + profile.None + "; " + endpoint
+			noProfile := hint.Local.Export(profile.Variable, profile.None)
+			a.console.Warn("note: you are logged in, so commands go to your profile's cluster. For this node, %s; "+
+				"in an agent's configuration, add --profile %s.", noProfile, profile.None)
+			endpoint = noProfile + "; " + endpoint
 		}
 		if s.HTTPAddr() != "" && s.HTTPAddr() != defaultHTTPAddr {
-			a.console.Warn("For Python: export RAFTBOARD_URL=http://%s", s.HTTPAddr())
+			a.console.Warn("For Python: %s", hint.Local.Export("RAFTBOARD_URL", "http://"+s.HTTPAddr()))
 		}
-		a.console.Warn("gRPC %s is ready. Try: %sraftboard append facts/hello '\"world\"'; raftboard list; raftboard watch",
-			s.GRPCAddr(), endpoint)
+		a.console.Warn("gRPC %s is ready. Try: %sraftboard append facts/hello %s; raftboard list; raftboard watch",
+			s.GRPCAddr(), endpoint, hint.Local.Choose(`'"world"'`, "world --text"))
 	})
 }
 

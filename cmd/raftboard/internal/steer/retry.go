@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
@@ -103,11 +105,16 @@ func (a *app) retryOneByOne(s selection) string {
 	case isParked && s.isKey():
 		return a.console.Hint("{unpark $key}", s.Pattern)
 	case isParked:
-		return a.console.Hint("{claims $pattern --parked -o name} | xargs -I KEY {unpark KEY}", s.Pattern)
+		return forEachKey(a.console.Hint("{claims $pattern --parked -o name}", s.Pattern), a.console.Hint("{unpark KEY}"))
 	case isDone && s.isKey():
 		return a.console.Hint("{reopen $key}", s.Pattern)
 	case isDone:
-		return a.console.Hint("{claims $pattern --done -o name} | xargs -I KEY {reopen KEY}", s.Pattern)
+		return forEachKey(a.console.Hint("{claims $pattern --done -o name}", s.Pattern), a.console.Hint("{reopen KEY}"))
 	}
 	return ""
+}
+
+// forEachKey is the line that runs a command, which ends in KEY, for each key of a listing.
+func forEachKey(listing, command string) string {
+	return listing + " | " + hint.Local.Choose("xargs -I KEY "+command, "ForEach-Object { "+strings.TrimSuffix(command, "KEY")+"$_ }")
 }

@@ -5,6 +5,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/errors/hint"
 )
 
 type app struct {
@@ -23,7 +24,7 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 // onePattern refuses several arguments, which a shell makes of a pattern without quotes if files match it.
 func onePattern(cmd *cobra.Command, args []string) error {
 	if len(args) > 1 {
-		return exitcode.Usagef("put a pattern in quotes, as in 'claims/*', so that your shell does not expand it; also quote a text with spaces",
+		return exitcode.Usagef(hint.Local.Reword("put a pattern in quotes, as in 'claims/*', so that your shell does not expand it; also quote a text with spaces"),
 			"%s takes one key or pattern, and got %d arguments", cmd.CommandPath(), len(args))
 	}
 	return cobra.ExactArgs(1)(cmd, args)

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/messages/readmarks"
 	wirepb "raftboard/transport/pb"
@@ -40,7 +41,7 @@ raftboard send human 'May I drop the old table?' --as bob`,
 		Run: func(ctx context.Context, args []string) (err error) {
 			switch {
 			case len(args) > 2:
-				return exitcode.Usagef("put the text in quotes, and commas between names, as in bob,cat 'hello there'",
+				return exitcode.Usagef(hint.Local.Reword("put the text in quotes, and commas between names, as in bob,cat 'hello there'"),
 					"send takes a NAME and one TEXT, and got %d arguments", len(args))
 			case wait < 0:
 				return exitcode.Usagef("--wait 5m", "--wait %v is negative", wait)

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/gitrepo"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/worker/workpath"
 	wirepb "raftboard/transport/pb"
@@ -65,7 +66,7 @@ const relockHint = "lock the files again, and look at what others have changed b
 func (a *app) checkLease(ctx context.Context, handle string) error {
 	item, err := lease.Parse(handle)
 	if err != nil {
-		return exitcode.Usagef("unset RAFTBOARD_LEASE, which only a worker should set", "RAFTBOARD_LEASE holds no lease")
+		return exitcode.Usagef(hint.Local.Reword("unset RAFTBOARD_LEASE, which only a worker should set"), "RAFTBOARD_LEASE holds no lease")
 	}
 	b := a.remote.Conn.BoardOf(cmp.Or(cli.Getenv("RAFTBOARD_BOARD"), a.g.Board), item.Incarnation)
 	status, _, err := b.LoopStatus(ctx, item.Loop, client.ReadOptions{})

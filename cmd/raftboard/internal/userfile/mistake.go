@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 )
 
 // Mistake names the common slip that makes text stop being JSON at an offset, with its line and its
@@ -106,7 +107,9 @@ func (v Value) Check(data []byte) error {
 	return refused
 }
 
-const proseHint = `write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`
+// proseHint is a constant: the advice for a value that is plain text.
+var proseHint = hint.Local.Choose(`write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`,
+	"cmd and Windows PowerShell 5.1 remove the quotes of a JSON string, so send plain text with --text")
 
 // RefusesValue tells whether an error refuses the value of a write, and whether --text is the cure.
 func RefusesValue(err error) (invalid, prose bool) {
@@ -115,5 +118,5 @@ func RefusesValue(err error) (invalid, prose bool) {
 	return invalid, invalid && refused.Result.Hint == proseHint
 }
 
-// QuotesHint is for JSON that was typed into a shell without quotes around it.
-const QuotesHint = `names and strings need double quotes; if your shell removed the quotes, put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`
+// QuotesHint is a constant: the advice for JSON that was typed into a shell without quotes around it.
+var QuotesHint = hint.Local.Reword(`names and strings need double quotes; if your shell removed the quotes, put the JSON in single quotes, as in '{"file":"x"}', or pass it as @FILE`)

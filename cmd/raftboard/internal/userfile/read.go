@@ -16,6 +16,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 )
 
 const (
@@ -33,6 +34,8 @@ type Reader struct {
 	ctx     context.Context
 	stdin   io.Reader   // nil once it is in use
 	waiting atomic.Bool // stdin is open and has not ended
+
+	warnOfPipe func(text string) // nil unless DoubtStdin was called
 }
 
 // NewReader returns a Reader that stops waiting for stdin when ctx ends.
@@ -76,7 +79,14 @@ func (r *Reader) openStdin() (io.ReadCloser, error) {
 	stop := context.AfterFunc(r.ctx, func() { in.CloseWithError(r.ctx.Err()) })
 	go func() {
 		defer stop()
+		var letters letterWatch
+		if r.warnOfPipe != nil {
+			stdin = io.TeeReader(stdin, &letters)
+		}
 		_, err := io.Copy(in, stdin)
+		if letters.mayHaveLostLetters() {
+			r.warnOfPipe(lostLetterWarning)
+		}
 		r.waiting.Store(r.ctx.Err() != nil)
 		in.CloseWithError(err)
 	}()
@@ -88,7 +98,11 @@ func (r *Reader) Interrupted() bool { return r != nil && r.ctx.Err() != nil && r
 
 // Bytes reads an input of up to MaxBytes, byte for byte.
 func (r *Reader) Bytes(name string) ([]byte, error) {
-	return r.read(name, func(in io.Reader) io.Reader { return in })
+	data, err := r.read(name, func(in io.Reader) io.Reader { return in })
+	if r.warnOfPipe != nil && name == Standard && MarkedEncoding(string(data)) != nil {
+		r.warnOfPipe(addedMarkWarning)
+	}
+	return data, err
 }
 
 // Text is Bytes for a document that the command interprets. See Decoded.
@@ -148,7 +162,8 @@ func CheckText(what, text string) error {
 			if enc := MarkedEncoding(text); c == 0 || enc != nil && enc != unicode.UTF8 {
 				from = "utf-16"
 			}
-			return refuse(boardpb.Code_CODE_BAD_ENCODING, "convert it to UTF-8 first, for example with iconv -f "+from+" -t utf-8; post, set, append and complete take a PDF or a picture with --attach",
+			converter := hint.Local.Choose("iconv -f "+from+" -t utf-8", "Notepad's Save As (the > of Windows PowerShell 5.1 writes UTF-16)")
+			return refuse(boardpb.Code_CODE_BAD_ENCODING, "convert it to UTF-8 first, for example with "+converter+"; post, set, append and complete take a PDF or a picture with --attach",
 				"%s is not UTF-8, or has a NUL, at byte %d (line %d)", what, at, lineAt(text, at))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/gateway/lease"
 )
 
@@ -32,7 +33,7 @@ worker can, as in a container, --add waits for the board, and fails if the amoun
 		Args:    cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) (err error) {
 			if len(args)+len(count)+len(add) == 0 {
-				return exitcode.Usagef("give a text such as 'step 2 of 5'", "progress needs a TEXT, --add NAME=N or --count NAME=N")
+				return exitcode.Usagef(hint.Local.Reword("give a text such as 'step 2 of 5'"), "progress needs a TEXT, --add NAME=N or --count NAME=N")
 			}
 			news := progressNews{text: args}
 			if news.reports, err = a.attemptsToReport(ctx, claim); err != nil {

@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 )
 
 // maxParallelChecks bounds the load on the board, which each of them asks several times a second.
@@ -49,7 +50,7 @@ func checkGitFlags(flags *pflag.FlagSet, git land.Options) error {
 	case git.ParallelChecks < 1 || git.ParallelChecks > maxParallelChecks:
 		return exitcode.Usagef("--parallel-checks 4", "--parallel-checks %d is not between 1 and %d", git.ParallelChecks, maxParallelChecks)
 	case git.ParallelChecks > 1 && git.Check == "":
-		return exitcode.Usagef("add --check 'make test'", "--parallel-checks goes with --check only")
+		return exitcode.Usagef(hint.Local.Reword("add --check 'make test'"), "--parallel-checks goes with --check only")
 	}
 	return nil
 }

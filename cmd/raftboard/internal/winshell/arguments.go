@@ -1,0 +1,109 @@
+package winshell
+
+import (
+	"encoding/json"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"raftboard/cmd/raftboard/exitcode"
+)
+
+// A shell is the name of a program's file.
+type shell string
+
+const (
+	cmd         shell = "cmd.exe"
+	powerShell5 shell = "powershell.exe"
+	editor5     shell = "powershell_ise.exe"
+	powerShell7 shell = "pwsh.exe"
+)
+
+func (s shell) isPowerShell5() bool { return s == powerShell5 || s == editor5 }
+
+// PipedByPowerShell5 tells whether standard input has passed through Windows PowerShell, which encodes it anew.
+func PipedByPowerShell5() bool {
+	info, err := os.Stdin.Stat()
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0 && caller().isPowerShell5()
+}
+
+// Arguments returns this program's arguments as the user typed them, or an error if a shell has left that in doubt.
+func Arguments() ([]string, error) {
+	if s := caller(); s == cmd || s == powerShell7 || s.isPowerShell5() {
+		return s.arguments(commandLine())
+	}
+	return os.Args[1:], nil
+}
+
+func (s shell) arguments(line string) ([]string, error) {
+	words := s.split(line[len(usualWord(line).typed):])
+	if s == cmd {
+		return fromCmd(words)
+	}
+	return fromPowerShell(words)
+}
+
+// Each pattern is a constant.
+var (
+	opensSingleQuote = regexp.MustCompile(`^(--[\w-]+=)?'`)
+	quotedPattern    = regexp.MustCompile(`^(--[\w-]+=)?'([\w./:=,-]*\*[\w./:=,*-]*)'$`)
+	// A word whose only unescaped quotes stand around all of it, or around the value of a flag.
+	wellQuoted     = regexp.MustCompile(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
+	escapedEnd     = regexp.MustCompile(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
+	needlessQuotes = regexp.MustCompile(`^(?:--[\w-]+=)?"([^\s"]+)"$`)
+)
+
+// The errors name an argument by its number, because it may be a secret.
+
+func fromCmd(words []word) ([]string, error) {
+	args := values(words)
+	closesSingleQuote := func(w word) bool { return strings.HasSuffix(w.typed, "'") }
+	for i, w := range words {
+		switch {
+		case w.isJSON:
+		case quotedPattern.MatchString(w.typed): // the manual, the dashboard and the libraries write patterns so
+			args[i] = strings.ReplaceAll(w.value, "'", "")
+		case opensSingleQuote.MatchString(w.typed) && slices.ContainsFunc(words[i:], closesSingleQuote):
+			return nil, exitcode.Usagef(`use double quotes, as in "two words" --text; if the single quotes belong to the text, write "'text'"`,
+				"argument %d is in single quotes, which cmd does not remove", i+1)
+		case escapedEnd.MatchString(w.typed):
+			return nil, endsInBackslash(i + 1)
+		}
+	}
+	return args, nil
+}
+
+func fromPowerShell(words []word) ([]string, error) {
+	args := values(words)
+	if slices.Contains(args, "-encodedCommand") && slices.Contains(args, "-inputFormat") {
+		return nil, exitcode.Usagef(`put that argument in quotes, as in "{}" or "claims/{id}"`, "PowerShell took the braces of an argument for a script block")
+	}
+	takesText := slices.Contains(args, "--text")
+	for i, w := range words {
+		// Start-Process users often quote each word, so such quotes count only where they may belong to a value.
+		inside := needlessQuotes.FindStringSubmatch(w.typed)
+		changesValue := inside != nil && (takesText || json.Valid([]byte(inside[1])))
+		switch {
+		case w.isJSON && !changesValue:
+		case escapedEnd.MatchString(w.typed):
+			return nil, endsInBackslash(i + 1)
+		case changesValue, !wellQuoted.MatchString(w.typed):
+			return nil, exitcode.Usagef(`write \" for each of them, or read the text from a file, or use PowerShell 7.3 or later`,
+				"argument %d would lose its double quotes, because this PowerShell does not escape them", i+1)
+		}
+	}
+	return args, nil
+}
+
+func endsInBackslash(number int) error {
+	return exitcode.Usagef("leave out that backslash, or double it", "argument %d ends in a backslash, which Windows takes as an escape of the closing quote", number)
+}
+
+func values(words []word) []string {
+	args := make([]string, len(words))
+	for i, w := range words {
+		args[i] = w.value
+	}
+	return args
+}

@@ -1,0 +1,51 @@
+package winshell
+
+import (
+	"strings"
+	"testing"
+)
+
+const program = `"C:\Program Files\raftboard.exe" `
+
+func TestArgumentsArriveAsTheyWereTyped(t *testing.T) {
+	for _, test := range []struct {
+		from       shell
+		line, want string
+	}{
+		{powerShell5, `["1","2"] {"a":"b c"} "{"a": "\"b\\"}" x`, `["1","2"]|{"a":"b c"}|{"a": "\"b\\"}|x`},
+		{powerShell5, `--result={"a":1} "--value={"a": 1}" {\"a\":1}`, `--result={"a":1}|--value={"a": 1}|{"a":1}`},
+		{powerShell5, `--data-dir "C:\data" C:\a\ [ "a b" ]`, `--data-dir|C:\data|C:\a\|[|a b|]`},
+		{powerShell7, `"say \"hi\" now" "\"42\"" "" "C:\a b\\" --text`, `say "hi" now|"42"||C:\a b\|--text`},
+		{powerShell7, `'a/*' '[1]' "'a b'" "[1, 2]" "5\" disk"`, `'a/*'|'[1]'|'a b'|[1, 2]|5" disk`},
+		{cmd, `'a/*' --on='b/**' '*' '{"a": "it's"}' ["1"] "["1"]"`, `a/*|--on=b/**|*|{"a": "it's"}|["1"]|["1"]`},
+		{cmd, `"'a/*'" 'tis "42" "C:\a b"\c "[" "]" "a"""b"`, `'a/*'|'tis|42|C:\a b\c|[|]|a"b`},
+	} {
+		got, err := test.from.arguments(program + test.line)
+		if err != nil || strings.Join(got, "|") != test.want {
+			t.Errorf("%s from %s gave %q: %v", test.line, test.from, got, err)
+		}
+	}
+}
+
+func TestADamagedArgumentIsRefusedWithItsCause(t *testing.T) {
+	for _, test := range []struct {
+		from       shell
+		line, want string
+	}{
+		{powerShell5, `set a "say "hi" now" --text`, "argument 3 would lose its double quotes"},
+		{powerShell5, `set a "42"`, "double quotes"},
+		{powerShell5, `set a "[1]"`, "double quotes"},
+		{powerShell5, `set a "hi" --text`, "double quotes"},
+		{powerShell5, `work a -- python -c print("x")`, "double quotes"},
+		{powerShell5, `work a -I -encodedCommand  -- x -inputFormat xml -outputFormat text`, "braces"},
+		{powerShell5, `get a --download ".\my files\" -q`, "backslash"},
+		{cmd, `get a --download "C:\out\"`, "backslash"},
+		{cmd, `set a 'hello' --text`, "argument 3 is in single quotes"},
+		{cmd, `fail a --reason='two words'`, "single quotes"},
+		{cmd, `set a '"42"'`, "single quotes"},
+	} {
+		if got, err := test.from.arguments(program + test.line); err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s from %s gave %q: %v", test.line, test.from, got, err)
+		}
+	}
+}

@@ -1,0 +1,7 @@
+//go:build !windows
+
+package winshell
+
+func commandLine() string { return "" }
+
+func caller() shell { return "" }

@@ -1,0 +1,27 @@
+package winshell
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/windows"
+)
+
+func commandLine() string { return windows.UTF16PtrToString(windows.GetCommandLine()) }
+
+// caller names the program that started this one. It is empty if that has ended or belongs to another user,
+// and then it is no shell that waits for this command.
+func caller() shell {
+	parent, err := windows.OpenProcess(windows.PROCESS_QUERY_LIMITED_INFORMATION, false, uint32(os.Getppid()))
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = windows.CloseHandle(parent) }()
+	size := uint32(windows.MAX_LONG_PATH)
+	path := make([]uint16, size)
+	if windows.QueryFullProcessImageName(parent, 0, &path[0], &size) != nil {
+		return ""
+	}
+	return shell(strings.ToLower(filepath.Base(windows.UTF16ToString(path))))
+}
