@@ -6,11 +6,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 // The compiler compiles the methods of a generic type again in each package that can reach the type through fields or
 // signatures. Each user below is a small package, whose object file shows what all others like it pay.
 func TestPackagesDoNotCompileLargeGenericTypesAgain(t *testing.T) {
+	needs.Programs(t, "go")
 	const wrap = "give the container a type in fsm/state/containers.go"
 	for _, c := range []struct{ generic, method, owner, user, advice string }{
 		{"a B-tree", "PopMax", "./fsm/state", "./fsm/internal/stored", wrap},

@@ -395,7 +395,7 @@ func TestNoTestSleepsOnRealTimeOrIsSkipped(t *testing.T) {
 		// missing, loudly, and with nothing else.
 		text := regexp.MustCompile(`t\.Skip\("NOTHING IS TESTED HERE: " \+ (netns\.)?Needs\(\)\.Error\(\)\)`).ReplaceAllString(s.text, "")
 		if regexp.MustCompile(`\bt\.Skip|testing\.Short`).MatchString(text) {
-			t.Errorf("%s skips a test", s.path)
+			t.Errorf("%s skips a test: say what the test needs with internal/testing/needs", s.path)
 		}
 	}
 }

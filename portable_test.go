@@ -17,10 +17,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 // A cross-compilation takes minutes. Checking the types takes seconds, and finds a missing system call too.
 func TestEverythingTypeChecksOnOtherPlatforms(t *testing.T) {
+	needs.Programs(t, "go")
 	sources(t) // so that go test notices a new file, and uses no cached result
 	fset, parsed := token.NewFileSet(), map[string]*ast.File{}
 	for _, target := range []string{"darwin-arm64", "windows-amd64", "linux-arm64"} {

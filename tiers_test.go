@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 // stepsOfTiers returns the code of each step of .ci/run that full reaches. The gate is one of them.
@@ -78,6 +80,7 @@ func TestEverySuiteHasTests(t *testing.T) {
 }
 
 func argumentsOfSuite(t *testing.T, suite string) string {
+	needs.Unix(t, "it runs a bash script of CI")
 	readPage(t, ".ci/tests") // so that go test notices a change, and uses no cached result
 	arguments, err := exec.CommandContext(t.Context(), "bash", ".ci/tests", suite).CombinedOutput()
 	if err != nil {
@@ -88,13 +91,13 @@ func argumentsOfSuite(t *testing.T, suite string) string {
 
 // goTest is what one command go test selects.
 type goTest struct {
-	module         string
+	module, system string
 	tags, packages []string
 	run, skip      *regexp.Regexp
 }
 
 func parseGoTest(words []string) goTest {
-	c := goTest{module: ".", run: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
+	c := goTest{module: ".", system: "linux", run: regexp.MustCompile(""), skip: regexp.MustCompile("^$")}
 	for i, word := range words[1:] {
 		switch word = strings.Trim(word, "'"); words[i] {
 		case "-C":
@@ -124,9 +127,9 @@ func (c goTest) builds(t *testing.T, s *source) bool {
 	if within(s.dir, "cmd/peerbench") != (c.module == "cmd/peerbench") || !slices.ContainsFunc(c.packages, inPackage) {
 		return false
 	}
-	linux := build.Default
-	linux.GOOS, linux.GOARCH, linux.BuildTags = "linux", "amd64", c.tags
-	matches, err := linux.MatchFile(s.dir, path.Base(s.path))
+	target := build.Default
+	target.GOOS, target.GOARCH, target.BuildTags = c.system, "amd64", c.tags
+	matches, err := target.MatchFile(s.dir, path.Base(s.path))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +139,7 @@ func (c goTest) builds(t *testing.T, s *source) bool {
 // codeOfTiers joins the steps and the scripts that they call.
 func codeOfTiers(t *testing.T) (code string) {
 	for name, step := range stepsOfTiers(t) {
-		if name != "seeds" && name != "s3" { // these repeat tests under other conditions
+		if !slices.Contains([]string{"seeds", "s3", "readme", "mac-like"}, name) { // these repeat tests under other conditions
 			code += step
 		}
 	}
@@ -153,12 +156,16 @@ func codeOfTiers(t *testing.T) (code string) {
 }
 
 func goTestsOfTiers(t *testing.T) (commands []goTest) {
-	for _, m := range regexp.MustCompile(`(?m)^[^#\n]*?(?:with_suite (\S+) )?go (test [^#\n]*)`).FindAllStringSubmatch(codeOfTiers(t), -1) {
-		suite, arguments := m[1], m[2]
+	for _, m := range regexp.MustCompile(`(?m)^[^#\n]*?(?:with_suite (\S+) )?(tools/wine\.sh )?go (test [^#\n]*)`).FindAllStringSubmatch(codeOfTiers(t), -1) {
+		suite, underWine, arguments := m[1], m[2] != "", m[3]
 		if suite != "" {
 			arguments += " " + argumentsOfSuite(t, suite)
 		}
-		commands = append(commands, parseGoTest(strings.Fields(arguments)))
+		command := parseGoTest(strings.Fields(arguments))
+		if underWine {
+			command.system = "windows"
+		}
+		commands = append(commands, command)
 	}
 	return commands
 }

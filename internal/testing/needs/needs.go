@@ -42,6 +42,14 @@ func Programs(t testing.TB, names ...string) {
 	}
 }
 
+// File skips the test unless a file, folder or device exists.
+func File(t testing.TB, path string) {
+	t.Helper()
+	if _, err := os.Stat(path); err != nil {
+		t.Skipf("needs %s: %v", path, err)
+	}
+}
+
 // Symlinks skips the test where Windows refuses symbolic links, which take Developer Mode or an administrator.
 func Symlinks(t testing.TB) {
 	t.Helper()
