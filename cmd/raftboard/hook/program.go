@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/platform"
 	"raftboard/transport"
 )
@@ -46,16 +47,18 @@ type answer struct {
 
 // Program is a rule. Its methods may be called at once.
 type Program struct {
-	path  string
-	free  chan *process // a place for each; nil: not started
-	asked atomic.Uint64
+	path    string
+	starter program.Starter
+	free    chan *process // a place for each; nil: not started
+	asked   atomic.Uint64
 }
 
 // Open starts a program, so that one that cannot run is known at once.
 func Open(path string) (*Program, error) {
-	p := &Program{path: path, free: make(chan *process, processes)}
-	first, err := start(path)
+	p := &Program{path: path, starter: program.NewStarter(), free: make(chan *process, processes)}
+	first, err := start(p.starter, path)
 	if err != nil {
+		p.starter.Close()
 		return nil, err
 	}
 	p.free <- first
@@ -67,6 +70,7 @@ func Open(path string) (*Program, error) {
 
 // Close ends the program when no question is open any more.
 func (p *Program) Close() {
+	defer p.starter.Close()
 	for range processes {
 		if one := <-p.free; one != nil {
 			one.end()
@@ -121,7 +125,7 @@ func (p *Program) ask(ctx context.Context, hook string, e *transport.Exchange) (
 	if ctx.Err() != nil {
 		return a, fmt.Errorf("%s: no answer in time", p.path)
 	}
-	if one, err = start(p.path); err != nil {
+	if one, err = start(p.starter, p.path); err != nil {
 		return a, err
 	}
 	if a, err = one.ask(ctx, id, line.Bytes()); err != nil {
@@ -145,8 +149,8 @@ type process struct {
 	echoesID bool // so every later answer needs the id too
 }
 
-func start(path string) (*process, error) {
-	p := &process{cmd: exec.Command(path)}
+func start(starter program.Starter, path string) (*process, error) {
+	p := &process{cmd: program.Command(path)}
 	p.cmd.Stderr = os.Stderr
 	var err error
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
@@ -156,8 +160,13 @@ func start(path string) (*process, error) {
 		return nil, err
 	}
 	p.lines = bufio.NewReaderSize(p.out, answerBytes)
-	p.group, err = platform.StartGroup(p.cmd, platform.OwnGroup()) // what it starts ends with it
-	return p, err
+	running, err := starter.Start(p.cmd, platform.OwnGroup()) // what it starts ends with it
+	if err != nil {
+		return nil, err
+	}
+	running.Disown()
+	p.group = running.Group
+	return p, nil
 }
 
 func (p *process) ask(ctx context.Context, id uint64, line []byte) (a answer, err error) {

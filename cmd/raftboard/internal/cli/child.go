@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"strings"
 	"syscall"
 
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/fsm/state"
 	"raftboard/internal/login/profile"
 	"raftboard/internal/system/concurrent"
@@ -98,7 +98,7 @@ func SurviveClosedOutput() { signal.Notify(make(chan os.Signal, 1), syscall.SIGP
 
 // StartChild starts a command that writes to this process's output and, with stdin, reads its input.
 func StartChild(guard *job.Guard, argv, env []string, stdin bool) (*job.Process, error) {
-	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd := program.Command(argv...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = env, os.Stdout, os.Stderr
 	if stdin {
 		cmd.Stdin = os.Stdin

@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -27,6 +28,7 @@ type mutation struct {
 	*app
 	key     string
 	argv    []string
+	starter program.Starter
 	text    bool
 	initial *string // --default as it was typed, or nil
 }
@@ -59,6 +61,8 @@ raftboard mutate plan/title --text --default untitled -- tr a-z A-Z`,
 			if err := m.checkProgram(); err != nil {
 				return err
 			}
+			m.starter = program.NewStarter()
+			defer m.starter.Close()
 			return m.apply(ctx, lease.Of(m.key))
 		}})
 	c.Flags().StringVar(&initial, "default", "", "give CMD this `value` if the key is missing or null (default: null, or an empty line with --text)")

@@ -2,13 +2,14 @@ package data
 
 import (
 	"os"
-	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/errors/hint"
 )
 
@@ -50,11 +51,11 @@ func (m *mutation) hintFor(old []byte) string {
 }
 
 func isProgram(name string) bool {
-	_, err := exec.LookPath(name)
+	_, err := program.Find(name)
 	return err == nil
 }
 
-// runnable puts a shell before a command line that was given as one argument. It returns nil if argv names no program.
+// runnable adds the shell, interpreter or folder that a command lacks. It returns nil if argv names no program.
 func runnable(argv []string) []string {
 	if len(argv) == 0 {
 		return nil
@@ -62,15 +63,22 @@ func runnable(argv []string) []string {
 	if isProgram(argv[0]) {
 		return argv
 	}
+	if corrected := program.CorrectName(argv).Argv; corrected != nil {
+		return corrected
+	}
 	first, _, _ := strings.Cut(argv[0], " ")
-	if startsScript := isProgram(first) || first == "read"; startsScript && len(argv) == 1 {
-		return []string{"sh", "-c", argv[0]}
+	startsScript := isProgram(first) || first == "read" || program.CorrectName([]string{first}).Argv != nil
+	if startsScript && len(argv) == 1 {
+		return program.Shell(argv[0])
 	}
 	return nil
 }
 
 func (m *mutation) checkProgram() error {
-	if _, err := exec.LookPath(m.argv[0]); err != nil {
+	switch _, err := program.Find(m.argv...); {
+	case program.IsAboutArguments(err):
+		return exitcode.Usagef(program.Advise(m.argv, err).Text, "%v", err)
+	case err != nil:
 		return exitcode.Usagef(m.correctedLine(), "the command cannot be started: %v", err)
 	}
 	return nil
@@ -83,6 +91,9 @@ func (m *mutation) correctedLine() string {
 		return other.line()
 	}
 	other.argv, other.text, other.initial = []string{"awk", `{printf "%.16g", $1 + 1}`}, false, new("0")
+	if runtime.GOOS == "windows" {
+		other.argv = []string{"powershell", "-NoProfile", "-Command", "1 + [Console]::In.ReadLine()"}
+	}
 	return "name a program that is installed; this one counts: " + other.line()
 }
 

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
@@ -89,9 +90,9 @@ func (m *mutation) run(ctx context.Context, input string) ([]byte, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	out := &boundedOutput{overflow: stop}
-	cmd := exec.CommandContext(ctx, m.argv[0], m.argv[1:]...)
+	cmd := program.Command(m.argv...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = strings.NewReader(input), out, m.console.Stderr, 2*time.Second
-	err := cmd.Run()
+	err := m.starter.Run(ctx, cmd)
 	switch {
 	case len(out.data) > maxOutput:
 		return nil, errTooMuch
@@ -127,6 +128,9 @@ func valueOf(output []byte, input string, text bool) (value []byte, err error) {
 	case !utf8.Valid(output) || bytes.IndexByte(output, 0) >= 0:
 		return nil, errors.New("the command's output is not UTF-8 text")
 	case text:
+		if !strings.Contains(withNewline(input), "\r\n") { // a text that has such line ends keeps them
+			output = program.Text(output)
+		}
 		value = render.AppendString(nil, withoutAddedLineBreak(string(output), input))
 	default:
 		if _, at, why := board.CheckJSON(output); why != "" {

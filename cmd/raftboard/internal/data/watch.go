@@ -16,12 +16,12 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/system/platform"
 )
 
 // errEnough ends a stream that has shown what was asked for.
@@ -38,6 +38,8 @@ type watchFlags struct {
 	to       string
 	values   bool
 	noFollow bool
+
+	starter program.Starter // for exec
 }
 
 func (a *app) watchCommand() *cobra.Command {
@@ -54,6 +56,8 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 			}
 			if f.exec != "" {
 				defer a.remote.ShareNodes(ctx)()
+				f.starter = program.NewStarter()
+				defer f.starter.Close()
 			}
 			shown, lastRev := uint64(0), uint64(0)
 			err := a.watchLoop(ctx, b, f, patterns, func(m client.Message) error {
@@ -221,7 +225,7 @@ func (a *app) watched(ctx context.Context, f watchFlags, m client.Message) error
 			Version: entry.GetVersion()}
 	}
 	if f.exec != "" {
-		return a.execEvent(ctx, f.exec, o)
+		return a.execEvent(ctx, f, o)
 	}
 	kind := "snapshot"
 	if e.GetKind() != boardpb.Kind_KIND_UNSPECIFIED {
@@ -281,12 +285,12 @@ func eventDetail(e *boardpb.Event) string {
 }
 
 // execEvent runs the command of --exec; its failure ends the watch.
-func (a *app) execEvent(ctx context.Context, line string, o render.Object) error {
-	cmd := platform.Shell(ctx, line)
+func (a *app) execEvent(ctx context.Context, f watchFlags, o render.Object) error {
+	cmd := program.Command(program.Shell(f.exec)...)
 	cmd.Env = a.remote.InheritedEnv(ctx)
 	cmd.Stdin = bytes.NewReader(append(render.AppendJSON(nil, o, true), '\n'))
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	if err := cmd.Run(); err != nil {
+	if err := f.starter.Run(ctx, cmd); err != nil {
 		return &exitcode.Error{Status: exitcode.Other, Msg: fmt.Sprintf("--exec failed at rev %v: %v", o.Get("rev"), err),
 			Hint: fmt.Sprintf("continue with --from %v", o.Get("rev"))}
 	}

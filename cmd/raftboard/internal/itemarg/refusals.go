@@ -2,6 +2,7 @@ package itemarg
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,8 @@ func (c Command) Refusal(path string) *Mistake {
 
 func (c Command) firstRefusal(path string) *Mistake {
 	program := programOf(c.Argv)
-	if isBatchFile(path) || isBatchFile(c.Argv[program]) {
+	isResolved := program == 0 && path != ""
+	if isBatchFile(path) || !isResolved && isBatchFile(c.Argv[program]) {
 		return c.readStdin("-I cannot serve a .cmd or .bat program, because Windows would run parts of the input as commands")
 	}
 	if !c.mentions(c.Argv...) {
@@ -64,9 +66,7 @@ func (c Command) firstRefusal(path string) *Mistake {
 	}
 	for _, word := range c.Argv {
 		if word != c.Placeholder && c.mentions(word) {
-			return &Mistake{Cause: fmt.Sprintf("-I replaces only whole arguments, and %s is a part of %s", c.Placeholder, Line(word)),
-				Advice: "to put the input there, let a shell build the argument",
-				Fix:    c.with([]string{"sh", "-c", asScript(c.Argv, c.Placeholder, "1"), "sh", c.Placeholder})}
+			return c.refusePart(word)
 		}
 	}
 	if s, is := c.shellCode(); is && slices.Equal(c.Argv[s.at+1:], []string{c.Placeholder}) && readsFirstArgument(c.Argv[s.at]) {
@@ -97,6 +97,15 @@ func (c Command) readStdin(cause string) *Mistake {
 func (c Command) showExample(place string, example Command) *Mistake {
 	return &Mistake{Cause: fmt.Sprintf("%s stands in %s, so whoever posts an item could run any code here", c.Placeholder, place),
 		Advice: "pass the input as an argument of its own", Fix: example, IsExample: true}
+}
+
+func (c Command) refusePart(word string) *Mistake {
+	cause := fmt.Sprintf("-I replaces only whole arguments, and %s is a part of %s", c.Placeholder, Line(word))
+	if runtime.GOOS == "windows" { // cmd would interpret the input
+		return &Mistake{Cause: cause, Advice: "let a program of yours build the argument", Fix: c.with([]string{Blank, c.Placeholder}), IsExample: true}
+	}
+	return &Mistake{Cause: cause, Advice: "to put the input there, let a shell build the argument",
+		Fix: c.with([]string{"sh", "-c", asScript(c.Argv, c.Placeholder, "1"), "sh", c.Placeholder})}
 }
 
 func (c Command) refuseJoined(name string, from int) *Mistake {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/platform"
 )
 
@@ -84,10 +85,10 @@ func Fate(err error) string {
 
 // Process is a running command that leads a process group.
 type Process struct {
-	group  *platform.Group
-	tree   tree
-	census *census
-	waited func() // tells the reaper
+	group   *platform.Group
+	tree    tree
+	census  *census
+	running *program.Running
 	// Forget tells the guard to leave the group alone from now on.
 	Forget func()
 }
@@ -100,17 +101,12 @@ func (g *Guard) Start(cmd *exec.Cmd) (*Process, error) {
 		cmd.Env = os.Environ()
 	}
 	cmd.Env = append(cmd.Env, markVariable+"="+p.tree.mark)
-	waited, err := g.reaper.spare(func() (pid int, err error) {
-		if p.group, err = platform.StartGroup(cmd, platform.OwnSession()); err != nil {
-			return 0, err
-		}
-		return cmd.Process.Pid, nil
-	})
+	running, err := g.starter.Start(cmd, platform.OwnSession())
 	if err != nil {
 		return nil, err
 	}
-	p.tree.leader = cmd.Process.Pid
-	p.waited, p.Forget = waited, g.watch(&p.tree)
+	p.running, p.group, p.tree.leader = running, running.Group, cmd.Process.Pid
+	p.Forget = g.watch(&p.tree)
 	return p, nil
 }
 
@@ -122,8 +118,7 @@ func (p *Process) Wait(ctx context.Context) error {
 		defer close(stopped)
 		p.stop(ended)
 	})
-	err := AsExitError(p.group.Cmd.Wait())
-	p.waited()
+	err := AsExitError(p.running.Wait())
 	close(ended)
 	if !unhook() {
 		<-stopped
@@ -157,8 +152,6 @@ func AsExitError(err error) error {
 	if !errors.As(err, &exit) {
 		return err
 	}
-	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		return &ExitError{Status: 128 + int(status.Signal()), Killed: true}
-	}
-	return &ExitError{Status: exit.ExitCode()}
+	status, killed := program.Status(exit.ProcessState)
+	return &ExitError{Status: status, Killed: killed}
 }

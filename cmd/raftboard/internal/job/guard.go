@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/platform"
 )
 
@@ -24,11 +25,11 @@ const GuardArg = "__guard"
 // parent-death signal is not enough: it exists only on Linux, and it would end a shell script but not
 // the program that the script waits for.
 type Guard struct {
-	cmd    *exec.Cmd
-	pipe   io.WriteCloser
-	ended  chan struct{}
-	reaper *reaper
-	census census
+	cmd     *exec.Cmd
+	pipe    io.WriteCloser
+	ended   chan struct{}
+	starter program.Starter
+	census  census
 }
 
 // StartGuard starts this program again as a guard. The environment tells it how to reach the board.
@@ -44,20 +45,15 @@ func StartGuard(env []string) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &Guard{cmd: cmd, pipe: pipe, ended: make(chan struct{}), reaper: newReaper()}
-	waited, err := g.reaper.spare(func() (int, error) {
-		if err := cmd.Start(); err != nil {
-			return 0, err
-		}
-		return cmd.Process.Pid, nil
-	})
+	g := &Guard{cmd: cmd, pipe: pipe, ended: make(chan struct{}), starter: program.NewStarter()}
+	running, err := g.starter.Start(cmd, nil)
 	if err != nil {
+		g.starter.Close()
 		return nil, err
 	}
 	go func() {
 		defer close(g.ended)
-		defer waited()
-		_ = cmd.Wait() // Close reports an early end
+		_ = running.Wait() // Close reports an early end
 	}()
 	return g, nil
 }
@@ -82,6 +78,7 @@ func (g *Guard) Close() error {
 	_, err := fmt.Fprintln(g.pipe)
 	_ = g.cmd.Process.Kill()
 	<-g.ended
+	g.starter.Close()
 	return err
 }
 

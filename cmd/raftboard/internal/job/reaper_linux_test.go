@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"raftboard/cmd/raftboard/internal/program"
 )
 
 // A subreaper inherits orphans as the first process of a container does.
@@ -19,7 +21,7 @@ func TestOrphansAreReapedAndCommandsKeepTheirStatus(t *testing.T) {
 	}
 	unread, pipe := io.Pipe()
 	_ = unread.Close()
-	guard := &Guard{pipe: pipe, reaper: newReaper()}
+	guard := &Guard{pipe: pipe, starter: program.NewStarter()}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var commands sync.WaitGroup

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"syscall"
 	"time"
 
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/platform"
 )
 
@@ -94,7 +94,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	case err != nil:
 		return nil, err
 	}
-	return resultOf(stdout.data, r.Text)
+	return resultOf(program.Text(stdout.data), r.Text)
 }
 
 // RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it
@@ -111,7 +111,7 @@ func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env 
 // execute copies the output itself, because exec.Cmd either waits for every process that holds a
 // pipe or, with WaitDelay, drops what it has not read yet.
 func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {
-	cmd := exec.Command(r.Argv[0], r.Argv[1:]...)
+	cmd := program.Command(r.Argv...)
 	cmd.Env, cmd.Dir = env, r.Dir
 	outPipe, err := pipeTo(stdout)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/program"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
@@ -388,7 +389,7 @@ func (a *attempt) shell(ctx context.Context, name, line string) error {
 	defer cancel()
 	place, log := a.place(), a.Log
 	log.Stdout = log.Stderr // the board drops the standard output of an attempt once that is its result
-	_, err := (&job.Runner{Argv: []string{"sh", "-c", line}, Dir: place.Dir, Guard: a.Guard, RequireFinish: true}).Run(ctx, nil, place.Env, log)
+	_, err := (&job.Runner{Argv: program.Shell(line), Dir: place.Dir, Guard: a.Guard, RequireFinish: true}).Run(ctx, nil, place.Env, log)
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](err); exitedWell {
 		return nil
 	}

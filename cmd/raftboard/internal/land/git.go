@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/concurrent"
 )
 
@@ -100,7 +101,7 @@ func (g git) runOnce(ctx context.Context, args []string) (string, error) {
 	}
 	defer func() { _ = stdout.Close() }()
 	_ = os.Remove(stdout.Name())
-	cmd := exec.Command("git")
+	cmd := program.Command("git")
 	for _, setting := range g.settings {
 		cmd.Args = append(cmd.Args, "-c", setting)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -76,9 +76,11 @@ raftboard unlock docs`,
 				a.noteMissingDashes(args, f.literal)
 				return a.lock(ctx, paths, f)
 			}
-			if argv[0], err = exec.LookPath(argv[0]); err != nil {
-				return exitcode.Usagef("", "%v", err)
+			path, err := program.Find(argv...)
+			if err != nil {
+				return exitcode.Usagef(a.g.Mask(program.Advise(argv, err).String()), "%v", err)
 			}
+			argv[0] = path
 			return a.lockAndRun(ctx, paths, f, argv)
 		}})
 	c.Flags().DurationVar(&f.ttl, "ttl", 0, "how long the lock lasts unless it is renewed (default: 15m, or 30s with CMD)")

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -13,6 +13,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/itemarg"
+	"raftboard/cmd/raftboard/internal/program"
 )
 
 const replaceFlag = "replace"
@@ -84,6 +85,10 @@ func (l commandLine) fixed(m *itemarg.Mistake) commandLine {
 
 // advise ends some advice with the call that lacks a mistake.
 func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
+	needsPipe := m != nil && m.Stdin && l.pattern == ""
+	if needsPipe && runtime.GOOS == "windows" { // cmd cannot put an argument on standard input without interpreting it
+		return "use work without -I, which puts the input on standard input: " + l.a.console.Hint("{work KEY --until-empty -- CMD}")
+	}
 	if m != nil && m.IsExample {
 		advice += "; " + itemarg.FillIn
 	}
@@ -94,24 +99,32 @@ func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
 func (l commandLine) check() (path string, err error) {
 	l.pattern = meantPattern(l.pattern)
 	argv := l.command.Argv
-	path, err = exec.LookPath(argv[0])
-	refusal := l.command.Refusal(path)
+	path, err = program.Find(argv...)
+	var advice program.Advice
+	if err != nil {
+		advice = program.Advise(argv, err)
+	}
+	refusal := l.command.Refusal(program.Target(path))
 	switch {
 	case l.a.g.Typed(replaceFlag) && l.command.Placeholder == "":
 		l.command.Placeholder = itemarg.Usual
-		return "", exitcode.Usagef(l.advise("give it a word", l.command.Refusal(path)), "-I is empty")
+		return "", exitcode.Usagef(l.advise("give it a word", l.command.Refusal(program.Target(path))), "-I is empty")
 	case l.command.HasBlank():
 		return "", exitcode.Usagef(itemarg.FillIn, "the command is an example that is not filled in")
-	case err != nil && strings.ContainsAny(argv[0], " \t\n|;="):
-		l.command.Argv = []string{"sh", "-c", strings.TrimSpace(argv[0] + " " + itemarg.Line(argv[1:]...))}
-		return "", exitcode.Usagef(l.advise("a line of shell needs sh -c", cmp.Or(l.command.Refusal(""), l.command.Doubt())), "%v", err)
+	case advice.Argv != nil:
+		l.command.Argv = advice.Argv
+		next := cmp.Or(l.command.Refusal(""), l.command.Doubt())
+		if next != nil && next.Stdin {
+			advice.Text += "; " + next.Advice
+		}
+		return "", exitcode.Usagef(l.advise(advice.Text, next), "%v", err)
 	case l.command.Placeholder != "" && l.has("batch"):
 		return "", exitcode.Usagef(l.without("batch").advise("leave out --batch", refusal),
 			"-I gives a command one item, and --batch gives it several")
 	case refusal != nil:
 		return "", exitcode.Usagef(l.advise(refusal.Advice, refusal), "%s", l.a.g.Mask(refusal.Cause))
 	case err != nil:
-		return "", exitcode.Usagef("name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'", "%v", err)
+		return "", exitcode.Usagef(advice.Text, "%v", err)
 	}
 	return path, nil
 }
@@ -159,6 +172,13 @@ func (l commandLine) filler(path string) func(input []byte) ([]string, error) {
 func (l commandLine) mayMissFiles(input []byte, failed bool) bool {
 	knowsOfFiles := l.has("require-finish") || strings.Contains(strings.Join(l.command.Argv, " "), "RAFTBOARD_IN")
 	return !knowsOfFiles && (string(input) == "null" || failed)
+}
+
+func adviceOnFiles() string {
+	if runtime.GOOS == "windows" {
+		return `an item's files are in the directory that the variable RAFTBOARD_IN names; in a batch file, write: PROGRAM "%RAFTBOARD_IN%\FILE"`
+	}
+	return `an item's files are in the directory $RAFTBOARD_IN; to pass them to a program: sh -c 'PROGRAM "$RAFTBOARD_IN"/*'`
 }
 
 // adviceOnInput says how to serve an input that the filler has refused.

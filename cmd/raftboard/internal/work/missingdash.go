@@ -3,7 +3,6 @@ package work
 import (
 	"cmp"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/itemarg"
+	"raftboard/cmd/raftboard/internal/program"
 )
 
 // refuseShape refuses a call of work that lacks its pattern, its -- or its command.
@@ -39,13 +39,15 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	}
 	afterName := slices.Index(typed, c.Name()) + 1 // a queue may be called work
 	afterPattern := afterName + slices.Index(typed[afterName:], args[0]) + 1
-	program := afterPattern + slices.Index(typed[afterPattern:], args[1])
+	start := afterPattern + slices.Index(typed[afterPattern:], args[1])
 	name, _, isLine := strings.Cut(args[1], " ")
-	if _, err := exec.LookPath(name); err != nil || program < afterPattern {
+	_, err := program.Find(name)
+	isCommand := err == nil || program.CorrectName([]string{name}).Argv != nil
+	if !isCommand || start < afterPattern {
 		return "", false
 	}
-	own, command := splitOwnFlags(c, typed[program:])
-	own = slices.Concat([]string{c.Root().Name()}, typed[:program], own)
+	own, command := splitOwnFlags(c, typed[start:])
+	own = slices.Concat([]string{c.Root().Name()}, typed[:start], own)
 	if !slices.Contains(own[afterPattern+1:], args[0]) { // otherwise either may be the value of a flag
 		own[afterPattern] = meantPattern(args[0])
 	}
@@ -56,7 +58,9 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 		own[at] = itemarg.Usual
 	}
 	if isLine {
-		command = append([]string{"sh", "-c"}, command...)
+		command = append(program.Shell(command[0]), command[1:]...)
+	} else if err != nil {
+		command = program.CorrectName(command).Argv
 	}
 	return a.g.Mask(itemarg.Line(joinCorrected(c, hideToken(own), command)...)), true
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
@@ -174,7 +174,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
 	if err == nil {
 		defer cleanUp()
-		cmd := exec.Command(argv[0], argv[1:]...)
+		cmd := program.Command(argv...)
 		cmd.Env = append(env, slotVariable+"="+cmp.Or(cli.Getenv(slotVariable), "0")) // inside a job, it runs in that job's slot
 		cmd.Env = append(cmd.Env, strictEnv(f.strict))
 		// A terminal's input would be taken from the shell once run is in the background.

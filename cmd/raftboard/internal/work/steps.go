@@ -20,6 +20,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -142,12 +143,17 @@ func filesOfJob() []job.File {
 
 // outputOfStep leaves stopping the command to the worker, which signals all processes of its job.
 func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {
+	if _, err := program.Find(argv...); err != nil {
+		return nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err).String())}
+	}
+	starter := program.NewStarter()
+	defer starter.Close()
 	var out stepOutput
 	hadInput := a.hasInputLeft()
-	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd := program.Command(argv...)
 	cmd.Env = append(cmd.Environ(), posts.StepVariable+"="+name)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = a.console.Stdin, &out, a.console.Stderr, 2*time.Second
-	err := job.AsExitError(cmd.Run())
+	err := job.AsExitError(starter.Run(context.WithoutCancel(ctx), cmd))
 	exit, failed := errors.AsType[*job.ExitError](err)
 	switch {
 	case len(out) > state.MaxValueBytes:
@@ -163,7 +169,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	if errors.Is(err, exec.ErrWaitDelay) {
 		a.console.WarnOfLoss("warning: the step %s ended without waiting for its background processes; their later output is ignored", name)
 	}
-	value := jsonform.AppendString(nil, string(out))
+	value := jsonform.AppendString(nil, string(program.Text(out)))
 	if hadInput && !a.hasInputLeft() {
 		value = append(value, usedInputMark...)
 	}

@@ -378,7 +378,7 @@ func (w *workRun) runFor(ctx context.Context, lease *client.Lease) (done client.
 	}
 	done, err = w.runIn(ctx, files, argv, input, land.Place{Env: env}, log)
 	if lease.HasAttachments() && w.line.mayMissFiles(input, commandFailed(err)) {
-		w.noteOnce(`an item's files are in the directory $RAFTBOARD_IN; to pass them to a program: sh -c 'PROGRAM "$RAFTBOARD_IN"/*'`)
+		w.noteOnce(adviceOnFiles())
 	}
 	return files.store(w.aborted, done, err, commandFailed(err))
 }

@@ -1,4 +1,4 @@
-package job
+package program
 
 import (
 	"sync"
@@ -11,7 +11,8 @@ import (
 type reaper struct {
 	mu      sync.Mutex
 	own     map[int]int // counts, because an id can be used again before it is forgotten
-	changed *sync.Cond  // own has changed
+	starts  int
+	changed *sync.Cond // own has changed
 }
 
 // newReaper starts a reaper, which lives as long as the process, or returns nil if no orphans come here.
@@ -38,27 +39,29 @@ func (r *reaper) spare(start func() (pid int, err error)) (waited func(), err er
 		return nil, err
 	}
 	r.own[pid]++
+	r.starts++
 	r.changed.Broadcast()
-	return func() {
+	return sync.OnceFunc(func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.own[pid]--; r.own[pid] == 0 {
 			delete(r.own, pid)
 		}
 		r.changed.Broadcast()
-	}, nil
+	}), nil
 }
 
 func (r *reaper) run() {
-	for {
+	for seen := 0; ; {
 		pid := platform.EndedChild()
 		r.mu.Lock()
 		switch {
-		case pid == 0 && len(r.own) == 0, r.own[pid] > 0:
+		case pid == 0 && r.starts == seen, r.own[pid] > 0:
 			r.changed.Wait()
 		case pid != 0:
 			platform.Reap(pid)
 		}
+		seen = r.starts
 		r.mu.Unlock()
 	}
 }

@@ -1,0 +1,105 @@
+package program
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"raftboard/internal/errors/hint"
+)
+
+var errBatch = errors.New("a .cmd or .bat file cannot get this command as it was typed")
+
+// Advice says what to do about a command that Find has refused.
+type Advice struct {
+	Text string
+	Argv []string // the corrected command, if one is known
+}
+
+// String is the hint of a command that does not repeat its whole line.
+func (a Advice) String() string {
+	if a.Argv == nil {
+		return a.Text
+	}
+	return a.Text + ", so end the line with: -- " + joined(a.Argv)
+}
+
+// IsAboutArguments tells whether Find has found the program, and has refused only how it is called.
+func IsAboutArguments(err error) bool { return errors.Is(err, errBatch) }
+
+// Advise guesses what was meant by a command that Find has refused.
+func Advise(argv []string, refusal error) Advice {
+	if IsAboutArguments(refusal) {
+		return Advice{Text: "name the program that the file starts, or pass the text in a file or an environment variable"}
+	}
+	if advice := CorrectName(argv); advice.Argv != nil {
+		return advice
+	}
+	if strings.ContainsAny(argv[0], " \t\n|;=") {
+		shell := Shell(strings.TrimSpace(argv[0] + " " + joined(argv[1:])))
+		return Advice{"a line of shell needs " + strings.Join(shell[:2], " "), shell}
+	}
+	if onWindows {
+		return Advice{Text: `name an executable file, such as ./worker.bat; for a line of shell use cmd /c "…"`}
+	}
+	return Advice{Text: "name an executable file, such as ./worker.sh; for a line of shell use sh -c '…'"}
+}
+
+// CorrectName knows the commands whose first word exists, but is no program on PATH. For others it returns no advice.
+func CorrectName(argv []string) Advice {
+	name := argv[0]
+	if _, err := Find("./" + name); err == nil && filepath.Base(name) == name {
+		return Advice{"a program in this folder needs ./ before its name", slices.Concat([]string{"./" + name}, argv[1:])}
+	}
+	if _, err := os.Stat(name); err == nil && interpreterOf(name) != nil {
+		return Advice{"this script needs its interpreter", slices.Concat(interpreterOf(name), argv)}
+	}
+	const partsOfCmd = "call cd copy date del dir echo erase exit for if md mkdir mklink move rd ren rename rmdir set start time type ver"
+	if onWindows && slices.Contains(strings.Fields(partsOfCmd), strings.ToLower(name)) {
+		return Advice{name + " is a part of cmd", slices.Concat([]string{"cmd", "/c"}, argv)}
+	}
+	return Advice{}
+}
+
+func interpreterOf(script string) []string {
+	switch strings.ToLower(filepath.Ext(script)) {
+	case ".py":
+		if onWindows { // python3, and often python, only opens the Microsoft Store
+			return []string{installedOr("py", "python")}
+		}
+		return []string{"python3"}
+	case ".ps1":
+		if onWindows {
+			return []string{installedOr("pwsh", "powershell"), "-NoProfile", "-File"}
+		}
+		return []string{"pwsh", "-NoProfile", "-File"}
+	case ".js", ".mjs", ".cjs":
+		return []string{"node"}
+	case ".sh":
+		if onWindows { // bash may be that of WSL, which would not get the job's variables
+			return []string{"sh"}
+		}
+		return []string{installedOr("bash", "sh")}
+	}
+	return nil
+}
+
+func installedOr(name, other string) string {
+	if _, err := Find(name); err != nil {
+		return other
+	}
+	return name
+}
+
+// joined leaves the usual placeholder of -I bare, as users write it.
+func joined(words []string) string {
+	quoted := slices.Clone(words)
+	for i, word := range words {
+		if word != "{}" {
+			quoted[i] = hint.Quote(word)
+		}
+	}
+	return strings.Join(quoted, " ")
+}

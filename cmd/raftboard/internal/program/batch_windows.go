@@ -1,0 +1,56 @@
+package program
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"unicode/utf16"
+)
+
+// longestBatchLine leaves some of cmd's 8,191 characters for the line in the batch file that passes the arguments on.
+const longestBatchLine = 7500
+
+var plainWord = regexp.MustCompile(`^[\pL\pN_./\\:@+*?#$-]+$`) // constant: cmd neither splits nor interprets it
+
+// batchLine returns the command line on which cmd runs a batch file with the given text. A batch file may read an
+// argument as "%~1", or pass it on with %*, and it refuses what would not arrive as typed in both ways.
+func batchLine(path, text string, args []string) (string, error) {
+	if strings.Contains(path, "%") {
+		return "", fmt.Errorf("%w: the path %s contains a percent sign", errBatch, path)
+	}
+	expandsLate := strings.Contains(strings.ToLower(text), "enabledelayedexpansion")
+	words := []string{`"` + path + `"`}
+	for i, arg := range args {
+		if flaw := flawOf(arg, expandsLate); flaw != "" { // the argument itself may be a secret
+			return "", fmt.Errorf("%w: argument %d of %s %s", errBatch, i+1, filepath.Base(path), flaw)
+		}
+		if !plainWord.MatchString(arg) {
+			arg = `"` + arg + `"`
+		}
+		words = append(words, arg)
+	}
+	// The options override what the registry may say: no AutoRun command, the usual syntax, and no meaning for "!".
+	line := `cmd.exe /d /e:on /v:off /s /c "` + strings.Join(words, " ") + `"`
+	if length := len(utf16.Encode([]rune(line))); length > longestBatchLine {
+		return "", fmt.Errorf("%w: the command has %d characters, and only %d fit", errBatch, length, longestBatchLine)
+	}
+	return line, nil
+}
+
+// flawOf says what quotes cannot protect in an argument, or nothing.
+func flawOf(arg string, expandsLate bool) string {
+	switch {
+	case strings.ContainsAny(arg, "\r\n\x1a"): // cmd reads Ctrl-Z as one too
+		return "contains a line break"
+	case strings.Contains(arg, `"`):
+		return "contains a double quote"
+	case strings.Contains(arg, "%"):
+		return "contains a percent sign"
+	case expandsLate && strings.Contains(arg, "!"):
+		return "contains an exclamation mark, and the file uses EnableDelayedExpansion"
+	case strings.HasSuffix(arg, `\`) && !plainWord.MatchString(arg):
+		return "needs quotes and ends with a backslash"
+	}
+	return ""
+}

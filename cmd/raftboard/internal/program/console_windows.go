@@ -1,0 +1,26 @@
+package program
+
+import "golang.org/x/sys/windows"
+
+// console holds the code pages of a console, or zeros without one. cmd, PowerShell and .NET use them even for pipes.
+type console struct{ input, output uint32 }
+
+func currentConsole() (c console) {
+	c.input, _ = windows.GetConsoleCP()
+	c.output, _ = windows.GetConsoleOutputCP()
+	return c
+}
+
+// useUTF8 runs before each program, because an earlier one, or another worker in this console, may have changed it.
+func (c console) useUTF8() {
+	const utf8 = 65001
+	if c != (console{}) {
+		console{utf8, utf8}.restore()
+	}
+}
+
+func (c console) restore() {
+	if c != (console{}) && c != currentConsole() {
+		_, _ = windows.SetConsoleCP(c.input), windows.SetConsoleOutputCP(c.output) // they fail only if the console has gone
+	}
+}
