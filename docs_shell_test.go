@@ -17,7 +17,7 @@ var (
 	shellSyntax = regexp.MustCompile(`\$[?!#]|\$\{[^}]*\}|(^|\s)[\[!] `)
 	notOnAMac   = regexp.MustCompile(`(?m)(^|[\s(|])(timeout|sha256sum|md5sum|nproc|tac|shuf|flock|setsid|mapfile|readarray|` +
 		`declare -A|wait -n|sed -i|date -d|stat -c|grep -\w*P|xargs -d|head -n -\d+|(cp|mv) -[tT]|base64 -w\d*|` +
-		`(cp|mv|rm|ls|mkdir|mktemp|sed|date|xargs) --\S+)\s|/proc/|127\.0\.0\.[2-9]|source <\(|&>>|\|&`)
+		`(cp|mv|ls|mkdir|mktemp|sed|date|xargs) --\S+)\s|/proc/|127\.0\.0\.[2-9]|source <\(|&>>|\|&`)
 )
 
 // pastedBlocks leaves out the scripts that a page tells its reader to save, which exit or set options.

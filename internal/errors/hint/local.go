@@ -18,7 +18,7 @@ const (
 	Local Syntax = runtime.GOOS == "windows"
 )
 
-// Each pattern is a constant.
+// Each pattern is a constant: first those that decide on quotes, and then those that Reword translates.
 var (
 	plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
 	// PowerShell reads a leading @ as a variable and commas as a list, and it splits -a.b in two.

@@ -44,7 +44,7 @@ func (s shell) arguments(line string) ([]string, error) {
 	return fromPowerShell(words)
 }
 
-// Each pattern is a constant.
+// Each pattern is a constant: a way in which a word is quoted.
 var (
 	opensSingleQuote = regexp.MustCompile(`^(--[\w-]+=)?'`)
 	quotedPattern    = regexp.MustCompile(`^(--[\w-]+=)?'([\w./:=,-]*\*[\w./:=,*-]*)'$`)
