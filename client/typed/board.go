@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/user"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"raftboard/client"
 	"raftboard/internal/login/nodesfile"
 	"raftboard/internal/login/profile"
+	"raftboard/internal/login/username"
 	"raftboard/transport/certs"
 )
 
@@ -57,9 +57,7 @@ func Connect(ctx context.Context) (*Board, error) {
 	if as := variable("AS"); as != variable("AS_IMPLIED") {
 		cfg.As = as
 	}
-	if u, err := user.Current(); err == nil {
-		cfg.User = profile.FoldName(u.Username)
-	}
+	cfg.User = username.Default()
 	return Dial(cfg, cmp.Or(variable("BOARD"), "default"))
 }
 

@@ -9,7 +9,6 @@ export const setting = (name: string) => process.env[`RAFTBOARD_${name}`] || und
 export const certificates = (pem: string): string[] => pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 export const fingerprint = (pem: string) => sha256(Buffer.from(pem.replace(/-----.*?-----/g, ""), "base64")).toString("hex");
 const sha256 = (data: Buffer) => createHash("sha256").update(data).digest();
-const read = (file: string) => readFileSync(file, "utf8").trim();
 const pinsIn = (file: string) => certificates(read(file)).map(fingerprint);
 export const isLoopback = (url: URL) => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
 
@@ -110,10 +109,27 @@ function parseUrls(urls: string | readonly string[]): URL[] {
 }
 
 const trusts = (login: Login, cacert?: string) => !cacert || pinsIn(cacert).every((pin) => login.pins.includes(pin));
-const configDir = () => resolve(setting("CONFIG_DIR") ?? join(process.env.XDG_CONFIG_HOME || join(homedir(), ".config"), "raftboard"));
+
+/** Windows PowerShell's > writes UTF-16. */
+function read(file: string): string {
+  const data = readFileSync(file);
+  return data.toString(data[0] === 0xff && data[1] === 0xfe ? "utf16le" : "utf8").trim();
+}
+
+/** A user without a home has none. */
+function configDir(): string | undefined {
+  const [own, base] = [setting("CONFIG_DIR")?.trim(), process.env.XDG_CONFIG_HOME?.trim()];
+  if (own) return resolve(own);
+  if (base) return resolve(base, "raftboard");
+  try {
+    return homedir() ? resolve(homedir(), ".config", "raftboard") : undefined;
+  } catch {
+    return undefined; // HOME is not set, and the system does not know the user.
+  }
+}
 
 function namedLogin(options: ConnectOptions): Login | undefined {
-  const name = options.login ? undefined : (options.profile ?? setting("PROFILE"));
+  const name = options.login ? undefined : (options.profile ?? setting("PROFILE")?.trim());
   if (name !== undefined) return readProfile(name);
   const text = options.login ?? setting("LOGIN");
   if (!text) return undefined;
@@ -127,8 +143,9 @@ function namedLogin(options: ConnectOptions): Login | undefined {
 }
 
 function currentProfile(): Login | undefined {
-  const file = join(configDir(), "current");
-  return existsSync(file) ? readProfile(read(file)) : undefined;
+  const directory = configDir();
+  const file = directory && join(directory, "current");
+  return file && existsSync(file) ? readProfile(read(file)) : undefined;
 }
 
 /** Nobody has named this profile, so it gives way to settings that are meant for another cluster. */
@@ -154,7 +171,9 @@ function savedIn(folder: string): Answer | undefined {
 function readProfile(name: string): Login | undefined {
   if (!name || name === "none") return undefined;
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name)) throw new Error("that is no profile's name: `raftboard profile list` shows them");
-  const folder = join(configDir(), "profiles", name);
+  const directory = configDir();
+  if (!directory) throw new Error("you have no home directory for profiles: set RAFTBOARD_CONFIG_DIR");
+  const folder = join(directory, "profiles", name);
   const [origin, cacert, tokenFile] = [`the profile ${name}`, join(folder, "ca.crt"), join(folder, "token")];
   try {
     const saved = savedIn(folder);

@@ -1,6 +1,5 @@
 // Failover, and retries that apply a write once.
 import { randomBytes } from "node:crypto";
-import { userInfo } from "node:os";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
 import { failure, hasCode, RaftboardError } from "./errors.js";
@@ -9,6 +8,7 @@ import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
 import { backoff, now, pause, Turns } from "./time.js";
 import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
+import { systemUser } from "./user-name.js";
 
 const FIRST_TRY_MS = 2000;
 /** A call that fails for longer says so while it goes on. */
@@ -283,14 +283,4 @@ function parse({ status, headers, body }: Reply, call: Call): Answer {
 function milliseconds(duration: string): number {
   const units: Answer = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
   return duration.split(/(?<=[a-z])(?=\d)/).reduce((sum, part) => sum + Number.parseFloat(part) * units[part.replace(/^[\d.]+/, "")], 0);
-}
-
-/** Makes a principal's name of the user's, as the command line does. */
-function systemUser(): string {
-  try {
-    const name = userInfo().username.toLowerCase();
-    return /[a-z].{0,47}/.exec(name.replace(/[^\w-]/g, "-"))?.[0] ?? "anonymous";
-  } catch {
-    return "anonymous"; // A container's user often has no name.
-  }
 }

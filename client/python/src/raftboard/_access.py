@@ -93,7 +93,7 @@ def _choose_access(given: Given, profile: str | None, login: str | None) -> Acce
     if profile and profile != NO_PROFILE and login:
         raise ValueError("give either a profile or a login string, not both")
     if profile is None and login is None:
-        profile = setting(None, "PROFILE") or None
+        profile = setting(None, "PROFILE").strip() or None
         if profile is None and (login := setting(None, "LOGIN")):
             _warn_of_other_cluster(parse_login(login))
     if login:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Self
 
 from ._access import find_access, read_given
-from ._config import Config, File, default_timeout, setting, stated_name, system_user
+from ._config import Config, File, default_timeout, setting, stated_name
 from ._disk import Attach
 from ._engine import Engine, Runner, engine
 from ._errors import Refused
@@ -18,6 +18,7 @@ from ._refusals import checked
 from ._session import Request, Session
 from ._snippets import for_caller
 from ._transfer import Progress, Transfer, references
+from ._user_name import system_user
 
 
 class Client(Guiding):

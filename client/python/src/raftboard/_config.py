@@ -1,6 +1,5 @@
 """Settings from arguments and from the command line's environment variables."""
 
-import getpass
 import ipaddress
 import os
 import re
@@ -119,15 +118,6 @@ def default_timeout() -> float:
     if not re.fullmatch(f"(?:{_DURATION})+", text):
         raise ValueError(f"RAFTBOARD_TIMEOUT is {text!r}: write a duration such as 30s or 1m30s")
     return sum(float(number) * _SECONDS[unit] for number, unit in re.findall(_DURATION, text))
-
-
-def system_user() -> str:
-    """Make a principal's name of the user's, as the command line does."""
-    try:
-        user = re.split(r"[/\\]", getpass.getuser())[-1].lower()
-    except (KeyError, OSError):  # A container's user often has no name.
-        user = ""
-    return re.sub(r"[^a-z0-9_-]", "-", user).lstrip("-_0123456789")[:48] or "anonymous"
 
 
 def is_loopback(host: str) -> bool:

@@ -24,15 +24,21 @@ class Profile:
     token: str = field(repr=False)
 
 
-def config_dir() -> Path:
+def config_dir() -> Path | None:
+    """A user without a home has none."""
     if given := setting(None, "CONFIG_DIR").strip():
         return Path(given).absolute()
-    return Path(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "raftboard").absolute()
+    if base := os.environ.get("XDG_CONFIG_HOME", "").strip():
+        return Path(base, "raftboard").absolute()
+    home = os.path.expanduser("~")
+    return None if home in ("", "~") else Path(home, ".config", "raftboard").absolute()
 
 
 def current_name() -> str:
     """A directory that cannot be entered has no current profile, because a service often has another user's HOME."""
-    path = config_dir() / "current"
+    if not (directory := config_dir()):
+        return ""
+    path = directory / "current"
     try:
         return path.read_text(encoding="utf-8-sig", errors="replace").strip() if os.path.exists(path) else ""
     except OSError as error:
@@ -42,11 +48,13 @@ def current_name() -> str:
 def read_profile(name: str) -> Profile:
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}", name):  # It may be a secret, so the error leaves it out.
         raise ValueError("that is no profile's name: `raftboard profile list` shows them; a login string goes in login")
-    folder = config_dir() / "profiles" / name
+    if not (directory := config_dir()):
+        raise ValueError("you have no home directory for profiles: set RAFTBOARD_CONFIG_DIR")
+    folder = directory / "profiles" / name
     cacert, token_file = str(folder / "ca.crt"), str(folder / "token")
     login = f"run `raftboard login STRING --profile {name}`"
     if not os.path.lexists(folder):
-        raise ValueError(f"there is no profile {name!r} in {config_dir()}: {login}, or see `raftboard profile list`")
+        raise ValueError(f"there is no profile {name!r} in {directory}: {login}, or see `raftboard profile list`")
     try:
         saved = json.loads((folder / "profile.json").read_bytes())
         if not isinstance(saved, dict) or saved.get("version") != _VERSION:

@@ -2,9 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
-	"os"
-	"os/user"
 	"regexp"
 	"strings"
 	"time"
@@ -16,7 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/profile"
+	"raftboard/internal/login/username"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
@@ -167,7 +164,7 @@ func (g *Globals) AsName() string {
 	return name
 }
 
-// WhoAmI is --as, or the system's user folded to the grammar of names.
+// WhoAmI is --as, or the default name of the system's user.
 func (g *Globals) WhoAmI() (string, error) {
 	if g.As != "" {
 		if state.CheckName(g.AsName()) != "" || strings.HasPrefix(g.As, "role:") { // role:NAME is how schemas name a role
@@ -179,13 +176,7 @@ func (g *Globals) WhoAmI() (string, error) {
 		}
 		return g.AsName(), nil
 	}
-	if u, err := user.Current(); err == nil && state.CheckName(profile.FoldName(u.Username)) == "" {
-		return profile.FoldName(u.Username), nil
-	}
-	if uid := os.Getuid(); uid >= 0 { // containers often run as a bare number; Windows has none
-		return fmt.Sprintf("uid-%d", uid), nil
-	}
-	return "", exitcode.Usagef("--as NAME", "the system gives you no usable name")
+	return username.Default(), nil
 }
 
 // ExecutionFlag is of the reads that can show one execution alone.

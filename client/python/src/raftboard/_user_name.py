@@ -1,0 +1,41 @@
+"""The name of a caller that has no credential and states no name. The rule is that of the command line."""
+
+import getpass
+import hashlib
+import os
+import re
+import sys
+from contextlib import suppress
+
+_RESERVED = ("all", "swarm", "system", "anonymous", "operator")
+
+
+def system_user() -> str:
+    with suppress(KeyError, OSError, ImportError):  # Without its variables, getpass imports pwd even on Windows.
+        if name := _folded(getpass.getuser()):
+            return name
+    return name_for(_account(), -1 if sys.platform == "win32" else os.getuid())
+
+
+def name_for(account: str, uid: int) -> str:
+    """The uid is -1 on Windows, where a hash keeps the users apart."""
+    if name := _folded(account):
+        return name
+    return f"uid-{uid}" if uid >= 0 else f"user-{hashlib.sha256(account.encode()).hexdigest()[:8]}"
+
+
+def _folded(account: str) -> str:
+    user = re.split(r"[/\\]", account)[-1].lower()
+    name = re.sub(r"[^a-z0-9_-]", "-", user).lstrip("-_0123456789")[:48]
+    return "" if name in _RESERVED else name
+
+
+def _account() -> str:
+    with suppress(KeyError, OSError):  # A container often runs as a bare number.
+        if sys.platform == "win32":
+            return os.getlogin()
+        else:
+            import pwd
+
+            return pwd.getpwuid(os.getuid()).pw_name
+    return ""
