@@ -91,6 +91,16 @@ debian_packages() {
   fi
 }
 
+# windows_program DIR puts $RAFTBOARD_EXE, or a fresh build for Wine, at DIR/raftboard.exe.
+windows_program() {
+  mkdir -p "$1"
+  if [ -n "${RAFTBOARD_EXE:-}" ]; then
+    cp "$RAFTBOARD_EXE" "$1/raftboard.exe"
+  else
+    tools/wine.sh go build -o "$1/raftboard.exe" ./cmd/raftboard
+  fi
+}
+
 # start_node runs $RAFTBOARD_BIN, or a fresh build, as a node until the script ends. It sets $binary, $endpoint,
 # and $work, a temporary directory with the node's log.
 start_node() {

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs each client outside the checkout as its page says, and runs one table of scenarios against all their workers.
 # The arguments go to go test. The tests run $RAFTBOARD_BIN, or build the program if that is not set.
+# With windows as the first argument, the workers run under Wine, and $RAFTBOARD_EXE is their program in the same way.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/common.sh
@@ -17,24 +18,48 @@ fi
 cp deploy/internal/workers/testdata/* "$work"
 tools/typescript.sh pack "$work" >/dev/null
 
-python_tools
-# A git URL names a commit, so the files of this tree get a repository of their own.
-git init -q "$work/remote"
-git -C "$work/remote" --work-tree "$root" add client/python
-git -C "$work/remote" -c user.name=test -c user.email=test@example.com commit -q --no-gpg-sign --no-verify -m client
-(
-  cd "$work"
-  export PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore
+install_for_linux() {
+  python_tools
+  # A git URL names a commit, so the files of this tree get a repository of their own.
+  git init -q remote
+  git -C remote --work-tree "$root" add client/python
+  git -C remote -c user.name=test -c user.email=test@example.com commit -q --no-gpg-sign --no-verify -m client
   python -m pip wheel "$root/client/python"
   python -m pip install --target from-wheel raftboard-*.whl
-  python -m pip install --target from-git "git+file://$work/remote#subdirectory=client/python"
-
-  echo '{"type":"module"}' >package.json
-  npm install --offline --no-audit --no-fund --loglevel error ./raftboard-*.tgz
-
-  go mod init worker 2>/dev/null
-  go mod edit -require raftboard@v0.0.0 -replace "raftboard=$root"
-  go mod tidy
+  python -m pip install --target from-source "git+file://$work/remote#subdirectory=client/python"
+  npm "${npm_install[@]}"
   go build -o bin/worker .
-)
-PATH=$work/bin:$PATH WORKERS_DIR=$work go test -vet=off -tags workers -count 1 -parallel 3 ./deploy/internal/workers "$@"
+}
+
+# Under Wine, Node takes only files as its standard streams.
+in_wine() { "$wine" run "$@" </dev/null &>install.log || { cat install.log >&2 && false; }; }
+
+install_for_windows() {
+  in_wine python -m pip wheel "Z:$root/client/python"
+  in_wine python -m pip install --target from-wheel raftboard-*.whl
+  in_wine python -m pip install --target from-source "Z:$root/client/python"
+  in_wine node C:/tools/node_modules/npm/bin/npm-cli.js "${npm_install[@]}"
+  "$wine" go build -o windows/worker.exe .
+}
+
+system=linux wine=$root/tools/wine.sh
+tests=(go test -parallel 3)
+if [ "${1:-}" = windows ]; then
+  shift
+  system=windows
+  tests=("$wine" env go test -parallel 3 -timeout 20m)
+  windows_program "$work/windows"
+  export WINEPATH=Z:$work/windows
+fi
+
+cd "$work"
+export PIP_NO_INDEX=1 PIP_QUIET=1 PIP_ROOT_USER_ACTION=ignore
+npm_install=(install --offline --no-audit --no-fund --loglevel error ./raftboard-*.tgz)
+echo '{"type":"module"}' >package.json
+go mod init worker 2>/dev/null
+go mod edit -require raftboard@v0.0.0 -replace "raftboard=$root"
+go mod tidy
+"install_for_$system"
+
+cd "$root"
+PATH=$work/bin:$PATH WORKERS_DIR=$work WORKERS_SYSTEM=$system "${tests[@]}" -vet=off -tags workers -count 1 ./deploy/internal/workers "$@"

@@ -4,4 +4,5 @@
 // The provider belongs to the test, so it counts what the job pays for, and holds a call while a scenario breaks something.
 // The scenarios about a whole queue use shorter jobs, and their provider refuses calls or has the worker killed.
 // tools/workers.sh installs the clients outside the checkout, and runs the tests, which have the build tag workers.
+// tools/workers.sh windows runs the workers of Windows under Wine, against nodes on Linux.
 package workers

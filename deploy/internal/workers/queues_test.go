@@ -159,7 +159,7 @@ func newQueueStage(t *testing.T, c queueScenario) *queueStage {
 	q.env = q.startCluster()
 	provider := httptest.NewServer(q)
 	t.Cleanup(provider.Close)
-	for name := range commands {
+	for name := range workersSystem().commands() {
 		w := &worker{name: name}
 		w.first = q.keysOf(w)[0]
 		for _, key := range q.keysOf(w) {

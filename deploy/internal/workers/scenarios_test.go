@@ -5,7 +5,6 @@ package workers
 import (
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -52,7 +51,7 @@ func TestEveryWorkerMeetsEveryScenario(t *testing.T) {
 	for _, c := range []scenario{
 		{name: "killed in step 4", at: "4", options: "TTL=8", trouble: replaceWorkers, calls: "1 2 3 4 4 5 6 result", attempts: 2, status: done},
 		{name: "cancel", at: "4", trouble: cancelItems, calls: "1 2 3 4", attempts: 1, status: cancelled},
-		{name: "SIGTERM", at: "4", trouble: terminate, calls: allCalls, attempts: 1, status: done, drains: true},
+		{name: "SIGTERM or Ctrl-C", at: "4", trouble: terminate, calls: allCalls, attempts: 1, status: done, drains: true},
 		{name: "lost answer to a step", at: "4", relayed: true, trouble: loseAnswers("answer-4"), calls: allCalls, attempts: 1, status: done},
 		{name: "lost answer to the result", at: "result", relayed: true, trouble: loseAnswers("result-of"), calls: allCalls, attempts: 1, status: done},
 		{name: "killed leader", at: "4", trouble: killLeader, calls: allCalls, attempts: 1, status: done},
@@ -137,7 +136,7 @@ func cancelItems(s *stage) {
 func terminate(s *stage) {
 	for _, w := range s.workers {
 		said := w.output()
-		s.check(w.cmd.Process.Signal(syscall.SIGTERM))
+		s.check(w.cmd.Process.Signal(workersSystem().stop))
 		s.await(w, "say that it stops", func() bool { return w.output() != said })
 	}
 }

@@ -22,16 +22,6 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// constant: how each worker starts, with its pattern as $0. It has no options but those of the scenario's variables.
-var commands = map[string]string{
-	"shell": `raftboard work "$0" ${TTL:+--ttl=${TTL}s} ${DRAIN_TIMEOUT:+--drain-timeout=${DRAIN_TIMEOUT}s} ${STRICT:+--strict} ` +
-		`${SLOTS:+-j $SLOTS} ${MAX_ATTEMPTS:+--max-attempts=$MAX_ATTEMPTS} ${RETRY_FOR:+--retry-for=${RETRY_FOR}s} -- sh job.sh`,
-	"go":           `worker "$0"`,
-	"python":       `env PYTHONPATH=from-wheel python blocking.py "$0"`,
-	"python-async": `env PYTHONPATH=from-git python asynchronous.py "$0"`,
-	"typescript":   `node worker.js "$0"`,
-}
-
 // A stage is a cluster, a provider and one worker of each kind.
 type stage struct {
 	scenario
@@ -59,7 +49,7 @@ func newStage(t *testing.T, c scenario) *stage {
 		_, err := s.board.Post(t.Context(), key, fmt.Appendf(nil, "%q", style+" "+provider.URL+"/"+key))
 		s.check(err)
 	}
-	for name := range commands {
+	for name := range workersSystem().commands() {
 		w := &worker{name: name, first: "claims/" + name + "/first", second: "claims/" + name + "/second"}
 		for i := range s.quickItems {
 			post(fmt.Sprintf("claims/%s/early-%d", name, i), "quick")
@@ -102,8 +92,9 @@ func (s *stage) startCluster() (env []string) {
 }
 
 func (s *stage) login(name string) (env []string) {
-	env = []string{"RAFTBOARD_CONFIG_DIR=" + filepath.Join(s.dir, name)}
-	out, err := s.command(env, `raftboard login "$(raftboard invite "$0" --data-dir "$1" --timeout 1m)"`, name, filepath.Join(s.dir, "node-1")).CombinedOutput()
+	env = []string{"RAFTBOARD_CONFIG_DIR=" + workersSystem().drive + filepath.Join(s.dir, name)}
+	line := workersSystem().start("raftboard") + ` login "$(raftboard invite "$0" --data-dir "$1" --timeout 1m)"`
+	out, err := s.command(env, line, name, filepath.Join(s.dir, "node-1")).CombinedOutput()
 	if err != nil {
 		s.t.Fatalf("%v: %s", err, out)
 	}
@@ -112,7 +103,7 @@ func (s *stage) login(name string) (env []string) {
 
 func (s *stage) command(env []string, line string, args ...string) *exec.Cmd {
 	cmd := exec.Command("sh", append([]string{"-c", "exec " + line}, args...)...)
-	cmd.Dir, cmd.Env = os.Getenv("WORKERS_DIR"), append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir}, env...)
+	cmd.Dir, cmd.Env = os.Getenv("WORKERS_DIR"), slices.Concat([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir}, workersSystem().env, env)
 	return cmd
 }
 
@@ -196,7 +187,7 @@ type worker struct {
 func (s *stage) start(w *worker, env []string) {
 	log, err := os.CreateTemp(s.dir, w.name)
 	s.check(err)
-	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, commands[w.name], w.pattern())
+	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, workersSystem().commands()[w.name], w.pattern())
 	w.cmd.Env = slices.Concat(w.cmd.Env, strings.Fields(s.options))
 	w.cmd.Stdout, w.cmd.Stderr = log, log
 	s.check(cmp.Or(w.cmd.Start(), log.Close()))

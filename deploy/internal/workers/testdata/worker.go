@@ -77,7 +77,7 @@ func run(ctx context.Context, job *typed.Job[string]) (any, error) {
 }
 
 func main() {
-	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, func() { log.Print("stopping") })
 	options := typed.WorkOptions{Pattern: os.Args[1], Strict: os.Getenv("STRICT") != ""}
 	options.Duration, _ = time.ParseDuration(os.Getenv("TTL") + "s")

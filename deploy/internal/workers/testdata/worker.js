@@ -16,9 +16,14 @@ async function ask(job, url) {
   return text === "\ufffd" ? Number.NaN : text;
 }
 
+function askBlocking(url) {
+  const program = "fetch(process.argv[1]).then(async (answer) => process.stdout.write(await answer.text()))";
+  return execFileSync(process.execPath, ["-e", program, url], { encoding: "utf8" });
+}
+
 async function step(job, style, name, url) {
   if (style === "objects") return (await job.step(name, async () => new Answer(await ask(job, url)))).text;
-  if (style === "blocking") return job.step(name, () => execFileSync("curl", ["-fsS", url], { encoding: "utf8" }));
+  if (style === "blocking") return job.step(name, askBlocking, url);
   return job.step(style === "one-name" ? "ask" : name, ask, job, url);
 }
 
