@@ -21,8 +21,9 @@ def program(folder: Path) -> str:
     """Return $RAFTBOARD_BIN, or build the program."""
     if given := os.environ.get("RAFTBOARD_BIN"):
         return given
-    subprocess.run(["go", "build", "-o", folder / "raftboard", "./cmd/raftboard"], cwd=ROOT, check=True)
-    return str(folder / "raftboard")
+    binary = folder / ("raftboard.exe" if os.name == "nt" else "raftboard")
+    subprocess.run(["go", "build", "-o", binary, "./cmd/raftboard"], cwd=ROOT, check=True)
+    return str(binary)
 
 
 def forget_environment() -> None:
@@ -74,7 +75,7 @@ class Cluster:
                     board.request("GET", "/v1/boards")
         except raftboard.Error as error:
             self.__exit__()
-            error.add_note((self.folder / "nodes.log").read_text()[-4000:])
+            error.add_note((self.folder / "nodes.log").read_text("utf-8", "replace")[-4000:])
             raise
         return self
 
@@ -83,7 +84,7 @@ class Cluster:
             self.kill(node)
 
     def run(self, *arguments: str) -> str:
-        return subprocess.check_output([self.binary, "--quiet", *arguments], cwd=self.folder, text=True)
+        return subprocess.check_output([self.binary, "--quiet", *arguments], cwd=self.folder, encoding="utf-8")
 
     def founding_flags(self, node: int) -> list[str]:
         tls = [f"--tls-cert=n{node}.crt", f"--tls-key=n{node}.key", "--tls-ca=ca.crt"]

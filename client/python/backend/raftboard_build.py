@@ -28,7 +28,10 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
 
 
 def build_editable(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
-    return _write_wheel(wheel_directory, {"raftboard.pth": bytes(SOURCE) + b"\n"})
+    line = bytes(SOURCE)
+    if sys.platform == "win32" and not line.isascii():  # Python 3.11 reads the file in the system's code page.
+        line = f"import sys; sys.path.append({str(SOURCE)!a})".encode()
+    return _write_wheel(wheel_directory, {"raftboard.pth": line + b"\n"})
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:

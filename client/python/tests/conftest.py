@@ -9,11 +9,28 @@ from pathlib import Path
 import pytest
 from cluster import Cluster, forget_environment, free_addresses, program
 from relay import Relay
+from systems import IS_WINDOWS, OWN_CONSOLE
 
 import raftboard
 from raftboard._engine import engine
 
 forget_environment()
+
+
+class WindowsModule(pytest.Module):
+    """tools/wine.sh cannot install these libraries. On other systems, a missing one stays an error."""
+
+    def collect(self):
+        try:
+            return super().collect()
+        except self.CollectError as error:
+            if (library := getattr(error.__cause__, "name", "")) in ("langgraph", "langchain_core", "pydantic"):
+                pytest.skip(f"{self.path.name} needs {library}, which is not installed")
+            raise
+
+
+def pytest_pycollect_makemodule(module_path, parent):
+    return WindowsModule.from_parent(parent, path=module_path) if IS_WINDOWS else None
 
 
 @pytest.fixture(autouse=True)
@@ -100,20 +117,30 @@ def python_environment():
 
 
 @pytest.fixture
-def start_script(options, python_environment):
-    """Start a program that has `board` and `options`, with pipes for its output."""
+def start_program(python_environment):
+    """Start Python code with pipes for its output."""
     programs = []
 
-    def start(script, **changes):
-        prelude = f"import raftboard\noptions = {options | changes}\nboard = raftboard.Board(**options)\n"
-        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-        programs.append(subprocess.Popen([sys.executable, "-c", prelude + script], env=python_environment, **pipes))
+    def start(script):
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True, "creationflags": OWN_CONSOLE}
+        programs.append(subprocess.Popen([sys.executable, "-c", script], env=python_environment, **pipes))
         return programs[-1]
 
     yield start
     for started in programs:
         with started:
             started.kill()
+
+
+@pytest.fixture
+def start_script(options, start_program):
+    """Start a program that has `board` and `options`."""
+
+    def start(script, **changes):
+        prelude = f"import raftboard\noptions = {options | changes}\nboard = raftboard.Board(**options)\n"
+        return start_program(prelude + script)
+
+    return start
 
 
 @pytest.fixture

@@ -6,10 +6,8 @@ from decimal import Decimal
 
 import pytest
 from test_attempts import eventually
-from test_langgraph_saver import chain
 
 from raftboard import Stuck, _reporter
-from raftboard.langgraph import RaftboardSaver
 
 
 @pytest.fixture(autouse=True)
@@ -45,6 +43,11 @@ def test_steps_side_by_side_are_stored_with_their_costs(board, no_regular_report
 
 
 def test_a_checkpoint_is_stored_with_the_cost_of_its_node(board, no_regular_reports, caplog):
+    pytest.importorskip("langgraph")
+    from test_langgraph_saver import chain
+
+    from raftboard.langgraph import RaftboardSaver
+
     def pay(state, runtime):
         runtime.context.add(usd=1)
         runtime.context.progress(pages=1)
@@ -78,9 +81,15 @@ def test_the_processes_of_a_shell_job_add_up(node, options, board, binary, pytho
         "STEP", start + "lease.step('s', lambda: lease.add(usd=4)); print(board.sums('claims/*')['usd'])"
     )
     monkeypatch.setenv("AWAY", start + "lease.add(usd=8)")
-    script = '"$0" -c "$DIES" && "$1" progress --add usd=2 >&2 && "$0" -c "$STEP" && RAFTBOARD_IN= "$0" -c "$AWAY"'
+    script = """
+import os, subprocess, sys
+subprocess.check_call([sys.executable, "-c", os.environ["DIES"]])
+subprocess.check_call([sys.argv[1], "progress", "--add", "usd=2"], stdout=sys.stderr)
+subprocess.check_call([sys.executable, "-c", os.environ["STEP"]])
+subprocess.check_call([sys.executable, "-c", os.environ["AWAY"]], env=os.environ | {"RAFTBOARD_IN": ""})
+"""
     flags = f"--endpoints={node.grpc[0]}", f"--board={options['board']}", "--until-empty", "--max-attempts=1"
-    node.run("work", "claims/*", *flags, "--", "sh", "-c", script, sys.executable, binary)
+    node.run("work", "claims/*", *flags, "--", sys.executable, "-c", script, binary)
     assert (board.get("claims/a").value, board.sums("claims/*")) == (7, {"usd": 15})
 
 

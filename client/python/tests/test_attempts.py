@@ -12,6 +12,7 @@ from contextlib import suppress
 
 import pytest
 from cluster import Cluster
+from systems import needs_fork, needs_sigterm
 
 import raftboard
 from raftboard import Item, RetryAfter, Stuck, WorkSummary
@@ -288,6 +289,7 @@ async def blocking_the_loop(lease):
         ('signal.signal(signal.SIGTERM, lambda *_: sys.exit(7)); board.work("claims/*", job)', 7),
     ],
 )
+@needs_sigterm
 def test_sigterm_gives_the_items_back(board, start_script, call, status):
     post(board)
     worker = start_script(HANGING_JOB + call + '\nprint("went on", flush=True)')
@@ -312,6 +314,7 @@ print(next(board.results("claims/*")).result, signal.getsignal(signal.SIGTERM).n
 """
 
 
+@needs_fork
 def test_sigterm_is_as_before_in_a_forked_child_and_after_the_work(board, start_script):
     post(board)
     assert start_script(FORKING_JOB).communicate(timeout=60)[0] == "-15 SIG_DFL\n"

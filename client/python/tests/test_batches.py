@@ -11,6 +11,7 @@ import threading
 import pytest
 from cluster import ROOT, Cluster
 from relay import Relay
+from systems import needs_shell, send_signal
 
 import raftboard
 from raftboard import Item, Permanent, RetryAfter, StopWork, Stuck, WorkSummary
@@ -281,7 +282,7 @@ def test_ctrl_c_gives_a_batch_back(board, start_script):
         "board.work_batch('claims/*', job, size=3)"
     )
     assert worker.stdout.readline() == "3\n"
-    worker.send_signal(signal.SIGINT)
+    send_signal(worker, signal.SIGINT)
     assert "KeyboardInterrupt" in worker.communicate(timeout=60)[1]
     with board.claim_batch("claims/*", 3, wait=60) as leases:
         assert [lease.attempt for lease in leases] == [1] * 3
@@ -321,8 +322,10 @@ def test_permanent_parks_a_single_item(board):
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
+@needs_shell
 def test_the_manuals_batch_worker_with_curl(board, options):
-    script = re.search(r"## Batches\n.*?```sh\n(.*?)```", (ROOT / "docs/http-claims.md").read_text(), re.DOTALL)[1]
+    page = (ROOT / "docs/http-claims.md").read_text("utf-8")
+    script = re.search(r"## Batches\n.*?```sh\n(.*?)```", page, re.DOTALL)[1]
     script = script.replace("boards/default", f"boards/{options['board']}")
     environment = os.environ | {"RAFTBOARD_URL": options["url"], "no_proxy": "*"}
     subprocess.run(["sh", "-ec", script], env=environment, check=True, timeout=240)

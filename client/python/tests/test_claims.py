@@ -5,6 +5,7 @@ from contextlib import suppress
 
 import pytest
 from cluster import Cluster
+from systems import needs_shell
 
 import raftboard
 from raftboard import Item, LeaseLost
@@ -264,6 +265,7 @@ done
 """
 
 
+@needs_shell
 def test_an_item_fails_although_a_hook_rejects_the_reason(binary, tmp_path):
     (tmp_path / "before-write").write_text(HOOK)
     (tmp_path / "before-write").chmod(0o700)

@@ -8,6 +8,7 @@ import threading
 
 import pytest
 from cluster import Cluster
+from systems import OWN_SIGNAL, send_signal
 
 import raftboard
 from raftboard import Item, LeaseLost
@@ -68,12 +69,12 @@ def test_an_exit_inside_a_claim_counts_as_an_attempt(board, status, ended_by):
 @pytest.mark.parametrize("handler", [lambda *_: sys.exit(143), lambda number, frame: sys.exit(0)])
 def test_an_exit_from_a_signal_handler_stops_the_worker_and_costs_no_attempt(board, handler):
     board.post("claims/a", 1)
-    before = signal.signal(signal.SIGUSR1, handler)
+    before = signal.signal(OWN_SIGNAL, handler)
     try:
         with pytest.raises(SystemExit):
-            board.work("claims/*", lambda _: signal.raise_signal(signal.SIGUSR1), until_empty=True, max_attempts=1)
+            board.work("claims/*", lambda _: signal.raise_signal(OWN_SIGNAL), until_empty=True, max_attempts=1)
     finally:
-        signal.signal(signal.SIGUSR1, before)
+        signal.signal(OWN_SIGNAL, before)
     board.close()
     assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
 
@@ -154,29 +155,30 @@ def test_a_heartbeat_extends_the_lease_and_reports_its_loss(board):
 
 
 HANGING_WORKER = """
-import os, select, signal
+import os, signal, time
 signal.signal(signal.SIGINT, signal.default_int_handler)
-finished, finish = os.pipe()  # An Event has a lock, which a KeyboardInterrupt could leave held.
-signal.signal(signal.SIGUSR1, lambda *_: os.write(finish, b"."))
 
 def job(lease):
     os.write(1, b"began\\n")
-    while not select.select([finished], [], [], 0.1)[0]:
-        pass
+    while not os.path.exists(lease.input):
+        time.sleep(0.1)
 
 board.work("claims/*", job, concurrency=3, ttl=600)
 """
 
 
-@pytest.mark.parametrize(("second", "finished"), [(signal.SIGINT, 0), (signal.SIGUSR1, 2)])
-def test_ctrl_c_says_what_it_waits_for_and_a_second_one_gives_that_back(board, start_script, second, finished):
-    board.post_all(Item(f"claims/{n}", n) for n in range(3))
+@pytest.mark.parametrize("finished", [0, 2])
+def test_ctrl_c_says_what_it_waits_for_and_a_second_one_gives_that_back(board, start_script, tmp_path, finished):
+    board.post_all(Item(f"claims/{n}", tmp_path / "finish") for n in range(3))
     worker = start_script(HANGING_WORKER)
     assert [worker.stdout.readline() for _ in range(3)] == ["began\n"] * 3
-    worker.send_signal(signal.SIGINT)
+    send_signal(worker, signal.SIGINT)
     notice = worker.stderr.readline()
     assert notice.count("claims/") == 2 and "Ctrl-C again" in notice
-    worker.send_signal(second)
+    if finished:
+        (tmp_path / "finish").touch()
+    else:
+        send_signal(worker, signal.SIGINT)
     assert "KeyboardInterrupt" in worker.communicate(timeout=60)[1]
     assert board.counts("claims/*")["done"] == finished
     assert [row["attempts"] for row in board.claims(state="free")] == [0] * (3 - finished)

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from cluster import ROOT
+from systems import needs_program, needs_shell
 
 import raftboard
 
@@ -51,14 +52,15 @@ def claim_by_mcp(curl, options):
 
 
 def test_the_worker_of_the_readme_can_run_twice(any_key_url):
-    program = re.search(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    program = re.search(r"```python\n(.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)[1]
     environment = os.environ | {"PYTHONPATH": "client/python/src", "RAFTBOARD_URL": any_key_url, "no_proxy": "*"}
     for _ in range(2):
         assert output(sys.executable, "-c", program, cwd=ROOT, env=environment, check=True) == "3\n"
 
 
+@needs_shell
 def test_the_readme_connects_an_agent_in_three_ways(binary, node, tmp_path):
-    script = re.search(r"\n(raftboard mcp config.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    script = re.search(r"\n(raftboard mcp config.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)[1]
     assert "localhost:8972" in script
     (tmp_path / "raftboard").symlink_to(Path(shutil.which(binary)).resolve())
     (tmp_path / "clone").mkdir()
@@ -85,6 +87,7 @@ def test_the_readme_connects_an_agent_in_three_ways(binary, node, tmp_path):
         assert "world" in ask("tools/call", name="bb_read", arguments={"key": "facts/hello"})["content"][0]["text"]
 
 
+@needs_program("curl")
 def test_twenty_claims_over_all_faces_have_one_winner(board, binary, node, options, curl, claim_by_mcp):
     start, leases = threading.Barrier(20), ExitStack()
     flags = f"--endpoints={node.grpc[0]}", f"-b={options['board']}", "--as=alice", "--timeout=1m", "-o=json"
@@ -104,6 +107,7 @@ def test_twenty_claims_over_all_faces_have_one_winner(board, binary, node, optio
     assert len(list(board.watch("claims/a", kinds=["claim"], after_rev=0, timeout=0))) == 1
 
 
+@needs_program("curl")
 def test_curl_and_python_finish_what_mcp_has_claimed(board, curl, claim_by_mcp):
     board.post_all(raftboard.Item(key, 1) for key in ("claims/a", "claims/b"))
     a, b = (re.search(r"\nlease: (\S+)", claim_by_mcp(key))[1] for key in ("claims/a", "claims/b"))
@@ -113,6 +117,7 @@ def test_curl_and_python_finish_what_mcp_has_claimed(board, curl, claim_by_mcp):
     assert [item.result for item in board.results("claims/*")] == ["by curl", "by Python"]
 
 
+@needs_program("curl")
 def test_an_integer_that_is_too_long_for_python_stops_no_reader(board, curl):
     curl("append/facts/a", f"[{'9' * 5000}, 1]")
     for long, short in board.get("facts/a").value, next(board.watch("facts/a", after_rev=0)).value:

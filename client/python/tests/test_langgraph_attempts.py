@@ -20,7 +20,7 @@ def saver(board):
 
 def test_the_first_example_of_the_manual_runs(options, start_script, python_environment):
     python_environment.update({f"RAFTBOARD_{name.upper()}": options[name] for name in ("url", "board")})
-    example = re.search("```python\n(.*?)```", (ROOT / "docs/langgraph.md").read_text(), re.DOTALL)[1]
+    example = re.search("```python\n(.*?)```", (ROOT / "docs/langgraph.md").read_text("utf-8"), re.DOTALL)[1]
     output, errors = start_script(example).communicate(timeout=120)
     assert output == "An essay from notes on tea\n", errors
 

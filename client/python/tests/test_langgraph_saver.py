@@ -19,6 +19,7 @@ from langgraph.checkpoint.base import empty_checkpoint
 from langgraph.func import entrypoint, task
 from langgraph.graph import END, START, StateGraph
 from langgraph.types import Command, Send, interrupt
+from systems import needs_shell
 
 import raftboard
 from raftboard.langgraph import RaftboardSaver
@@ -333,6 +334,7 @@ done
 
 
 @pytest.mark.parametrize("prefix", [None, "results/ann"], ids=["steps", "keys"])
+@needs_shell
 def test_a_hook_sees_the_text_of_a_state(binary, tmp_path, prefix):
     (tmp_path / "before-write").write_text(HOOK)
     (tmp_path / "before-write").chmod(0o755)

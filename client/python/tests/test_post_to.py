@@ -6,6 +6,7 @@ import threading
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 
 import pytest
+from systems import needs_fork
 
 import raftboard
 from raftboard import _job_posts, _waiting
@@ -83,6 +84,7 @@ def post_child(options):
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
+@needs_fork
 def test_a_forked_process_does_not_keep_the_lease_of_its_first_job(strict, options):
     strict.post("claims/parent", 1)
     with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as pool:

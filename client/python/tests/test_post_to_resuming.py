@@ -2,22 +2,29 @@
 
 import sys
 
-from langgraph.graph import START, StateGraph
-
-from raftboard.langgraph import RaftboardSaver
+import pytest
 
 
 def test_the_processes_of_a_command_post_once_each(strict, node, options, python_environment, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", python_environment["PYTHONPATH"])
-    post = f"""{sys.executable} -c 'import raftboard; raftboard.connect().post_to("claims/child", 1)'"""
-    script = f'{post} && {post} && [ "$RAFTBOARD_ATTEMPT" = 2 ]'
+    script = """
+import os, subprocess, sys
+for _ in range(2):
+    subprocess.check_call([sys.executable, "-c", "import raftboard; raftboard.connect().post_to('claims/child', 1)"])
+sys.exit(os.environ["RAFTBOARD_ATTEMPT"] != "2")
+"""
     strict.post("claims/parent", 1)
     flags = "--until-empty", "--retry-after=1ms", f"--endpoints={node.grpc[0]}", "-b", options["board"]
-    node.run("work", "claims/parent", *flags, "--", "sh", "-c", script)
+    node.run("work", "claims/parent", *flags, "--", sys.executable, "-c", script)
     assert strict.counts("claims/child/*")["ready"] == 2
 
 
 def test_two_nodes_of_a_resumed_graph_post_one_item_each(strict):
+    pytest.importorskip("langgraph")
+    from langgraph.graph import START, StateGraph
+
+    from raftboard.langgraph import RaftboardSaver
+
     def job(lease):
         def first(state):
             return {"key": strict.post_to("claims/child", 1)}

@@ -9,6 +9,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 from cluster import Cluster
+from systems import IS_WINDOWS
 
 import raftboard
 
@@ -104,7 +105,7 @@ def test_a_login_is_all_that_a_program_needs(founded, home, monkeypatch, tmp_pat
     monkeypatch.setenv("XDG_CONFIG_HOME", str(home.parent))
     assert who() == "ann"
     monkeypatch.delenv("XDG_CONFIG_HOME")
-    monkeypatch.setenv("HOME", str(tmp_path / "ann"))
+    monkeypatch.setenv("USERPROFILE" if IS_WINDOWS else "HOME", str(tmp_path / "ann"))
     shutil.move(home, tmp_path / "ann/.config/raftboard")
     assert who() == "ann"
 

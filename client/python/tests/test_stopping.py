@@ -8,6 +8,7 @@ import threading
 from contextlib import ExitStack, closing
 
 import pytest
+from systems import send_signal
 
 import raftboard
 from raftboard import Item, LeaseLost, RetryAfter, WorkSummary
@@ -122,7 +123,7 @@ def test_ctrl_c_reaches_the_job_whose_item_it_gives_back(board, start_script):
     board.post("claims/a", 1)
     worker = start_script(INTERRUPTED_WORKER)
     assert worker.stdout.readline() == "began\n"
-    worker.send_signal(signal.SIGINT)
+    send_signal(worker, signal.SIGINT)
     assert worker.communicate(timeout=60) == ("True\n", "")
     assert (record(board)["status"], record(board)["attempts"]) == ("ready", 0)
 

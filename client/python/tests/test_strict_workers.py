@@ -5,6 +5,7 @@ import signal
 import threading
 
 import pytest
+from systems import needs_sigterm, send_signal, status_after
 
 import raftboard
 from raftboard import Item, Stuck, WorkSummary
@@ -86,6 +87,7 @@ async def async_job(lease):
     print("started", flush=True)
     return (await anext(async_board.watch("draft", after_rev=0))).value
 """
+SIGNALS = [pytest.param(signal.SIGTERM, marks=needs_sigterm), signal.SIGINT]
 WORKERS = {
     "blocking": "board.work('claims/*', job)",
     "batch": "board.work_batch('claims/*', lambda leases: [job(leases[0])], size=1, concurrency=2)",
@@ -95,18 +97,18 @@ WORKERS = {
 
 @pytest.fixture
 def start_draining(board, start_script):
-    def start(script, number=signal.SIGTERM):
+    def start(script, number):
         board.post("claims/a", 1)
         program = start_script(JOBS + script)
         assert program.stdout.readline() == "started\n"
-        program.send_signal(number)
+        send_signal(program, number)
         assert "once it has finished claims/a" in program.stderr.readline()
         return program
 
     return start
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize("number", SIGNALS)
 @pytest.mark.parametrize("kind", WORKERS)
 def test_a_signal_lets_the_job_finish_and_work_return(board, start_draining, kind, number):
     script = f"print({WORKERS[kind]}.interrupted, signal.getsignal(signal.SIGTERM).name)"
@@ -116,24 +118,42 @@ def test_a_signal_lets_the_job_finish_and_work_return(board, start_draining, kin
     assert only_item(board).result == "finished"
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize("number", SIGNALS)
 @pytest.mark.parametrize("kind", WORKERS)
 def test_a_second_signal_gives_the_item_back_and_ends_the_program(board, start_draining, kind, number):
     program = start_draining(WORKERS[kind], number)
-    program.send_signal(number)
-    assert program.wait(60) == -number
+    send_signal(program, number)
+    assert program.wait(60) == status_after(number)
     assert (only_item(board).status, only_item(board).attempts) == ("ready", 0)
 
 
-def test_the_programs_own_handler_hears_the_signal_and_a_lingering_process_is_named(start_draining):
-    program = start_draining("""
+@pytest.mark.parametrize("number", SIGNALS)
+def test_the_programs_own_handler_hears_the_signal_and_a_lingering_process_is_named(start_draining, number):
+    script = f"""
 raftboard._draining.LINGER_TIME = 0
-signal.signal(signal.SIGTERM, lambda *_: print("heard", flush=True))
+signal.signal({number}, lambda *_: print("heard", flush=True))
 board.work("claims/*", job, drain_timeout=0)
 threading.Event().wait(60)
-""")
+"""
+    program = start_draining(script, number)
     assert program.stdout.readline() == "heard\n"
     assert any("this process still runs" in line for line in program.stderr)
+
+
+def test_ctrl_c_is_heard_while_the_job_waits_on_a_socket(board, start_draining):
+    script = """
+import socket
+def job(lease):
+    ours, provider = socket.socketpair()
+    ours.settimeout(60)
+    print("started", flush=True)
+    ours.recv(1)
+board.work("claims/*", job)
+"""
+    program = start_draining(script, signal.SIGINT)
+    send_signal(program, signal.SIGINT)
+    with board.claim("claims/a", wait=30) as lease:
+        assert lease and lease.attempt == 1
 
 
 @pytest.mark.parametrize("job_notices", [True, False])

@@ -10,6 +10,7 @@ from urllib.parse import unquote
 
 import pytest
 from cluster import ROOT
+from systems import needs_links, needs_shell
 
 import raftboard
 
@@ -44,6 +45,7 @@ def test_blocks_exclude_each_other_and_the_next_in_line_gets_the_paths(board, bo
     assert held(board) == []
 
 
+@needs_links
 def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeypatch):
     (tmp_path / ".git").mkdir()
     (tmp_path / "pkg").mkdir()
@@ -59,6 +61,7 @@ def test_a_lock_follows_links_and_composes_accents(board, bob, tmp_path, monkeyp
 
 
 @pytest.mark.parametrize(("file", "text"), [(".gitmodules", "path = lib"), ("lib/.git", "gitdir: ../.git/modules/lib")])
+@needs_links
 def test_links_count_from_the_tree_around_a_submodule(board, tmp_path, monkeypatch, file, text):
     for folder in ".git", "lib":
         (tmp_path / folder).mkdir()
@@ -216,8 +219,9 @@ def test_ask_returns_the_answer_and_a_late_one_arrives_as_news(board, bob):
     assert [message.text for message in board.inbox()] == ["No."]
 
 
+@needs_shell
 def test_the_example_with_curl_prints_what_the_manual_says(options):
-    page = (ROOT / "docs/http.md").read_text().partition("## Locks and messages")[2]
+    page = (ROOT / "docs/http.md").read_text("utf-8").partition("## Locks and messages")[2]
     script, output = re.search(r"```sh\n(.*?)```\n```text\n(.*?)```", page, re.DOTALL).groups()
     environment = os.environ | {"RAFTBOARD_URL": options["url"], "no_proxy": "*"}
     script = script.replace("/boards/default", f"/boards/{options['board']}")

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from cluster import Cluster
+from systems import needs_fork, needs_unix
 
 import raftboard
 
@@ -85,6 +86,7 @@ def test_a_write_that_reached_no_node_is_not_done(connect, node):
         connect(url=f"http://{node.grpc[0]}").get("facts/a")
 
 
+@needs_fork
 def test_forked_children_use_their_own_connections_and_leave_leases_alone(board, options):
     script = f"""
 import gc, os, sys, raftboard
@@ -203,6 +205,7 @@ def test_closing_frees_the_lanes_on_a_crowded_board(board, connect):
     assert any(is_freed() for _ in range(5))  # A lane stays if a stall has cost it an answer.
 
 
+@needs_unix("Windows has no SIGSTOP")
 def test_calls_and_waits_get_past_a_hung_node(cluster):
     hung = (cluster.leader() + 1) % 3
     writer, waiter = client(cluster, first=hung), client(cluster, first=hung)

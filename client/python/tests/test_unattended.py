@@ -12,13 +12,14 @@ from pathlib import Path
 import pytest
 import test_attempts
 from cluster import Cluster
+from systems import needs_shell
 from test_attempts import eventually, post
 
 import raftboard
 from raftboard import PauseWorker, RetryAfter, WorkSummary, _reporter
 
 work = test_attempts.work
-BARS = json.loads((Path(__file__).parents[3] / "internal/worker/redraw/testdata/cases.json").read_text())
+BARS = json.loads((Path(__file__).parents[3] / "internal/worker/redraw/testdata/cases.json").read_text("utf-8"))
 
 
 def pauses_once(lease):
@@ -121,6 +122,7 @@ def test_a_worker_delivers_the_counts_of_a_cancelled_attempt_before_it_returns(b
     assert board.sums("claims/*") == {"tokens": 7}
 
 
+@needs_shell
 def test_a_hook_sees_the_reason_and_its_rejection_costs_no_attempt(binary, tmp_path):
     (hooks := tmp_path / "hooks").mkdir()
     (hook := hooks / "before-write").write_text(

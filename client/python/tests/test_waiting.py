@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from systems import send_signal
 
 CASES = json.loads((Path(__file__).parents[2] / "testdata/waiting_claims.json").read_text())["cases"]
 
@@ -17,12 +18,12 @@ CLAIMS = {
 }
 
 CALLER = """
-import signal
+import signal, time
 signal.signal(signal.SIGINT, signal.default_int_handler)
 try:
     with board.{claim} as got:
         print("ok" if got else got.outcome, flush=True)
-        signal.pause()
+        time.sleep(3600)
 except raftboard.Error as error:
     print(error.code, flush=True)
 """
@@ -75,7 +76,7 @@ def test_a_waiting_claim(name, bob, node, options, start_script):
                 case ["claim", kind, target, wait]:
                     caller = start_script(CALLER.format(claim=CLAIMS[kind].format(target=target, wait=int(wait))))
                 case ["cancel"]:
-                    caller.send_signal(signal.SIGINT)
+                    send_signal(caller, signal.SIGINT)
                     caller.wait(60)
                 case ["kill"]:
                     caller.kill()

@@ -1,7 +1,7 @@
 // Runs one job, and tells the board how it has ended.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { mkdtempSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { format, inspect } from "node:util";
@@ -14,6 +14,7 @@ import type { Journal } from "./journal.js";
 import { encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
 import { withHidden } from "./listing.js";
+import { removeTree } from "./remove-tree.js";
 import { outlook, pauseAfter } from "./retrying.js";
 import { type Call, PARTING } from "./session.js";
 import { Steps } from "./steps.js";
@@ -305,7 +306,7 @@ export class Attempt {
     this.journal.close();
     forgetCalls(grant.lease);
     for (const directory of [this.#inputDir, this.#outputDir]) {
-      if (directory) await rm(directory, { recursive: true, force: true }).catch(warn);
+      if (directory) await removeTree(directory).catch(warn);
     }
   }
 }

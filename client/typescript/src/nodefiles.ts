@@ -52,10 +52,21 @@ export class NodeFiles {
     const draft = `${this.#learned}.${randomUUID()}`;
     try {
       writeFileSync(draft, content);
-      renameSync(draft, this.#learned);
+      replace(draft, this.#learned);
     } catch (error) {
       this.warn(`the cluster has new nodes, which cannot be saved (${(error as Error).message}): run \`raftboard login\` again`);
     }
+  }
+}
+
+/** Windows refuses while another process reads the file, and all workers of a machine learn of a node together. */
+function replace(draft: string, file: string, pausesMs = [10, 40, 150]): void {
+  try {
+    renameSync(draft, file);
+  } catch (error) {
+    if ((error as Answer).code !== "EPERM" || !pausesMs.length) throw error;
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pausesMs[0]);
+    replace(draft, file, pausesMs.slice(1));
   }
 }
 

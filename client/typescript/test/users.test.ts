@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { connect } from "raftboard";
-import { execute, raftboard, startNode } from "./nodes.js";
+import { execute, freshBoard, raftboard, startNode, startProgram } from "./nodes.js";
 
 const node = await startNode();
 
@@ -40,4 +40,19 @@ test("an account may keep its token in UTF-16, as Windows PowerShell writes it",
   writeFileSync(tokenFile, `\ufeff${token}\r\n`, "utf16le");
   const board = await connect({ url: secured.url, login, tokenFile, timeoutMs: 60_000 });
   assert.equal((await board.request("GET", "/v1/whoami")).principal, "bob");
+});
+
+test("an account that is not root has its job's read-only directories removed", async (t) => {
+  const { board, env } = await freshBoard(node);
+  await board.post("claims/a", 1);
+  const code = `const fs = await import("node:fs");
+    let folder;
+    await board.work("claims/*", (job) => {
+      if (process.getuid() === 0) process.seteuid(104522);
+      folder = job.outputDir;
+      fs.mkdirSync(folder + "/module/empty", { recursive: true });
+      fs.chmodSync(folder + "/module", 0o555);
+    }, { untilEmpty: true });
+    console.log(typeof folder, fs.existsSync(folder));`;
+  assert.equal(await startProgram(t, { ...env, TMPDIR: "/tmp" }, code).said(), "string false");
 });

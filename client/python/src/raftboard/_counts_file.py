@@ -4,6 +4,7 @@ The worker delivers what a process leaves unsent. A line has the item's key, and
 "- refused -", "NAME add AMOUNT", or "NAME TOTAL STORED".
 """
 
+import sys
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -12,6 +13,11 @@ from typing import Self
 from ._config import setting
 from ._records import Object
 from ._totals import Totals
+
+if sys.platform == "win32":
+    from ._windows import open_for_appending
+else:
+    open_for_appending = None
 
 
 class CountsFile:
@@ -41,7 +47,7 @@ class CountsFile:
     def _append(self, lines: Iterable[str]) -> None:
         """Write once, so that the lines of several processes do not mix."""
         if text := "".join(f"{self._key} {line}\n" for line in lines):
-            with self._path.open("ab") as file:
+            with open(self._path, "ab", opener=open_for_appending) as file:
                 file.write(text.encode())
 
     def totals(self) -> Totals:

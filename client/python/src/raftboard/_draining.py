@@ -2,6 +2,7 @@
 
 import os
 import signal
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -32,8 +33,15 @@ _in_main_thread: set[object] = set()
 class _Handler:
     def __init__(self, previous: Callable[[int, FrameType | None], object]) -> None:
         self.previous = previous
+        self.has_told_workers = False
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
+        has_told, self.has_told_workers = self.has_told_workers, False
+        if has_told or self.tell_workers(number):
+            self.previous(number, frame)
+
+    def tell_workers(self, number: int) -> bool:
+        """Return whether the previous handler must hear the signal too."""
         workers = list(_workers.values())
         is_first = any(not worker.signal_name for worker in workers)
         for worker in workers:
@@ -41,8 +49,21 @@ class _Handler:
                 worker.drain(signal.Signals(number).name)
             elif self.previous is not _sigterm.handle:  # That one gives the items back itself.
                 worker.cut_short()
-        if not is_first or _is_programs_own(self.previous):
-            self.previous(number, frame)
+        return not is_first or _is_programs_own(self.previous)
+
+
+def _hear_ctrl_c() -> bool:
+    """On Windows, Python runs no handler while the main thread is in a call, such as a job's request to a model."""
+    if not isinstance(handler := signal.getsignal(signal.SIGINT), _Handler):
+        return False
+    goes_on = handler.has_told_workers = handler.tell_workers(signal.SIGINT)
+    return not goes_on
+
+
+if sys.platform == "win32":
+    from ._windows import CtrlCListener
+
+    _ctrl_c = CtrlCListener(_hear_ctrl_c)
 
 
 def _is_programs_own(handler: object) -> bool:
@@ -84,9 +105,13 @@ def _install() -> None:
         previous = signal.getsignal(number)
         if callable(previous) and not isinstance(previous, _Handler):  # An ignored signal stays ignored.
             signal.signal(number, _Handler(previous))
+    if sys.platform == "win32":
+        _ctrl_c.listen(True)
 
 
 def _restore() -> None:
+    if sys.platform == "win32":
+        _ctrl_c.listen(False)
     for number in signal.SIGTERM, signal.SIGINT:
         if isinstance(handler := signal.getsignal(number), _Handler):
             signal.signal(number, handler.previous)

@@ -12,6 +12,7 @@ import logging
 import os
 import random
 import selectors
+import signal
 import socket
 import sys
 import threading
@@ -59,15 +60,42 @@ def in_thread(function: Callable[[], T]) -> asyncio.Future[T]:
     return asyncio.wrap_future(future)
 
 
+def _new_loop() -> asyncio.AbstractEventLoop:
+    if sys.platform == "win32":
+        # A new loop takes the main thread's wake-up for itself, and Ctrl-C would no longer wake the program's loop.
+        is_main = threading.current_thread() is threading.main_thread()
+        wakeup = signal.set_wakeup_fd(-1) if is_main else -1
+        loop = asyncio.ProactorEventLoop()  # The program's policy may choose a loop that takes only 512 sockets.
+        if is_main:
+            signal.set_wakeup_fd(wakeup)
+        loop.set_exception_handler(_log_unless_closing)
+        return loop
+    # A forked child would share an epoll set with its parent, and could remove the parent's sockets from it.
+    polls = hasattr(selectors, "PollSelector")
+    return asyncio.SelectorEventLoop(selectors.PollSelector()) if polls else asyncio.new_event_loop()
+
+
+def _log_unless_closing(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """On Windows, asyncio fails to shut down a socket that the other side has reset. The call is repeated anyway."""
+    if not (isinstance(context.get("exception"), OSError) and "_call_connection_lost" in context["message"]):
+        loop.default_exception_handler(context)
+
+
+def _addresses(host: Any, port: Any, **options: int) -> list[Any]:
+    found = socket.getaddrinfo(host, port, **options)
+    # Nodes listen on 127.0.0.1 by default, and Windows needs up to two seconds to give up on ::1.
+    if sys.platform == "win32" and host == "localhost":
+        return sorted(found, key=lambda address: address[0] != socket.AF_INET)
+    return found
+
+
 class Engine:
     """An event loop on a daemon thread. A process has one."""
 
     def __init__(self) -> None:
-        # A forked child would share an epoll set with its parent, and could remove the parent's sockets from it.
-        polls = hasattr(selectors, "PollSelector")
-        self.loop = asyncio.SelectorEventLoop(selectors.PollSelector()) if polls else asyncio.new_event_loop()
         self.cleanups: set[concurrent.futures.Future[Any]] = set()
         self._lookups: dict[str, asyncio.Future[Any]] = {}
+        self.loop = _new_loop()
         self.loop.getaddrinfo = self._resolve  # type: ignore[method-assign]
         threading.Thread(target=self.loop.run_forever, name="raftboard", daemon=True).start()
 
@@ -75,7 +103,7 @@ class Engine:
         """All who ask for a name share one lookup, so a hung name server costs one thread a name."""
         name = f"{host}:{port}"
         if name not in self._lookups:
-            self._lookups[name] = in_thread(partial(socket.getaddrinfo, host, port, **options))
+            self._lookups[name] = in_thread(partial(_addresses, host, port, **options))
             # Reading the exception keeps asyncio from logging one that came too late for every caller.
             self._lookups[name].add_done_callback(lambda _: self._lookups.pop(name).exception())
         return await asyncio.shield(self._lookups[name])
@@ -160,6 +188,9 @@ class BlockingRunner(Runner):
     async def __call__(self, work: Coro[T]) -> T:
         future = asyncio.run_coroutine_threadsafe(work, engine().loop)
         try:
+            while sys.platform == "win32" and not future.done():  # There, Ctrl-C does not end a wait.
+                with suppress(TimeoutError):
+                    future.exception(0.25)
             return future.result()
         finally:
             future.cancel()  # Ctrl-C ends the request too.

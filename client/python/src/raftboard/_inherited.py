@@ -27,7 +27,7 @@ async def inherited_grant(client: Client, handle: str) -> Object:
         "input_warnings": setting(None, "INPUT_WARNINGS").splitlines(),
         "ttl_ms": record.get("ttl_ms", 0),
         "previous": record.get("previous", []),
-        "needs": [_need(line) for line in Path(needs).read_text().splitlines()] if needs else [],
+        "needs": [_need(line) for line in Path(needs).read_text("utf-8").splitlines()] if needs else [],
     }
     if (slot := setting(None, "SLOT")).isdecimal():
         grant["slot"] = int(slot)

@@ -5,6 +5,7 @@ import contextvars
 import queue
 import sys
 import threading
+import time
 import traceback
 from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
@@ -17,6 +18,7 @@ from ._origin import carried_over
 from ._session import Session
 
 GRACE = 1.0  # How long a blocking job has to notice its loss before another takes its place.
+CLOCK_TICK = time.get_clock_info("monotonic").resolution  # A timer may run so much too early: 16 ms on Windows.
 
 
 class Held(Protocol):
@@ -42,7 +44,8 @@ async def run_until_halted(job: Awaitable[Any], hold: Held) -> Any:
             limit.reschedule(0)
 
     running = True
-    async with asyncio.timeout(hold.time_left()) as limit:
+    left = hold.time_left()
+    async with asyncio.timeout(None if left is None else left + CLOCK_TICK) as limit:
         halted = asyncio.wrap_future(hold.halted)
         halted.add_done_callback(halt)
         try:

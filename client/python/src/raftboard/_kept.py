@@ -40,7 +40,15 @@ def remove_tree(top: Path) -> None:
     for directory, _, _ in os.walk(top):  # An archive may have brought read-only directories.
         with suppress(OSError):
             os.chmod(directory, 0o700)
-    shutil.rmtree(top, ignore_errors=True)
+    shutil.rmtree(top, onerror=_remove_read_only)
+
+
+def _remove_read_only(failed: object, path: str, _error: object) -> None:
+    """Windows does not remove a read-only file, such as an object of Git."""
+    if sys.platform == "win32" and failed is os.unlink:
+        with suppress(OSError):
+            os.chmod(path, stat.S_IWRITE)
+            os.unlink(path)
 
 
 def sizes_in(top: Path) -> dict[str, int]:

@@ -3,6 +3,7 @@
 import json
 import os
 import secrets
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -58,11 +59,20 @@ class NodeFiles:
         draft = self._learned.with_suffix(f".{secrets.token_hex(4)}")
         try:
             draft.write_text(json.dumps(content))
-            os.replace(draft, self._learned)
+            _replace(draft, self._learned)
         except OSError as error:
             log.warning("the cluster has new nodes, which cannot be saved (%s): run `raftboard login` again", error)
             with suppress(OSError):
                 draft.unlink()
+
+
+def _replace(draft: Path, path: Path) -> None:
+    """Windows refuses while another process reads the file, and all workers of a machine learn of a node together."""
+    for pause in 0.01, 0.04, 0.15:
+        with suppress(PermissionError):
+            return os.replace(draft, path)
+        time.sleep(pause)
+    os.replace(draft, path)
 
 
 def _read(path: Path) -> Object:

@@ -15,6 +15,7 @@ from typing import Any
 from urllib.parse import unquote_to_bytes, urlsplit
 
 MAX_ANSWER_BYTES = 16 << 10
+_WINDOWS_ERRORS = {1225: errno.ECONNREFUSED, 1231: errno.ENETUNREACH}  # As asyncio gets them when it connects.
 
 
 class Refusal(OSError):
@@ -122,13 +123,18 @@ def proxy_for(host: str, port: int) -> Proxy | None:
 
 
 def is_refused(error: BaseException | None) -> bool:
-    """For a name with several addresses, asyncio keeps only the texts of their errors."""
-    return isinstance(error, ConnectionRefusedError) or f"[Errno {errno.ECONNREFUSED}]" in str(error)
+    return isinstance(error, ConnectionRefusedError) or errno.ECONNREFUSED in _error_numbers(error)
 
 
 def has_no_route(error: BaseException) -> bool:
     """Whether this machine has no route to any address of the node."""
-    return set(re.findall(r"\[Errno (\d+)\]", str(error))) == {str(errno.ENETUNREACH)}
+    return _error_numbers(error) == {errno.ENETUNREACH}
+
+
+def _error_numbers(error: BaseException | None) -> set[int]:
+    """For a name with several addresses, asyncio keeps only the texts of their errors."""
+    numbers = map(int, re.findall(r"\[(?:Errno|WinError) (\d+)\]", str(error)))
+    return {_WINDOWS_ERRORS.get(number, number) for number in numbers}
 
 
 def _mend_nested_tls(transport: Any) -> None:
@@ -164,6 +170,10 @@ def _address(host: str, port: int) -> str:
 def _brief(error: BaseException | None) -> str:
     if isinstance(error, socket.gaierror):
         return "the name does not resolve"
+    if isinstance(error, ConnectionRefusedError):
+        return "connection refused"
+    if isinstance(error, OSError) and getattr(error, "winerror", None):  # Its errno is mostly EINVAL.
+        return str(error.strerror).lower()
     if isinstance(error, OSError) and error.errno and not isinstance(error, ssl.SSLError):
         return os.strerror(error.errno).lower()
     return (str(error) or "it closed the connection") if error else "no answer"

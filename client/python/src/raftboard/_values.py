@@ -9,7 +9,7 @@ from dataclasses import fields, is_dataclass
 from datetime import date, time, timedelta
 from decimal import Decimal
 from enum import Enum
-from pathlib import PurePath
+from pathlib import Path, PurePath
 from types import UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 from uuid import UUID
@@ -29,6 +29,8 @@ def to_json(value: Any) -> Any:
         return value.isoformat()
     if isinstance(value, timedelta):
         return value.total_seconds()
+    if isinstance(value, Path) and not value.anchor:  # A worker on another system may read it.
+        return value.as_posix()
     if isinstance(value, UUID | PurePath):
         return str(value)
     # A longer one is an integer that `decode` has read, and writing it back must not turn it into a text.
