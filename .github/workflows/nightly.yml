@@ -31,6 +31,7 @@ jobs:
           - full-windows
           - full-windows-clients
           - full-arm
+          - full-mac
     uses: ./.github/workflows/gate.yml
     with:
       part: ${{ matrix.part }}
