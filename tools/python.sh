@@ -18,8 +18,8 @@ lint)
   git ls-files -z '*.py' | xargs -0 ruff check --no-cache
   git ls-files -z '*.py' | xargs -0 ruff format --no-cache --diff
   mypy --strict --cache-dir "$cache/mypy" client/python/{src/raftboard,backend,tests/typed_usage.py} client/examples/faces
-  for system in win32 darwin; do
-    mypy --strict --platform "$system" --cache-dir "$cache/mypy-$system" client/python/{src/raftboard,backend}
+  for system in win32 darwin; do # without the module for LangGraph, whose imports take long to check
+    mypy --strict --platform "$system" --cache-dir "$cache/mypy-$system" client/python/{src/raftboard/__init__.py,backend}
   done
   ;;
 test)

@@ -108,6 +108,7 @@ def test_a_login_is_all_that_a_program_needs(founded, home, monkeypatch, tmp_pat
     monkeypatch.setenv("USERPROFILE" if IS_WINDOWS else "HOME", str(tmp_path / "ann"))
     shutil.move(home, tmp_path / "ann/.config/raftboard")
     assert who() == "ann"
+    assert "apollo" in founded.run("profile", "list")
 
 
 def test_arguments_win_over_variables_and_those_over_the_profile(founded, home, monkeypatch):

@@ -33,6 +33,8 @@ _jitter = random.SystemRandom()  # The program's seeded random numbers stay unto
 
 def now() -> float:
     """A monotonic clock that, where possible, also counts the time for which the machine slept."""
+    if sys.platform == "win32":
+        return time.monotonic()
     if sys.platform == "darwin":
         return time.clock_gettime(time.CLOCK_MONOTONIC)
     return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()

@@ -13,6 +13,7 @@ from pathlib import Path
 
 from ._disk import COMPLETION
 from ._records import Object, encode
+from ._user_name import own_uid
 
 MAX_BYTES = 20 << 30
 MAX_OUTPUTS = 1000
@@ -20,7 +21,7 @@ MAX_AGE = 7 * 24 * 3600
 
 
 def root() -> Path:
-    return Path(tempfile.gettempdir(), f"raftboard-kept-{-1 if sys.platform == 'win32' else os.getuid()}")
+    return Path(tempfile.gettempdir(), f"raftboard-kept-{own_uid()}")
 
 
 def _root_is_ours() -> bool:

@@ -14,7 +14,13 @@ def system_user() -> str:
     with suppress(KeyError, OSError, ImportError):  # Without its variables, getpass imports pwd even on Windows.
         if name := _folded(getpass.getuser()):
             return name
-    return name_for(_account(), -1 if sys.platform == "win32" else os.getuid())
+    return name_for(_account(), own_uid())
+
+
+def own_uid() -> int:
+    if sys.platform == "win32":
+        return -1
+    return os.getuid()
 
 
 def name_for(account: str, uid: int) -> str:
