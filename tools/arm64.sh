@@ -12,12 +12,14 @@ binary=$(realpath "${RAFTBOARD_ARM:-$work/raftboard-arm64}")
 [ -n "${RAFTBOARD_ARM:-}" ] || GOARCH=arm64 go build -o "$binary" ./cmd/raftboard
 
 # On arm64, Go computes x*y+z with one rounding instead of two. A replay notices that only if its numbers happen to show it.
-# The package insight only answers questions, so its last digits reach no state.
+# math.FMA rounds alike everywhere. The package insight only answers questions, so its last digits reach no state.
 echo "-- the state machine has no fused multiplication"
-go tool objdump -s '^raftboard/fsm' "$binary" | awk '
+explicit=$(git grep -nF 'math.FMA(' fsm | cut -d: -f1,2 | tr '\n' ' ')
+go tool objdump -s '^raftboard/fsm' "$binary" | awk -v explicit="$explicit" '
   $1 == "TEXT" { name = $2 }
   $4 ~ /^FMUL/ { seen = 1 }
-  $4 ~ /^FN?M(ADD|SUB)/ && name !~ /^raftboard\/fsm\/insight\./ { print $1 ": write float64(x*y) + z in " name; failed = 1 }
+  name ~ /^raftboard\/fsm\/insight\./ || index(explicit, "/" $1 " ") { next }
+  $4 ~ /^FN?M(ADD|SUB)/ { print $1 ": write float64(x*y) + z in " name; failed = 1 }
   END {
     if (!seen) print "the disassembly shows no multiplication: correct tools/arm64.sh"
     exit failed || !seen
