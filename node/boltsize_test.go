@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+
+	"raftboard/internal/testing/needs"
 )
 
 // usedDir is a data directory whose files hold a log that was written and cut, and how many
@@ -156,6 +158,7 @@ func TestKeysOutOfOrderInARaftFileAreRefusedWithTheWayBack(t *testing.T) {
 // What the walk does not look at is bbolt's to find: a list of free pages, which this program
 // never writes and another tool may have written.
 func TestAPanicOfBboltAtTheStartIsARefusalWithTheWayBack(t *testing.T) {
+	needs.Unix(t, "the panic leaves the file mapped until the process ends, so Windows cannot remove the test's directory")
 	d, _ := usedDir(t)
 	path := filepath.Join(d.path, raftDirName, boltLogFile)
 	db, err := bbolt.Open(path, 0o600, nil) // writes the list

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"raftboard/internal/system/platform"
 )
 
 // How much of a log is copied with one write.
@@ -66,7 +68,7 @@ func removeDurably(path string) error {
 	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(os.RemoveAll(path), syncDir(filepath.Dir(path)))
+	return errors.Join(platform.WhenNotInUse(func() error { return os.RemoveAll(path) }), syncDir(filepath.Dir(path)))
 }
 
 func (d *Dir) setLogStore(kind string) error {

@@ -84,6 +84,7 @@ func openBolt(t *testing.T, path string) *raftboltdb.BoltStore {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
 

@@ -78,7 +78,7 @@ func (s *Survivor) recoverAt(now time.Time, moment func()) (clusterID, keptIn st
 func (s *Survivor) stage(staged *Dir, moment func()) error {
 	// This rename fails if the Raft folder is on another volume. The swap would, too, but after the commit.
 	probe := filepath.Join(s.dir.path, raftDirName, stagingDir)
-	if err := errors.Join(removeDurably(staged.path), os.MkdirAll(probe, 0o700), os.Rename(probe, staged.path)); err != nil {
+	if err := errors.Join(removeDurably(staged.path), os.MkdirAll(probe, 0o700), platform.Rename(probe, staged.path)); err != nil {
 		return errors.Join(err, os.RemoveAll(probe))
 	}
 	stores, err := OpenStores(staged, nil)
@@ -151,7 +151,7 @@ func moveOnce(name, from, to string) error {
 	if _, err := os.Lstat(filepath.Join(to, name)); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	err := os.Rename(filepath.Join(from, name), filepath.Join(to, name))
+	err := platform.Rename(filepath.Join(from, name), filepath.Join(to, name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

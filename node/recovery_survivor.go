@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -54,7 +55,10 @@ func openExistingDir(path string) (*Dir, error) {
 	}
 	d, err := OpenDir(path, Want{})
 	if dirErr, ok := errors.AsType[*DirError](err); ok && errors.Is(err, platform.ErrLocked) {
-		dirErr.Hint = "stop the node first, for example with: systemctl stop raftboard"
+		dirErr.Hint = "stop the node first"
+		if runtime.GOOS == "linux" {
+			dirErr.Hint += ", for example with: systemctl stop raftboard"
+		}
 	}
 	return d, err
 }

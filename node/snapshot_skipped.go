@@ -17,13 +17,19 @@ func skippedSnapshots(dataDir string, restored *raft.SnapshotMeta, unreadable ma
 	skipped := slices.Sorted(maps.Keys(unreadable))
 	folders, _ := os.ReadDir(filepath.Join(dataDir, raftDirName, "snapshots")) // stores in memory have none
 	for _, folder := range folders {
-		var term, index uint64
-		_, err := fmt.Sscanf(folder.Name(), "%d-%d-", &term, &index)
-		if err == nil && !unreadable[folder.Name()] && (restored == nil || index > restored.Index) {
+		index, isSnapshot := indexOfSnapshot(folder.Name())
+		isNewer := restored == nil || index > restored.Index
+		if isSnapshot && isNewer && !unreadable[folder.Name()] {
 			skipped = append(skipped, folder.Name())
 		}
 	}
 	return skipped
+}
+
+func indexOfSnapshot(folder string) (index uint64, isSnapshot bool) {
+	var term uint64
+	_, err := fmt.Sscanf(folder, "%d-%d-", &term, &index)
+	return index, err == nil
 }
 
 // SkippedSnapshotNote begins the text of Status.Warning after a start from an older snapshot.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/hashicorp/raft"
 )
@@ -28,11 +29,12 @@ func (s steadySnapshots) Create(version raft.SnapshotVersion, index, term uint64
 	if err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
-	return &steadySink{SnapshotSink: sink, file: file}, nil
+	return &steadySink{SnapshotSink: sink, store: s, file: file}, nil
 }
 
 type steadySink struct {
 	raft.SnapshotSink
+	store  steadySnapshots
 	file   *os.File
 	behind int // bytes that were not synced
 }
@@ -46,7 +48,13 @@ func (s *steadySink) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (s *steadySink) Close() error { return errors.Join(s.release(), s.SnapshotSink.Close()) }
+func (s *steadySink) Close() error {
+	released, closed := s.release(), s.SnapshotSink.Close()
+	if runtime.GOOS == "windows" {
+		closed = s.store.finishDespiteReaders(s.ID(), closed)
+	}
+	return errors.Join(closed, released)
+}
 
 func (s *steadySink) Cancel() error { return errors.Join(s.release(), s.SnapshotSink.Cancel()) }
 

@@ -122,7 +122,7 @@ func dropUnfinished(dir string) error {
 	}
 	for _, f := range files {
 		if strings.HasSuffix(f.Name(), ".tmp") {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, f.Name())))
+			err = errors.Join(err, platform.WhenNotInUse(func() error { return os.RemoveAll(filepath.Join(dir, f.Name())) }))
 		}
 	}
 	return err

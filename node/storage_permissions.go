@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"raftboard/internal/system/platform"
 )
@@ -46,6 +47,9 @@ func tryOpen(path string) error {
 }
 
 func permissionHint(dir string) string {
+	if runtime.GOOS == "windows" {
+		return "no data is damaged; close other programs that use this directory, check that you may write there, or give another --data-dir"
+	}
 	return fmt.Sprintf("no data is damaged; run this as the node's user, or give it another --data-dir; "+
 		"if this is the node's user, run as root: chown -R %d:%d %q", os.Geteuid(), os.Getegid(), dir)
 }

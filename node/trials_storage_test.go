@@ -178,6 +178,7 @@ func TestT82ANodeKilledAtTenPointsOfASnapshotStartsFromThePreviousOne(t *testing
 	where := paths(t, 1)
 	home := where[0]
 	synctest.Test(t, func(t *testing.T) {
+		t.TempDir() // so that the copies are removed only after the node that uses one has stopped
 		p := &pictures{t: t, from: home}
 		c := onPaths(t, where, func(_ int, s node.Stores) node.Stores {
 			s.Snapshots = pictured{s.Snapshots, p, 256}

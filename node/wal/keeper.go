@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"raftboard/internal/system/platform"
 )
 
 // keeper does off the path of an append what changes the directory: it makes the next segment
@@ -18,6 +20,8 @@ type keeper struct {
 	wake   chan struct{} // there is something to remove
 	stop   chan struct{}
 	done   sync.WaitGroup
+
+	closed []uint64 // dead segments whose files are still there; only run uses it
 
 	mu   sync.Mutex
 	dead []*segment // bounded by the segments there were
@@ -124,9 +128,17 @@ func (k *keeper) removeDead() error {
 		if err := s.close(); err != nil {
 			return err
 		}
-		if err := k.files.Remove(segmentName(s.number)); err != nil {
+		k.closed = append(k.closed, s.number)
+	}
+	for len(k.closed) > 0 {
+		err := k.files.Remove(segmentName(k.closed[0]))
+		if platform.IsInUse(err) { // a backup program on Windows, for example; the next removal tries again
+			break
+		}
+		if err != nil {
 			return err
 		}
+		k.closed = k.closed[1:]
 	}
 	return k.files.Sync()
 }

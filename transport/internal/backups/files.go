@@ -93,7 +93,7 @@ func (s *Schedule) examine(ctx context.Context, name string, parse parser) *boar
 		s.Logger.Warn("a backup cannot be read, so it does not count", "file", path, "error", err)
 	default:
 		s.failures.Add(1)
-		s.Logger.Error("a backup is damaged, so it does not count", "file", path, "error", errors.Join(err, os.Rename(path, path+damagedSuffix)),
+		s.Logger.Error("a backup is damaged, so it does not count", "file", path, "error", errors.Join(err, platform.Rename(path, path+damagedSuffix)),
 			"hint", "check the disk, and then delete the file, whose name now ends in "+damagedSuffix)
 	}
 	return nil
@@ -143,5 +143,5 @@ func Prepare(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+	return errors.Join(probe.Close(), platform.WhenNotInUse(func() error { return os.Remove(probe.Name()) }))
 }

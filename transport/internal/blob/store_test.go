@@ -100,3 +100,14 @@ func TestMistakesInTheSettingsAreNamedWithoutSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestAnObjectCanBeRemovedDuringADownload(t *testing.T) {
+	d, ctx := &directory{root: t.TempDir()}, t.Context()
+	wantError(t, d.put(ctx, "a/b", 1, strings.NewReader("x")), nil)
+	download := must(d.get(ctx, "a/b", 0))
+	wantError(t, d.remove(ctx, "a/b"), nil)
+	_, err := download.Read(make([]byte, 1))
+	wantError(t, errors.Join(err, download.Close()), nil)
+	_, err = d.get(ctx, "a/b", 0)
+	wantError(t, err, ErrMissing)
+}

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"raftboard/internal/system/platform"
+)
+
+// finishDespiteReaders takes the outcome of closing a snapshot on Windows. The library renames the new folder and
+// removes the oldest, and gives up if a virus scanner or a slow download has a file open. That would end the node.
+func (s steadySnapshots) finishDespiteReaders(id string, err error) error {
+	if rename, is := errors.AsType[*os.LinkError](err); is && platform.IsInUse(err) {
+		err = platform.Rename(rename.Old, rename.New)
+	}
+	_, missing := os.Stat(filepath.Join(s.dir, id))
+	onlyRemovalFailed := missing == nil && platform.IsInUse(err)
+	if err != nil && !onlyRemovalFailed {
+		return err
+	}
+	return s.removeOutdated()
+}
+
+// removeOutdated also finds a snapshot that was half removed, which the library no longer lists.
+// One that is still in use stays until the next time.
+func (s steadySnapshots) removeOutdated() error {
+	folders, err := os.ReadDir(s.dir) // before the list, so that it has no snapshot that came later
+	if err != nil {
+		return err
+	}
+	kept, err := s.List()
+	if err != nil || len(kept) < snapshotsKept {
+		return err
+	}
+	for _, folder := range folders {
+		name := folder.Name()
+		index, isSnapshot := indexOfSnapshot(name)
+		isOld := isSnapshot && index <= kept[len(kept)-1].Index
+		isKept := slices.ContainsFunc(kept, func(meta *raft.SnapshotMeta) bool { return meta.ID == name })
+		if !isOld || isKept || strings.HasSuffix(name, ".tmp") {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(s.dir, name)); err != nil && !platform.IsInUse(err) {
+			return err
+		}
+	}
+	return nil
+}
