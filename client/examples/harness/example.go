@@ -3,7 +3,6 @@ package harness
 import (
 	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -117,7 +117,9 @@ func (e Example) host(ctx context.Context, args []string) (right bool, err error
 	}
 	defer func() {
 		h.close()
-		err = errors.Join(err, os.RemoveAll(h.home))
+		if err := os.RemoveAll(h.home); err != nil { // Windows may hold on to a program that has just ended
+			h.Say(itself, fmt.Sprintf("leaves %s for you to delete: %v", h.home, err))
+		}
 	}()
 	if *endpoints != "" {
 		h.endpoints = strings.Split(*endpoints, ",")
@@ -150,6 +152,9 @@ func (h *Host) build(ctx context.Context) error {
 	}
 	h.Say(itself, "builds raftboard")
 	to := h.Path("raftboard")
+	if runtime.GOOS == "windows" {
+		to += ".exe"
+	}
 	out, err := exec.CommandContext(ctx, "go", "build", "-o", to, "raftboard/cmd/raftboard").CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("building raftboard: %w: %s (run this within its repository, or name a binary with --raftboard)", err, out)

@@ -165,7 +165,7 @@ func startNodes(ctx context.Context, o *Options) (c *localcluster.Cluster, end f
 	}
 	end = func() error {
 		c.Close()
-		return os.RemoveAll(home)
+		return platform.WhenNotInUse(func() error { return os.RemoveAll(home) })
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, end())

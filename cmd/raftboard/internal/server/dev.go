@@ -37,7 +37,7 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			if err := refuseNetwork(c.Flags()); err != nil {
-				return err
+				return sayWhereServeRuns(err)
 			}
 			if cfg.HTTPAddr == "" && !c.Flags().Changed("http-addr") {
 				cfg.HTTPAddr = a.devHTTPAddr(cfg)
@@ -45,7 +45,7 @@ node prints the command that does the same on a cluster, and how to undo it.`,
 			if anyKey {
 				cfg.AnyKey = func(board string, ns *boardpb.Namespace) { a.sayDeclared(board, ns, cfg.RolesByName) }
 			}
-			return hintForDev(a.dev(ctx, cfg, level), c.Flags(), cfg.DataDir)
+			return sayWhereServeRuns(hintForDev(a.dev(ctx, cfg, level), c.Flags(), cfg.DataDir))
 		}})
 	c.Flags().StringVar(&cfg.GRPCAddr, "grpc-addr", cfg.GRPCAddr, "listen for clients on this address")
 	c.Flags().StringVar(&cfg.AdminAddr, "admin-addr", cfg.AdminAddr, "serve /livez, /readyz, /metrics and /debug/pprof on this address (default: off)")

@@ -11,6 +11,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 )
 
@@ -44,8 +45,9 @@ func serveInit(flags *pflag.FlagSet) string {
 }
 
 var (
-	namedFlag    = regexp.MustCompile(`--([a-z][a-z-]*)`)  // constant: a flag in a hint
-	namedCommand = regexp.MustCompile("`raftboard [^`]*`") // constant: another command in a hint, with its own flags
+	namedFlag    = regexp.MustCompile(`--([a-z][a-z-]*)`)            // constant: a flag in a hint
+	namedCommand = regexp.MustCompile("`raftboard [^`]*`")           // constant: another command in a hint, with its own flags
+	namedServe   = regexp.MustCompile(`(raftboard|command) serve\b`) // constant: serve in a hint
 )
 
 // hintForDev replaces a hint of the node that only serve can follow.
@@ -61,6 +63,15 @@ func hintForDev(err error, flags *pflag.FlagSet, dataDir string) error {
 		failure.Hint = "give dev another --data-dir, or start that node again, with the flags that it had: raftboard serve --data-dir " + hint.Quote(dataDir)
 	default:
 		failure.Hint = "start dev with an empty --data-dir; the other way needs the command serve: " + failure.Hint
+	}
+	return err
+}
+
+// sayWhereServeRuns keeps a user on Windows from being sent to serve, which would send them back to dev.
+func sayWhereServeRuns(err error) error {
+	failure, is := errors.AsType[*exitcode.Error](err)
+	if is && !platform.SyncsDirectories && namedServe.MatchString(failure.Hint) {
+		failure.Hint = "serve runs only on Linux, macOS or WSL; " + failure.Hint
 	}
 	return err
 }
