@@ -162,9 +162,10 @@ func (a *Agent) pathToWaitFor(e HookEvent, locked string) string {
 // directory for the top.
 func (e HookEvent) pathFromTop() string {
 	clean := func(name string) string { return path.Clean(strings.ReplaceAll(name, `\`, "/")) }
-	rel, inTree := strings.CutPrefix(clean(e.file), clean(e.Top)+"/")
+	rel, inTree := cutFolder(clean(e.file), clean(e.Top))
 	if !inTree {
-		return strings.TrimPrefix(rel, clean(e.dir)+"/")
+		rel, _ = cutFolder(rel, clean(e.dir))
+		return rel
 	}
 	if linked, is := strings.CutPrefix(rel, ".claude/worktrees/"); is { // where claude --worktree works
 		if _, inside, found := strings.Cut(linked, "/"); found {
@@ -172,6 +173,16 @@ func (e HookEvent) pathFromTop() string {
 		}
 	}
 	return rel
+}
+
+// cutFolder ignores letter case on a drive of Windows, where an editor writes c: and a shell writes C:.
+func cutFolder(file, folder string) (below string, found bool) {
+	folder += "/"
+	hasDrive := strings.Index(folder, ":/") == 1
+	if hasDrive && len(file) >= len(folder) && strings.EqualFold(file[:len(folder)], folder) {
+		return file[len(folder):], true
+	}
+	return strings.CutPrefix(file, folder)
 }
 
 // lockOfOthers finds a lock that covers one of the paths and is held by another loop, or by another name if the agent has no loop.
