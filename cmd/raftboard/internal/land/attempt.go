@@ -176,7 +176,8 @@ func (a *attempt) findStart(ctx context.Context, item *boardpb.Lease) (v view, e
 // runCommand ends with the work committed and the result at hand, with its files stored.
 func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) error {
 	conflicts, err := a.prepare(ctx)
-	if err != nil && ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil { // a mistake in the flags is more likely than bad luck
+	isFirstTry := ctx.Err() == nil && !a.prepared.Load() && a.note.From == nil // a mistake in the flags is then more likely than bad luck
+	if err != nil && isFirstTry || errors.Is(err, errSameName) {
 		return fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	if err != nil {
@@ -229,7 +230,7 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	if err := t.checkOut(ctx); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(t.disownCheckout(ctx), t.updateSubmodules(ctx)); err != nil {
+	if err := cmp.Or(t.checkLetterCase(ctx), t.disownCheckout(ctx), t.updateSubmodules(ctx)); err != nil {
 		return nil, err
 	}
 	if a.note.From != nil {

@@ -25,6 +25,8 @@ type clone struct {
 	signs    bool
 	sparse   bool
 	hasLFS   bool // Git LFS is set up on this machine
+
+	ignoresCase bool // as Git has found out about its disk
 }
 
 func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*clone, error) {
@@ -57,6 +59,7 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 	c.env = append(c.env, c.identity...)
 	c.signs = q.lookUp("config", "--bool", "commit.gpgSign") == "true"
 	c.sparse = q.lookUp("config", "--bool", "core.sparseCheckout") == "true"
+	c.ignoresCase = q.lookUp("config", "--bool", "core.ignoreCase") == "true"
 	c.hasLFS = q.lookUp("config", "filter.lfs.clean") != ""
 	return c, cmp.Or(q.err, c.chooseRemote(ctx, branch))
 }
