@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/platform"
 	"raftboard/internal/testing/planted"
 )
 
@@ -89,7 +90,7 @@ func (b *Board) setKeepingFiles(ctx context.Context, w writes, key string, value
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
+	defer func() { _ = platform.RemoveAll(dir) }()
 	if err := b.DownloadAll(ctx, fmt.Sprint(key, "@", opts.IfVersion), opts.Attachments, dir, "", TransferOptions{}); err != nil {
 		return nil, err
 	}

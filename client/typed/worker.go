@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	"raftboard/client/typed/internal/roundtrip"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/workerlimit"
 )
 
@@ -111,7 +112,7 @@ func attempt[In, Out any](ctx context.Context, b *Board, lease *client.Lease, st
 		if job.Dir, err = os.MkdirTemp("", "raftboard-input-"); err != nil {
 			return nil, fmt.Errorf("%w: %w", client.ErrStopWork, err)
 		}
-		defer func(dir string) { _ = os.RemoveAll(dir) }(job.Dir)
+		defer func(dir string) { _ = platform.RemoveAll(dir) }(job.Dir)
 		if err := lease.Download(ctx, job.Dir, client.TransferOptions{}); err != nil {
 			return nil, err
 		}

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,7 +53,7 @@ func runScripts(t *testing.T, files []string) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"dev": cmdDev, "exits": runningHints(t, cmdExits), "follow": cmdFollow, "said": cmdSaid, "capture": cmdCapture, "port": cmdPort, "busy": cmdBusy, "serve": cmdServe, "shutdown": cmdShutdown,
-			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape,
+			"httpget": cmdHTTPGet, "samebytes": cmdSameBytes, "unescape": cmdUnescape, "zeros": cmdZeros,
 			"completes": cmdCompletes, "until": cmdUntil, "transcript": cmdTranscript, "workbook": cmdWorkbook,
 			"clones": cmdClones, "lands": cmdLands, "works": cmdWorks, "changed": cmdChanged, "gitserver": cmdGitServer, "settip": cmdSetTip,
 		},
@@ -74,6 +75,8 @@ func start(ts *testscript.TestScript, args ...string) *child {
 	cmd.Args[0] = "raftboard"
 	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "TMPDIR="+ts.Getenv("TMPDIR"), "HOME="+ts.Getenv("WORK"),
 		"RAFTBOARD_AUTH="+ts.Getenv("RAFTBOARD_AUTH"), "TZ="+ts.Getenv("TZ"), "RAFTBOARD_CONFIG_DIR="+cmp.Or(ts.Getenv("RAFTBOARD_CONFIG_DIR"), os.DevNull))
+	cmd.Env = append(cmd.Env, "TMP="+ts.Getenv("TMPDIR"), "USERPROFILE="+ts.Getenv("WORK"))
+	ts.Check(serveAnywhere(cmd))
 	stderr, err := cmd.StderrPipe()
 	ts.Check(err)
 	ts.Check(cmd.Start())
@@ -139,6 +142,13 @@ func cmdServe(ts *testscript.TestScript, _ bool, args []string) {
 // cmdShutdown ends the server started last with SIGTERM, and waits until it has let go of its ports and its data.
 func cmdShutdown(ts *testscript.TestScript, _ bool, _ []string) {
 	c := ts.Value(lastServer{}).(*child)
+	if runtime.GOOS == "windows" { // it has no SIGTERM, and a test may have no console for Ctrl-C
+		ts.Check(c.cmd.Process.Kill())
+		for range c.lines {
+		}
+		c.ended <- <-c.ended
+		return
+	}
 	ts.Check(c.cmd.Process.Signal(syscall.SIGTERM))
 	defer time.AfterFunc(30*time.Second, func() { _ = c.cmd.Process.Kill() }).Stop()
 	for range c.lines {
@@ -240,6 +250,13 @@ func cmdUnescape(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(text), 0o600))
 }
 
+// cmdZeros writes a file of so many digits: zeros FILE N.
+func cmdZeros(ts *testscript.TestScript, _ bool, args []string) {
+	n, err := strconv.Atoi(args[1])
+	ts.Check(err)
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(strings.Repeat("0", n)), 0o600))
+}
+
 // raftboard runs the binary to its end, in dir, and gives what it said.
 func raftboard(t testing.TB, dir string, env []string, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
@@ -251,7 +268,7 @@ func raftboard(t testing.TB, dir string, env []string, args ...string) (stdout, 
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Args[0] = "raftboard"
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &out, &errs
-	cmd.Env = append(os.Environ(), append([]string{"RAFTBOARD_AS=worker-1", "HOME=" + dir, "NO_PROXY=*"}, env...)...)
+	cmd.Env = append(os.Environ(), append([]string{"RAFTBOARD_AS=worker-1", "HOME=" + dir, "USERPROFILE=" + dir, "NO_PROXY=*"}, env...)...)
 	err = cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {

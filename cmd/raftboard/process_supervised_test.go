@@ -10,9 +10,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"raftboard/internal/testing/needs"
 )
 
 func TestANodeAsksForTimeToStartAndOutlivesTheReaderOfItsLog(t *testing.T) {
+	needs.Unix(t, "it talks to a service manager, and sends signals")
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,6 +20,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/testing/needs"
 	"raftboard/node/tracefile"
 )
 
@@ -44,7 +46,19 @@ func launchWith(t testing.TB, env []string, args ...string) *background {
 	}
 	cmd := exec.Command(self, args...)
 	cmd.Args[0] = "raftboard"
+	if err := serveAnywhere(cmd); err != nil {
+		t.Fatal(err)
+	}
 	return begin(t, env, cmd)
+}
+
+// serveAnywhere gives a test a node of the demo on Windows, where serve refuses. Such a node runs until its input ends.
+func serveAnywhere(cmd *exec.Cmd) (err error) {
+	if runtime.GOOS == "windows" && cmd.Args[1] == "serve" {
+		cmd.Args[1] = "demo-node"
+		_, err = cmd.StdinPipe()
+	}
+	return err
 }
 
 // begin starts a program in a process group of its own.
@@ -52,7 +66,7 @@ func begin(t testing.TB, env []string, cmd *exec.Cmd) *background {
 	t.Helper()
 	b := &background{t: t, cmd: cmd, lines: make(chan string, 10_000)}
 	b.cmd.Dir = t.TempDir()
-	b.cmd.Env = append(os.Environ(), "RAFTBOARD_AS=worker-1", "TMPDIR="+b.cmd.Dir)
+	b.cmd.Env = append(os.Environ(), "RAFTBOARD_AS=worker-1", "TMPDIR="+b.cmd.Dir, "TMP="+b.cmd.Dir)
 	b.cmd.Env = append(b.cmd.Env, env...)
 	stderr, err := b.cmd.StderrPipe()
 	if err != nil {
@@ -124,6 +138,7 @@ func launchNode(t *testing.T, flags ...string) (*background, string) {
 }
 
 func TestANodeAnswersItsSignals(t *testing.T) {
+	needs.Unix(t, "it sends signals")
 	t.Parallel()
 	b, addr := launchNode(t, "--keep-majority") // a lone node has no majority to keep
 	if _, stderr, status := raftboard(t, t.TempDir(), nil, "append", "facts/a", "1", "--endpoints", addr); status != 0 {
@@ -143,6 +158,7 @@ func TestANodeAnswersItsSignals(t *testing.T) {
 }
 
 func TestASecondSignalEndsADrainAtOnce(t *testing.T) {
+	needs.Unix(t, "it sends signals")
 	t.Parallel()
 	b, addr := launchNode(t, "--drain-delay", "1h")
 	if _, stderr, status := raftboard(t, t.TempDir(), nil, "append", "facts/a", "1", "--endpoints", addr); status != 0 {
@@ -178,7 +194,7 @@ func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 	call("claim", "claims/first", "--ttl", "1s")
 	call("watch", "claims/first", "--kinds", "lease_expired", "--count", "1", "--from", "1")
 	call("post", "claims/k1", "1")
-	holder := launch(t, "run", "--claim", "claims/k1", "--ttl", "2s", "--endpoints", endpoint, "--", "sleep", "3600")
+	holder := launch(t, "run", "--claim", "claims/k1", "--ttl", "2s", "--endpoints", endpoint, "--", "raftboard", "watch", "plan/never")
 	holder.says("claimed claims/k1")
 	holder.group.Kill()
 	// A longer lease that begins after the kill is the clock: when it ends, the holder's must have ended.
@@ -194,6 +210,7 @@ func TestT13AKilledHolderFreesItsClaimInTime(t *testing.T) {
 // T-13 for a desk: of a writer that is killed while it speaks, what was acknowledged is there once, and of the rest
 // the message it was at is there whole or not at all. It goes on at once under the same name.
 func TestT13AKilledWriterLeavesWholeMessagesOnADesk(t *testing.T) {
+	needs.Unix(t, "the writer is a script for sh")
 	t.Parallel()
 	node := launch(t, "dev", "--grpc-addr", unusedAddr())
 	env := []string{"RAFTBOARD_ENDPOINTS=" + strings.Fields(node.says(" is ready."))[1]}
@@ -229,6 +246,7 @@ func TestT13AKilledWriterLeavesWholeMessagesOnADesk(t *testing.T) {
 }
 
 func TestRunWindsUpWhenItIsInterrupted(t *testing.T) {
+	needs.Unix(t, "it sends signals")
 	t.Parallel()
 	node := launch(t, "dev", "--grpc-addr", unusedAddr())
 	endpoint := strings.Fields(node.says(" is ready."))[1]

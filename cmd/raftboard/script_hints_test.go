@@ -4,6 +4,7 @@ import (
 	"context"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -66,6 +67,10 @@ func runningHints(t *testing.T, exits scriptCommand) scriptCommand {
 			// error, and of what would start a server or call one that the script does not run.
 			if placeholderWord.MatchString(line) || args[0] == "2" || args[0] == "5" || ts.Getenv("DEV_PID") == "" ||
 				!strings.HasPrefix(ts.Getenv("RAFTBOARD_ENDPOINTS"), "127.") || localCommand.MatchString(line) {
+				checkForm(ts, line)
+				continue
+			}
+			if runtime.GOOS == "windows" { // there, the line is not written for sh
 				checkForm(ts, line)
 				continue
 			}

@@ -13,7 +13,7 @@ func selectedScripts(t *testing.T) (files []string) {
 	if allScripts || strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
 		return scriptsIn(t, "testdata/script")
 	}
-	for _, name := range []string{"firstminute_T93", "walkthrough", "blackboard", "queue", "mcp", "status"} {
+	for _, name := range []string{"firstminute_T93", "walkthrough", "blackboard", "queue", "mcp", "status", "windows_jobs"} {
 		files = append(files, "testdata/script/"+name+".txtar")
 	}
 	return files

@@ -20,6 +20,7 @@ import (
 // program is a shell script that runs as a rule.
 func program(t *testing.T, script string) *hook.Program {
 	t.Helper()
+	needs.Unix(t, "only serve has hooks, and it does not run on Windows")
 	path := filepath.Join(t.TempDir(), "rule")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o755); err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@
 package platform
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"syscall"
@@ -54,11 +53,6 @@ func (g *Group) Kill() { KillOrphanedGroup(g.Cmd.Process.Pid) }
 
 // KillOrphanedGroup ends a group that another process started, by the id of its leader.
 func KillOrphanedGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGKILL) }
-
-// Shell returns a command that runs a line in the system's shell.
-func Shell(ctx context.Context, line string) *exec.Cmd {
-	return exec.CommandContext(ctx, "sh", "-c", line)
-}
 
 // CPUTime returns what this process has spent, or 0 if the system does not say.
 func CPUTime() time.Duration {

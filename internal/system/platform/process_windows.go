@@ -1,7 +1,6 @@
 package platform
 
 import (
-	"context"
 	"os"
 	"os/exec"
 	"sync/atomic"
@@ -104,13 +103,6 @@ func (g *Group) Kill() {
 
 // KillOrphanedGroup has nothing to do, because a job ends with the process that made it.
 func KillOrphanedGroup(int) {}
-
-// Shell returns a command that runs a line in the system's shell.
-func Shell(ctx context.Context, line string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "cmd")
-	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `cmd /s /c "` + line + `"`} // cmd does not read Go's quoting
-	return cmd
-}
 
 // CPUTime returns what this process has spent, or 0 if the system does not say.
 func CPUTime() (spent time.Duration) {

@@ -6,6 +6,13 @@ import (
 	"path/filepath"
 )
 
+// RemoveAll removes a directory in which a job has worked. On Windows, a killed process keeps its files open for a moment.
+func RemoveAll(dir string) error {
+	return WhenNotInUse(func() error {
+		return WhenWritable(dir, func() error { return os.RemoveAll(dir) })
+	})
+}
+
 // WhenWritable repeats a removal that met read-only directories in dir, such as those of Go's module cache.
 func WhenWritable(dir string, remove func() error) error {
 	if remove() == nil {

@@ -141,7 +141,7 @@ func (p Place) Read() (out Output, found bool) {
 
 // Remove deletes the output.
 func (p Place) Remove() error {
-	return platform.WhenWritable(string(p), func() error { return os.RemoveAll(string(p)) })
+	return platform.RemoveAll(string(p))
 }
 
 // Sweep removes the outputs that are too old, and tells whether the others have reached a bound.

@@ -9,6 +9,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/system/platform"
 )
 
 // compact returns a JSON document on one line, with its numbers and escapes as they were written.
@@ -54,11 +55,7 @@ func (a *app) noteCapturedTable(key string, f getFlags) {
 }
 
 func isSameFile(x, y io.Writer) bool {
-	stat := func(w io.Writer) (info os.FileInfo) {
-		if f, isFile := w.(*os.File); isFile {
-			info, _ = f.Stat() // nil is the same as no other file
-		}
-		return info
-	}
-	return os.SameFile(stat(x), stat(y))
+	first, isFile := x.(*os.File)
+	second, isFileToo := y.(*os.File)
+	return isFile && isFileToo && platform.SameStream(first, second)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -42,16 +43,27 @@ func (c Command) doubtWithoutFlag() *Mistake {
 	line := strings.Join(c.Argv, " ")
 	if i := slices.IndexFunc(c.Argv, fieldWord.MatchString); i >= 0 && !usesBraces.MatchString(line) {
 		word := c.Argv[i]
+		if runtime.GOOS == "windows" {
+			return c.withoutShell(word, "let a program of yours read the input's JSON on standard input")
+		}
 		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass a field of the input, use jq",
 			Fix: c.with([]string{"sh", "-c", scriptWithFields(c.Argv)})}
 	}
 	joiner, _ := joinedFrom(c.Argv)
 	isInterpreted := joiner != "" || slices.ContainsFunc(scriptsOf(c.Argv), func(s script) bool { return s.isCode })
 	if word := keyWord.FindString(line); word != "" && !isInterpreted && !usesBraces.MatchString(line) {
+		if runtime.GOOS == "windows" {
+			return c.withoutShell(word, "let a program of yours read the variable RAFTBOARD_KEY")
+		}
 		return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: "to pass the item's key, use a shell",
 			Fix: c.with([]string{"sh", "-c", asScript(c.Argv, word, "RAFTBOARD_KEY")})}
 	}
 	return nil
+}
+
+// withoutShell is for Windows, whose cmd cannot put a text in place of a word without interpreting it.
+func (c Command) withoutShell(word, advice string) *Mistake {
+	return &Mistake{Cause: fmt.Sprintf("the command gets %s as it is", word), Advice: advice, Fix: c.with([]string{"PROGRAM"})}
 }
 
 // scriptWithFields turns a command such as "mv {.a} out/{.b}" into a script that takes each field from standard input.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 // command splits a line at its spaces. A ~ stands for a space inside an argument.
@@ -55,6 +57,7 @@ func TestACommandThatTakesItsInputAsDataIsAccepted(t *testing.T) {
 }
 
 func TestAFixPassesAnAwkwardInputUnchanged(t *testing.T) {
+	needs.Unix(t, "these fixes are scripts for sh")
 	const input = `it's  "$(echo x)"; *`
 	for line, want := range map[string]string{
 		"echo {}.png $x":             "{}.png $x",

@@ -5,19 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/errors/hint"
 )
 
-// Line writes words so that a POSIX shell reads them back.
-func Line(words ...string) string {
-	quoted := slices.Clone(words)
-	for i, word := range words {
-		if word != Usual {
-			quoted[i] = hint.Quote(word)
-		}
-	}
-	return strings.Join(quoted, " ")
-}
+// Line writes words so that the user's shell reads them back.
+func Line(words ...string) string { return program.Line(words...) }
 
 // quoting tells for each byte of a shell's script what quotes it: a single quote, a double quote, a backslash, or 0 for nothing.
 func quoting(code string) []byte {
@@ -83,7 +76,7 @@ func asScript(argv []string, pairs ...string) string {
 		switch escaped := escape.Replace(word); {
 		case variables[word] != "":
 			words[i] = `"$` + variables[word] + `"`
-		case escaped != word || hint.Quote(word) != word:
+		case escaped != word || hint.QuotePOSIX(word) != word:
 			words[i] = `"` + escaped + `"`
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/system/platform"
 )
 
@@ -19,7 +20,7 @@ import (
 const NoDir = os.DevNull + "/no-directory"
 
 // ErrNoDirs says that this machine cannot work on items with files.
-var ErrNoDirs = errors.New("there is no place for files; set TMPDIR to a directory that you may write to")
+var ErrNoDirs = errors.New("there is no place for files; set " + hint.Local.Choose("TMPDIR", "TMP") + " to a directory that you may write to")
 
 // Dirs holds the directory of a command's inputs, and that of its outputs.
 type Dirs struct {
@@ -45,7 +46,7 @@ func (g *Guard) MakeDirs() *Dirs {
 	temp, err := filepath.Abs(os.TempDir())
 	d := &Dirs{top: filepath.Join(temp, fmt.Sprintf("%s%d-%x", dirsPrefix(), g.cmd.Process.Pid, rand.Uint64()))}
 	if err = cmp.Or(err, os.Mkdir(d.top, 0o700)); err == nil {
-		d.lock, _ = lockDir(d.top) // where there are no locks, other workers do not sweep
+		d.lock, _ = lockNewDir(d.top) // where there are no locks, other workers do not sweep
 		if err = cmp.Or(os.Mkdir(d.In(), 0o700), os.Mkdir(d.Out(), 0o700)); err == nil {
 			return d
 		}
@@ -71,10 +72,7 @@ func (d *Dirs) path(name string) string {
 func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTBOARD_OUT=" + d.Out()} }
 
 // Remove deletes the directories with all that is in them.
-func (d *Dirs) Remove() error {
-	defer func() { _ = d.lock.Close() }()
-	return platform.WhenWritable(d.top, func() error { return os.RemoveAll(d.top) })
-}
+func (d *Dirs) Remove() error { return removeLocked(d.top, d.lock) }
 
 // SweepDirs removes the directories of workers that were killed. Without locks, only a worker's own guard knows that.
 // What it cannot remove stays for the next sweep.
@@ -92,15 +90,4 @@ func SweepDirs() {
 			_ = (&Dirs{top: top, lock: lock}).Remove()
 		}
 	}
-}
-
-func lockDir(dir string) (*os.File, error) {
-	f, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := platform.Lock(f); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
 }

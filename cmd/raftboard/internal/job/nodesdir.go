@@ -32,8 +32,8 @@ func (d *NodesDir) Make() error {
 		return nil
 	}
 	if err == nil {
-		_ = d.lock.Close()          // of a directory that somebody has removed
-		d.lock, _ = lockDir(d.path) // where there are no locks, other workers do not sweep
+		_ = d.lock.Close()             // of a directory that somebody has removed
+		d.lock, _ = lockNewDir(d.path) // where there are no locks, other workers do not sweep
 	}
 	return err
 }

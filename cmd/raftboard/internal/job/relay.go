@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/system/platform"
 )
@@ -54,7 +55,7 @@ func (o *outlet) Write(p []byte) (int, error) {
 func (r *Relay) Start(guard *Guard, cmd *exec.Cmd) (process *Process, err error) {
 	r.pipes, r.givenUp = map[*outlet]*pipe{}, make(chan struct{})
 	cmd.Stderr, err = r.open(os.Stderr, r.Log.Stderr, &r.stderr)
-	if cmd.Stdout = cmd.Stderr; err == nil && !sameFile(os.Stdout, os.Stderr) { // after 2>&1, two pipes would mix up the order
+	if cmd.Stdout = cmd.Stderr; err == nil && !platform.SameStream(os.Stdout, os.Stderr) { // after 2>&1, two pipes would mix up the order
 		cmd.Stdout, err = r.open(os.Stdout, r.Log.Stdout, &r.stdout)
 	}
 	if err == nil {
@@ -76,7 +77,7 @@ func (r *Relay) open(own *os.File, log io.Writer, end *tail) (*os.File, error) {
 		return own, nil
 	}
 	if term.IsTerminal(int(own.Fd())) { // behind a pipe, the command would drop its colors and hold back its lines
-		_, err := io.WriteString(log, "raftboard: output to a terminal is not logged; to log it, add 2>&1 | cat to raftboard run\n")
+		_, err := io.WriteString(log, "raftboard: output to a terminal is not logged; to log it, add "+hint.Local.Choose("2>&1 | cat", "> run.log 2>&1")+" to raftboard run\n")
 		return own, err
 	}
 	out := &outlet{file: own, givenUp: r.givenUp}
@@ -86,12 +87,6 @@ func (r *Relay) open(own *os.File, log io.Writer, end *tail) (*os.File, error) {
 	}
 	r.pipes[out] = p
 	return p.W, nil
-}
-
-func sameFile(a, b *os.File) bool {
-	first, err1 := a.Stat()
-	second, err2 := b.Stat()
-	return err1 == nil && err2 == nil && os.SameFile(first, second)
 }
 
 // Finish passes on the rest of the output, and adds its end to the error of Process.Wait. Background processes
@@ -119,7 +114,7 @@ func (r *Relay) Finish(process *Process, ending error) (err error) {
 // has not seen it. A reader that has left, such as head, wanted no more.
 func (r *Relay) Unwritten() error {
 	for out := range r.pipes {
-		if out.failed == nil || !sameFile(out.file, os.Stdout) {
+		if out.failed == nil || !platform.SameStream(out.file, os.Stdout) {
 			continue
 		}
 		if info, err := out.file.Stat(); err != nil || info.Mode()&(os.ModeNamedPipe|os.ModeSocket) == 0 {

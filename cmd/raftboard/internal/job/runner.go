@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -168,7 +169,7 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 }
 
 func notStarted(err error) error {
-	if errors.Is(err, syscall.ENOEXEC) || errors.Is(err, syscall.ENOENT) {
+	if runtime.GOOS != "windows" && platform.IsErrno(err, syscall.ENOEXEC, syscall.ENOENT) {
 		return fmt.Errorf("%w: %w (a script needs a #! line that names an installed interpreter)", ErrNotStarted, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNotStarted, err)

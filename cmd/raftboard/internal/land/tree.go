@@ -185,7 +185,7 @@ func (t *tree) remove() error {
 	t.InUse, t.Commit = false, ""  // or a sweep would save half a tree
 	_ = t.writeRecord()            // on a full disk, the removal matters more
 	_ = os.Remove(t.own("gitdir")) // first, so that Git no longer looks at the rest
-	if err := errors.Join(platform.WhenWritable(t.Dir, func() error { return os.RemoveAll(t.Dir) }), os.RemoveAll(t.own(""))); err != nil {
+	if err := errors.Join(platform.RemoveAll(t.Dir), os.RemoveAll(t.own(""))); err != nil {
 		return err
 	}
 	return os.RemoveAll(t.record)

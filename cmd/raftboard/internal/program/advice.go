@@ -23,7 +23,7 @@ func (a Advice) String() string {
 	if a.Argv == nil {
 		return a.Text
 	}
-	return a.Text + ", so end the line with: -- " + joined(a.Argv)
+	return a.Text + ", so end the line with: -- " + Line(a.Argv...)
 }
 
 // IsAboutArguments tells whether Find has found the program, and has refused only how it is called.
@@ -38,7 +38,7 @@ func Advise(argv []string, refusal error) Advice {
 		return advice
 	}
 	if strings.ContainsAny(argv[0], " \t\n|;=") {
-		shell := Shell(strings.TrimSpace(argv[0] + " " + joined(argv[1:])))
+		shell := Shell(strings.TrimSpace(argv[0] + " " + Line(argv[1:]...)))
 		return Advice{"a line of shell needs " + strings.Join(shell[:2], " "), shell}
 	}
 	if onWindows {
@@ -93,11 +93,11 @@ func installedOr(name, other string) string {
 	return name
 }
 
-// joined leaves the usual placeholder of -I bare, as users write it.
-func joined(words []string) string {
+// Line writes words so that the user's shell reads them back.
+func Line(words ...string) string {
 	quoted := slices.Clone(words)
 	for i, word := range words {
-		if word != "{}" {
+		if word != "{}" || onWindows { // only PowerShell has a meaning for these braces
 			quoted[i] = hint.Quote(word)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/worker/posts"
 )
 
@@ -22,7 +23,7 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, requireFinish, releas
 	needs, cleanUp := os.DevNull, func() {}
 	if len(held.Needs()) > 0 {
 		if needs, err = writeNeeds(held.Needs()); err != nil {
-			return nil, nil, fmt.Errorf("writing the list of prerequisites (TMPDIR says where): %w", err)
+			return nil, nil, fmt.Errorf("writing the list of prerequisites (%s says where): %w", hint.Local.Choose("TMPDIR", "TMP"), err)
 		}
 		cleanUp = func() { _ = os.Remove(needs) } // the command may have removed it
 	}

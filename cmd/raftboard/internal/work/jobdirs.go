@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"syscall"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/system/platform"
 )
 
 // makeDirs returns new directories for a command. Used ones would not do, because a detached process may still have them open.
@@ -38,7 +38,7 @@ func sweepDirs() (wait func()) {
 // stopWithoutRoom ends --until-empty, as a full board does, when the board or this machine has no room for an item's
 // files. The first time, the item is only postponed, so that the items behind it get their turn.
 func (w *workRun) stopWithoutRoom(lease *client.Lease, err error) error {
-	if w.display.untilEmpty && (errors.Is(err, client.ErrLimitAttachments) || errors.Is(err, job.ErrNoDirs) || errors.Is(err, syscall.ENOSPC)) {
+	if w.display.untilEmpty && (errors.Is(err, client.ErrLimitAttachments) || errors.Is(err, job.ErrNoDirs) || platform.IsDiskFull(err)) {
 		if _, again := w.lackedRoom.LoadOrStore(lease.Key(), true); again {
 			return fmt.Errorf("%w: %w", client.ErrStopWork, err)
 		}

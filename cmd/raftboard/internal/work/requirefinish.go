@@ -22,7 +22,7 @@ const requireFinishUsage = "fail the attempt unless CMD completes the item itsel
 
 // isAgentHost tells whether a command is a coding agent, which takes its standard input for a prompt.
 func isAgentHost(path string) bool {
-	name, _, _ := strings.Cut(filepath.Base(path), ".") // npm installs claude.cmd on Windows
+	name, _, _ := strings.Cut(strings.ToLower(filepath.Base(path)), ".") // npm installs claude.cmd on Windows
 	return slices.Contains([]string{"claude", "codex", "gemini", "opencode"}, name)
 }
 

@@ -39,7 +39,7 @@ func (a *app) discardInput(ctx context.Context, name string) error {
 		return nil
 	}
 	notice := time.AfterFunc(10*time.Second, func() {
-		a.console.Warn("the step %s waits for the end of its standard input, as its command did; if it needs none, add </dev/null", name)
+		a.console.Warn("the step %s waits for the end of its standard input, as its command did; if it needs none, add <%s", name, os.DevNull)
 	})
 	defer notice.Stop()
 	ended := make(chan error, 1)
