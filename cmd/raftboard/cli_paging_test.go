@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/data"
 	"raftboard/cmd/raftboard/internal/userfile"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 )
 
@@ -70,7 +71,7 @@ func TestHistoryReadsPastOnePageAndSaysWhenItStops(t *testing.T) {
 		t.Errorf("the diff starts with %.100q", out)
 	}
 	run(0, strings.Repeat("x\n", data.MaxDiffLines+1), "append facts/big - --text")
-	if _, said := run(exitcode.Usage, "", "history facts/big --diff"); !strings.Contains(said, " facts/big@2 --raw") {
+	if _, said := run(exitcode.Usage, "", "history facts/big --diff"); !strings.Contains(said, " facts/big@2 "+hint.Local.Choose("--raw", "--text")) {
 		t.Errorf("a long diff: %s", said)
 	}
 	if _, said := run(exitcode.Unacceptable, strings.Repeat("1", userfile.MaxBytes+1), "append facts/big -"); !strings.Contains(said, "reference") {

@@ -194,9 +194,9 @@ func TestAHintOfAnOlderNodeKeepsTheBoardAndTheEndpoints(t *testing.T) {
 	const (
 		where = " -b other --endpoints n1:1"
 		full  = "save what you need, then remove finished items with raftboard purge '**' --state done; or delete keys, or raise max_board_bytes with raftboard board settings"
-		purge = "raftboard purge" + where + " '**' --state done"
 		free  = "summarize old messages with raftboard transcript digest, then free them with raftboard transcript archive FILE"
 	)
+	purge := "raftboard purge" + where + " " + hint.Quote("**") + " --state done"
 	for _, c := range []struct{ key, sent, want string }{
 		{"facts/a", full + "; or " + free, purge},
 		{"msg:7", free + "; or " + full, purge},

@@ -6,6 +6,7 @@ import (
 
 	"raftboard/cmd/raftboard/internal/guess"
 	"raftboard/cmd/raftboard/internal/manual"
+	"raftboard/internal/errors/hint"
 )
 
 func TestEveryWordOfAnotherToolLeadsToALineThatParses(t *testing.T) {
@@ -51,7 +52,7 @@ func TestATranslatedLineKeepsWhatTheUserGave(t *testing.T) {
 	for typed, want := range map[string]string{
 		"-b other SET k v EX 10":                  "set k v -b other",
 		"set k v NX":                              "set k v --if-version 0",
-		"set k it's $HOME":                        `set k 'it'\''s $HOME'`,
+		"set k it's $HOME":                        hint.Local.Choose(`set k 'it'\''s $HOME'`, `set k 'it''s $HOME'`),
 		"set k=1":                                 "set k 1",
 		"set k -1 --as ann":                       "set k --as ann -- -1",
 		"kv put config port 80":                   "set config/port 80",
@@ -74,6 +75,9 @@ func TestATranslatedLineKeepsWhatTheUserGave(t *testing.T) {
 		"put k " + strings.Repeat("x", 400):       "set k VALUE",
 		"work a/* -c 2 -- tool --api-key=hunter2": "work 'a/*' --jobs 2 -- tool --api-key=VALUE",
 	} {
+		if !strings.Contains(want, "$") { // that needs single quotes in every shell
+			want = hint.Local.Reword(want)
+		}
 		if line := guess.Translate(root, strings.Fields(typed)); !line.Changed() || line.Quoted() != "raftboard "+want {
 			t.Errorf("%s became %q, want %s", typed, line.Words(), want)
 		}

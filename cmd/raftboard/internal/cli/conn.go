@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"raftboard/client"
@@ -16,6 +17,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/login/profile"
 	"raftboard/internal/network/egress"
+	"raftboard/internal/system/platform"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -205,6 +207,9 @@ func cause(err error) string {
 	var op *net.OpError
 	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, &op) && op.Timeout() {
 		return fmt.Sprintf("no answer within %v", connectWithin)
+	}
+	if platform.IsErrno(err, syscall.ECONNREFUSED) { // Windows takes a whole sentence for it
+		return "connection refused"
 	}
 	if errors.As(err, &op) {
 		err = op.Err

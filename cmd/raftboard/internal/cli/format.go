@@ -27,7 +27,7 @@ func CountOf[N int | uint64](n N, noun string) string {
 
 // Plain takes off what gRPC wraps around the words of the network.
 func Plain(text string) string {
-	return regexp.MustCompile(`connection error: desc = "transport: Error while dialing: (?:dial tcp \S+: connect: )?([^"]*)"`).ReplaceAllString(text, "$1")
+	return regexp.MustCompile(`connection error: desc = "transport: Error while dialing: (?:dial tcp \S+: connect(?:ex)?: )?([^"]*)"`).ReplaceAllString(text, "$1")
 }
 
 // StatusLine is what ends every answer about files, a refusal too.
