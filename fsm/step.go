@@ -16,6 +16,7 @@ import (
 	"raftboard/fsm/transcript"
 	"raftboard/internal/fsm/attempts"
 	"raftboard/internal/fsm/counts"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/testing/planted"
 )
 
@@ -160,7 +161,7 @@ func (m *machine) expire(c *boardpb.Command) {
 		// Claims that wait are served first, so it may take several items until one is left for this claim.
 		for more := next != nil && s.AtLevel(state.Level2); more && s.AnyDue(); {
 			x = s.BeginTxn(c.Board, nil)
-			more = board.FreeCandidateFor(x, next, x.Claimant(state.Principal(c.Actor), c.TakesAttachments))
+			more = board.FreeCandidateFor(x, next, leaseinfo.OnDiskOf(x, c.Loop, x.Claimant(state.Principal(c.Actor), c.TakesAttachments)))
 			m.expireOn(x, c.Board, nil)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"raftboard/fsm/internal/stored"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // The cases of refusals about files, in Result.Field. A limit goes by the name of its setting.
@@ -24,7 +25,13 @@ const (
 // newerWorkers is whom an item with files is assigned to, for a caller that does not know attachments.
 const newerWorkers = "workers that know attachments"
 
-func claimant(x *state.Txn) string { return x.Claimant(Caller(x), x.Command().TakesAttachments) }
+func claimant(x *state.Txn) string {
+	return leaseinfo.OnDiskOf(x, x.Command().Loop, x.Claimant(Caller(x), x.Command().TakesAttachments))
+}
+
+func waitingClaimant(x *state.Txn, w *boardpb.Wait) string {
+	return leaseinfo.OnDiskOf(x, w.Loop, x.Claimant(state.Waiter(w), w.TakesAttachments))
+}
 
 func attaches[O interface{ GetAttachments() []*boardpb.Attachment }](o O) bool {
 	return len(o.GetAttachments()) > 0

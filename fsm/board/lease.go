@@ -19,12 +19,13 @@ var (
 		}})
 	releaseOp = keyOp(operation[*boardpb.Release]{role: writers, surface: leaseSurface, flags: needsLoop, usesLevel2: (*boardpb.Release).GetRefund, apply: Release,
 		usesLevel3: func(o *boardpb.Release) bool { return o.GetRetryAfterMs() != 0 || state.IsPathLock(o.GetKey()) },
-		usesLevel5: releaseUsesLevel5, usesLevel6: (*boardpb.Release).GetNeedsJob,
+		usesLevel5: releaseUsesLevel5, usesLevel6: releaseUsesLevel6,
 		check: func(o *boardpb.Release) *boardpb.Result {
-			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs), checkPause(o.PauseWorkerMs), checkText("reason", o.Reason, state.MaxText))
+			return firstBad(checkHeldKey(o.Key), checkRetryAfter(o.RetryAfterMs), checkPause(o.PauseWorkerMs), checkDiskLimit(o),
+				checkText("reason", o.Reason, state.MaxText))
 		},
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
-			if k.Outcome == boardpb.Outcome_OUTCOME_OK {
+			if k.Outcome == boardpb.Outcome_OUTCOME_OK && !namesDiskLimit(x.Command().GetRelease()) {
 				r.RetryAfterMs = x.Command().GetRelease().RetryAfterMs
 			}
 		}})
@@ -320,6 +321,9 @@ func Release(x *state.Txn, o *boardpb.Release) *boardpb.Result {
 	}
 	if state.IsPathLock(o.Key) {
 		return releaseLock(x, l, o.Refund)
+	}
+	if namesDiskLimit(o) {
+		return leaveToOtherDisks(x, l, o)
 	}
 	if o.RetryAfterMs > 0 || o.PauseWorkerMs > 0 {
 		return postpone(x, l, o)

@@ -76,6 +76,8 @@ func releaseUsesLevel5(o *boardpb.Release) bool {
 	return o.GetIgnoreClaimLimit() || o.GetReason() != "" || o.GetPauseWorkerMs() != 0 || o.GetKeepsOutput()
 }
 
+func releaseUsesLevel6(o *boardpb.Release) bool { return o.GetNeedsJob() || namesDiskLimit(o) }
+
 func checkPause(ms int64) *boardpb.Result {
 	if ms < 0 || ms > state.MaxLeaseMs {
 		return bad("pause_worker_ms", "%d ms; 0 to %d", ms, state.MaxLeaseMs)

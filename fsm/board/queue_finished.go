@@ -75,5 +75,5 @@ func waitToFinish(x *state.Txn, l *boardpb.Lease) *boardpb.Wait {
 }
 
 func passesBudget(x *state.Txn, w *boardpb.Wait, l *boardpb.Lease) bool {
-	return l.GetFinishedOn() != "" && x.PassesBudget(l, x.Loop(w.Loop).GetProcess(), x.Claimant(state.Waiter(w), w.TakesAttachments))
+	return l.GetFinishedOn() != "" && x.PassesBudget(l, x.Loop(w.Loop).GetProcess(), waitingClaimant(x, w))
 }

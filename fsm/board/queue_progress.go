@@ -73,7 +73,7 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 	}
 	p, _ := state.ParsePattern(pattern)
 	stuck, behind := newStuckFinder(b), newStuckFinder(b)
-	behind.files = true
+	behind.also = (*boardpb.Lease).GetHasAttachments
 	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
 		if l.Pending() && l.MayGoTo(principal) && stuck.cause(l) == nil && (l.HasAttachments || behind.cause(l) != nil) {
 			n++

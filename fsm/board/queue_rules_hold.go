@@ -116,5 +116,5 @@ func wantedRules(x *state.Txn) []state.Pattern {
 func nextFor(x *state.Txn, w *boardpb.Wait) string {
 	p, _ := state.ParsePattern(w.Next.Pattern) // checked when it was claimed
 	spaces, _ := leasedSpaces(x.Schema(), p)
-	return x.FirstClaimable(p, spaces, x.Claimant(state.Waiter(w), w.TakesAttachments), 0)
+	return x.FirstClaimable(p, spaces, waitingClaimant(x, w), 0)
 }

@@ -13,8 +13,8 @@ type stuckFinder struct {
 	board  *state.Board
 	causes map[obstruction]*boardpb.Lease // nil: it is not stuck
 
-	files bool           // a pending item with files is a cause too
-	own   *boardpb.Lease // and so is this one
+	also func(*boardpb.Lease) bool // if set, the pending items that it accepts are causes too
+	own  *boardpb.Lease            // and so is this one
 }
 
 // obstruction is something that an item waits for: an item that must be done, or an entry of after.
@@ -68,9 +68,9 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 		if p, _ := state.ParsePattern(o.name); state.Covers(p, f.own) {
 			return f.own, nil
 		}
-		if p, _ := state.ParsePattern(o.name); f.files {
+		if p, _ := state.ParsePattern(o.name); f.also != nil {
 			f.board.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
-				if l.HasAttachments && state.Covers(p, l) {
+				if f.also(l) && state.Covers(p, l) {
 					cause = state.CloneLease(l)
 				}
 				return cause == nil
@@ -83,7 +83,8 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 		return cause, rest
 	}
 	l := f.board.Lease(o.name)
-	if l.State == parked || l.Key == f.own.GetKey() || f.files && l.HasAttachments || unmatchedPattern(f.board, l) != "" {
+	isSought := l.Key == f.own.GetKey() || f.also != nil && f.also(l)
+	if l.State == parked || isSought || unmatchedPattern(f.board, l) != "" {
 		return l, nil
 	}
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_BLOCKED {

@@ -72,7 +72,7 @@ func (s *server) serve(key string) (finished bool) {
 		if leaseinfo.Audience(l) != "" && !planted.Bug("M50") {
 			w = s.patterns.First(key, leaseinfo.Audience(l))
 		}
-		if !x.Claimable(l, leaseinfo.Audience(l)) {
+		if anyClaimant, _ := leaseinfo.CutDiskLimits(leaseinfo.Audience(l)); !x.Claimable(l, anyClaimant) {
 			w = waitToFinish(x, l)
 		}
 		// A waiting claim that was ended meanwhile, or that the holder keeps out, has no turn.

@@ -134,6 +134,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
+	rows = append(rows, whyDisk(l)...)
 	rows = append(rows, whyRetries(l)...)
 	rows = append(rows, whyEdited(l)...)
 	rows = append(rows, whyInputs(b, l)...)
@@ -169,6 +170,9 @@ func whyWaits(b *state.Board, key string) (rows []WhyRow) {
 	n, l := 0, b.Lease(key)
 	b.Waits(func(w *boardpb.Wait) bool {
 		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) || l.GetHasAttachments() && !w.TakesAttachments {
+			return true
+		}
+		if w.Next != nil && !leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop))) {
 			return true
 		}
 		if n++; n <= whyWaiting {

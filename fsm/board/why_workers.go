@@ -8,6 +8,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/retryfor"
 )
 
@@ -25,10 +26,17 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	crew := attempts.Crew{Board: b}
 	if !crew.Serves(l.Key) && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
-		return []WhyRow{{What: "unserved", About: "no worker serves it", Wording: hint.New("{work $key -- CMD}", l.Key)}}
+		about := "no worker serves it"
+		if l.DiskLimits != 0 {
+			about = "no worker with such a disk serves it"
+		}
+		return []WhyRow{{What: "unserved", About: about, Wording: hint.New("{work $key -- CMD}", l.Key)}}
 	}
 	b.Workers(func(w *boardpb.Loop) {
 		if len(rows) == whyWaiting || !matches(w.Process.Pattern, l.Key) || !l.MayGoTo(w.Principal) {
+			return
+		}
+		if !leaseinfo.FitsDisk(l, b.FailureStreak(w)) { // whyDisk says that once for all of them
 			return
 		}
 		if row := whyNotTaken(&crew, w, l); row.What != "" {

@@ -15,7 +15,9 @@ import (
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
 	reach: noKeys[*boardpb.WorkBatch], recall: recallSteps,
 	usesLevel6: func(o *boardpb.WorkBatch) bool {
-		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool { return failUsesLevel6(s.GetFail()) || s.GetRelease().GetNeedsJob() })
+		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {
+			return failUsesLevel6(s.GetFail()) || releaseUsesLevel6(s.GetRelease())
+		})
 	},
 	usesLevel5: func(o *boardpb.WorkBatch) bool {
 		return slices.ContainsFunc(o.GetSteps(), func(s *boardpb.WorkStep) bool {

@@ -76,6 +76,59 @@ func (FailureKind) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{0}
 }
 
+// DiskLimit is why a disk cannot hold the names of some files. Each is one bit, so a number can hold several (feature level 6).
+type DiskLimit int32
+
+const (
+	DiskLimit_DISK_LIMIT_UNSPECIFIED DiskLimit = 0
+	DiskLimit_DISK_LIMIT_NAMES       DiskLimit = 1 // it forbids a name, as Windows does with aux.c and 10:30.log
+	DiskLimit_DISK_LIMIT_CASE        DiskLimit = 2 // it takes Makefile and makefile for one name
+	DiskLimit_DISK_LIMIT_UNICODE     DiskLimit = 4 // it takes two Unicode forms of a letter for one, as a Mac does
+)
+
+// Enum value maps for DiskLimit.
+var (
+	DiskLimit_name = map[int32]string{
+		0: "DISK_LIMIT_UNSPECIFIED",
+		1: "DISK_LIMIT_NAMES",
+		2: "DISK_LIMIT_CASE",
+		4: "DISK_LIMIT_UNICODE",
+	}
+	DiskLimit_value = map[string]int32{
+		"DISK_LIMIT_UNSPECIFIED": 0,
+		"DISK_LIMIT_NAMES":       1,
+		"DISK_LIMIT_CASE":        2,
+		"DISK_LIMIT_UNICODE":     4,
+	}
+)
+
+func (x DiskLimit) Enum() *DiskLimit {
+	p := new(DiskLimit)
+	*p = x
+	return p
+}
+
+func (x DiskLimit) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (DiskLimit) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_attempts_proto_enumTypes[1].Descriptor()
+}
+
+func (DiskLimit) Type() protoreflect.EnumType {
+	return &file_fsm_pb_attempts_proto_enumTypes[1]
+}
+
+func (x DiskLimit) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use DiskLimit.Descriptor instead.
+func (DiskLimit) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_attempts_proto_rawDescGZIP(), []int{1}
+}
+
 // Process says where the holder of a loop runs. Nothing proves it.
 type Process struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1557,6 +1610,7 @@ type WorkerHistory struct {
 	Draining        bool                   `protobuf:"varint,7,opt,name=draining,proto3" json:"draining,omitempty"`
 	HasFailed       bool                   `protobuf:"varint,8,opt,name=has_failed,json=hasFailed,proto3" json:"has_failed,omitempty"`      // without it, no slot has a streak, which spares each claim a lookup
 	ProvenSlots     []byte                 `protobuf:"bytes,9,opt,name=proven_slots,json=provenSlots,proto3" json:"proven_slots,omitempty"` // with retry_for_ms: one bit for each slot that has completed an item (feature level 6)
+	DiskLimits      uint32                 `protobuf:"varint,10,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`  // each DiskLimit for which it has given an item back (feature level 6)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1652,6 +1706,13 @@ func (x *WorkerHistory) GetProvenSlots() []byte {
 		return x.ProvenSlots
 	}
 	return nil
+}
+
+func (x *WorkerHistory) GetDiskLimits() uint32 {
+	if x != nil {
+		return x.DiskLimits
+	}
+	return 0
 }
 
 var File_fsm_pb_attempts_proto protoreflect.FileDescriptor
@@ -1810,7 +1871,7 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\x06groups\x18\x14 \x03(\v2 .raftboard.board.v1.GroupStrikesR\x06groups\"@\n" +
 	"\fGroupStrikes\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x18\n" +
-	"\astrikes\x18\x02 \x01(\rR\astrikes\"\xcb\x02\n" +
+	"\astrikes\x18\x02 \x01(\rR\astrikes\"\xec\x02\n" +
 	"\rWorkerHistory\x12+\n" +
 	"\x12first_success_t_ms\x18\x01 \x01(\x03R\x0ffirstSuccessTMs\x12)\n" +
 	"\x11last_success_t_ms\x18\x02 \x01(\x03R\x0elastSuccessTMs\x12%\n" +
@@ -1823,12 +1884,20 @@ const file_fsm_pb_attempts_proto_rawDesc = "" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12\x1d\n" +
 	"\n" +
 	"has_failed\x18\b \x01(\bR\thasFailed\x12!\n" +
-	"\fproven_slots\x18\t \x01(\fR\vprovenSlots*x\n" +
+	"\fproven_slots\x18\t \x01(\fR\vprovenSlots\x12\x1f\n" +
+	"\vdisk_limits\x18\n" +
+	" \x01(\rR\n" +
+	"diskLimits*x\n" +
 	"\vFailureKind\x12\x1c\n" +
 	"\x18FAILURE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12FAILURE_KIND_CRASH\x10\x01\x12\x16\n" +
 	"\x12FAILURE_KIND_CHECK\x10\x02\x12\x1b\n" +
-	"\x17FAILURE_KIND_TIME_LIMIT\x10\x03B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x17FAILURE_KIND_TIME_LIMIT\x10\x03*j\n" +
+	"\tDiskLimit\x12\x1a\n" +
+	"\x16DISK_LIMIT_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10DISK_LIMIT_NAMES\x10\x01\x12\x13\n" +
+	"\x0fDISK_LIMIT_CASE\x10\x02\x12\x16\n" +
+	"\x12DISK_LIMIT_UNICODE\x10\x04B\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_attempts_proto_rawDescOnce sync.Once
@@ -1842,45 +1911,46 @@ func file_fsm_pb_attempts_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_attempts_proto_rawDescData
 }
 
-var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_fsm_pb_attempts_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_fsm_pb_attempts_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_fsm_pb_attempts_proto_goTypes = []any{
 	(FailureKind)(0),        // 0: raftboard.board.v1.FailureKind
-	(*Process)(nil),         // 1: raftboard.board.v1.Process
-	(*WorkerPolicy)(nil),    // 2: raftboard.board.v1.WorkerPolicy
-	(*Retries)(nil),         // 3: raftboard.board.v1.Retries
-	(*Output)(nil),          // 4: raftboard.board.v1.Output
-	(*Count)(nil),           // 5: raftboard.board.v1.Count
-	(*AddCounts)(nil),       // 6: raftboard.board.v1.AddCounts
-	(*AttemptReport)(nil),   // 7: raftboard.board.v1.AttemptReport
-	(*Report)(nil),          // 8: raftboard.board.v1.Report
-	(*AttemptLog)(nil),      // 9: raftboard.board.v1.AttemptLog
-	(*UnlistedAttempt)(nil), // 10: raftboard.board.v1.UnlistedAttempt
-	(*LostAttempt)(nil),     // 11: raftboard.board.v1.LostAttempt
-	(*BudgetCharge)(nil),    // 12: raftboard.board.v1.BudgetCharge
-	(*ItemCounts)(nil),      // 13: raftboard.board.v1.ItemCounts
-	(*AttemptCounts)(nil),   // 14: raftboard.board.v1.AttemptCounts
-	(*FailureStreak)(nil),   // 15: raftboard.board.v1.FailureStreak
-	(*GroupStrikes)(nil),    // 16: raftboard.board.v1.GroupStrikes
-	(*WorkerHistory)(nil),   // 17: raftboard.board.v1.WorkerHistory
+	(DiskLimit)(0),          // 1: raftboard.board.v1.DiskLimit
+	(*Process)(nil),         // 2: raftboard.board.v1.Process
+	(*WorkerPolicy)(nil),    // 3: raftboard.board.v1.WorkerPolicy
+	(*Retries)(nil),         // 4: raftboard.board.v1.Retries
+	(*Output)(nil),          // 5: raftboard.board.v1.Output
+	(*Count)(nil),           // 6: raftboard.board.v1.Count
+	(*AddCounts)(nil),       // 7: raftboard.board.v1.AddCounts
+	(*AttemptReport)(nil),   // 8: raftboard.board.v1.AttemptReport
+	(*Report)(nil),          // 9: raftboard.board.v1.Report
+	(*AttemptLog)(nil),      // 10: raftboard.board.v1.AttemptLog
+	(*UnlistedAttempt)(nil), // 11: raftboard.board.v1.UnlistedAttempt
+	(*LostAttempt)(nil),     // 12: raftboard.board.v1.LostAttempt
+	(*BudgetCharge)(nil),    // 13: raftboard.board.v1.BudgetCharge
+	(*ItemCounts)(nil),      // 14: raftboard.board.v1.ItemCounts
+	(*AttemptCounts)(nil),   // 15: raftboard.board.v1.AttemptCounts
+	(*FailureStreak)(nil),   // 16: raftboard.board.v1.FailureStreak
+	(*GroupStrikes)(nil),    // 17: raftboard.board.v1.GroupStrikes
+	(*WorkerHistory)(nil),   // 18: raftboard.board.v1.WorkerHistory
 }
 var file_fsm_pb_attempts_proto_depIdxs = []int32{
-	2,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
-	5,  // 1: raftboard.board.v1.AddCounts.counts:type_name -> raftboard.board.v1.Count
-	4,  // 2: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
-	5,  // 3: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
-	7,  // 4: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
-	1,  // 5: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
-	4,  // 6: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
-	10, // 7: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
-	11, // 8: raftboard.board.v1.AttemptLog.lost:type_name -> raftboard.board.v1.LostAttempt
-	5,  // 9: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
-	5,  // 10: raftboard.board.v1.UnlistedAttempt.added:type_name -> raftboard.board.v1.Count
-	12, // 11: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
-	14, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
-	5,  // 13: raftboard.board.v1.AttemptCounts.added:type_name -> raftboard.board.v1.Count
-	17, // 14: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
-	16, // 15: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
+	3,  // 0: raftboard.board.v1.Process.policy:type_name -> raftboard.board.v1.WorkerPolicy
+	6,  // 1: raftboard.board.v1.AddCounts.counts:type_name -> raftboard.board.v1.Count
+	5,  // 2: raftboard.board.v1.AttemptReport.output:type_name -> raftboard.board.v1.Output
+	6,  // 3: raftboard.board.v1.AttemptReport.counts:type_name -> raftboard.board.v1.Count
+	8,  // 4: raftboard.board.v1.Report.attempts:type_name -> raftboard.board.v1.AttemptReport
+	2,  // 5: raftboard.board.v1.AttemptLog.process:type_name -> raftboard.board.v1.Process
+	5,  // 6: raftboard.board.v1.AttemptLog.output:type_name -> raftboard.board.v1.Output
+	11, // 7: raftboard.board.v1.AttemptLog.unlisted:type_name -> raftboard.board.v1.UnlistedAttempt
+	12, // 8: raftboard.board.v1.AttemptLog.lost:type_name -> raftboard.board.v1.LostAttempt
+	6,  // 9: raftboard.board.v1.UnlistedAttempt.counts:type_name -> raftboard.board.v1.Count
+	6,  // 10: raftboard.board.v1.UnlistedAttempt.added:type_name -> raftboard.board.v1.Count
+	13, // 11: raftboard.board.v1.LostAttempt.charges:type_name -> raftboard.board.v1.BudgetCharge
+	15, // 12: raftboard.board.v1.ItemCounts.attempts:type_name -> raftboard.board.v1.AttemptCounts
+	6,  // 13: raftboard.board.v1.AttemptCounts.added:type_name -> raftboard.board.v1.Count
+	18, // 14: raftboard.board.v1.FailureStreak.history:type_name -> raftboard.board.v1.WorkerHistory
+	17, // 15: raftboard.board.v1.FailureStreak.groups:type_name -> raftboard.board.v1.GroupStrikes
 	16, // [16:16] is the sub-list for method output_type
 	16, // [16:16] is the sub-list for method input_type
 	16, // [16:16] is the sub-list for extension type_name
@@ -1901,7 +1971,7 @@ func file_fsm_pb_attempts_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_attempts_proto_rawDesc), len(file_fsm_pb_attempts_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,

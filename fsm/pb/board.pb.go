@@ -6140,6 +6140,9 @@ type Release struct {
 	PauseWorkerMs int64 `protobuf:"varint,7,opt,name=pause_worker_ms,json=pauseWorkerMs,proto3" json:"pause_worker_ms,omitempty"`
 	KeepsOutput   bool  `protobuf:"varint,8,opt,name=keeps_output,json=keepsOutput,proto3" json:"keeps_output,omitempty"` // with a delay: the holder's host has the job's output, so its workers go first (feature level 5)
 	NeedsJob      bool  `protobuf:"varint,9,opt,name=needs_job,json=needsJob,proto3" json:"needs_job,omitempty"`          // after a grant with finish_only: the work is of no use, so the item waits for its budget (feature level 6)
+	// The holder's disk cannot hold the item's files, so the grant does not count. No worker that has named this limit gets the item
+	// from claim_next. Others can have it at once: retry_after_ms applies only if the holder is no worker (feature level 6).
+	DiskLimit     DiskLimit `protobuf:"varint,10,opt,name=disk_limit,json=diskLimit,proto3,enum=raftboard.board.v1.DiskLimit" json:"disk_limit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6235,6 +6238,13 @@ func (x *Release) GetNeedsJob() bool {
 		return x.NeedsJob
 	}
 	return false
+}
+
+func (x *Release) GetDiskLimit() DiskLimit {
+	if x != nil {
+		return x.DiskLimit
+	}
+	return DiskLimit_DISK_LIMIT_UNSPECIFIED
 }
 
 type Complete struct {
@@ -11766,6 +11776,7 @@ type Lease struct {
 	Rounds            *Rounds  `protobuf:"bytes,56,opt,name=rounds,proto3" json:"rounds,omitempty"`
 	FinishedOn        string   `protobuf:"bytes,60,opt,name=finished_on,json=finishedOn,proto3" json:"finished_on,omitempty"`  // the host that keeps finished work of it, which only has to be stored or landed; "*": any host can land it
 	FinishOnly        bool     `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"` // as in Result, of the current grant
+	DiskLimits        uint32   `protobuf:"varint,62,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"` // each DiskLimit for which a worker has given it back, until its files may have changed
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12204,6 +12215,13 @@ func (x *Lease) GetFinishOnly() bool {
 		return x.FinishOnly
 	}
 	return false
+}
+
+func (x *Lease) GetDiskLimits() uint32 {
+	if x != nil {
+		return x.DiskLimits
+	}
+	return 0
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -18202,7 +18220,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"generation\x12 \n" +
 	"\textend_ms\x18\x03 \x01(\x03H\x00R\bextendMs\x88\x01\x01B\f\n" +
 	"\n" +
-	"_extend_ms\"\xa7\x02\n" +
+	"_extend_ms\"\xe5\x02\n" +
 	"\aRelease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18214,7 +18232,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12&\n" +
 	"\x0fpause_worker_ms\x18\a \x01(\x03R\rpauseWorkerMs\x12!\n" +
 	"\fkeeps_output\x18\b \x01(\bR\vkeepsOutput\x12\x1b\n" +
-	"\tneeds_job\x18\t \x01(\bR\bneedsJob\"\x90\x02\n" +
+	"\tneeds_job\x18\t \x01(\bR\bneedsJob\x12<\n" +
+	"\n" +
+	"disk_limit\x18\n" +
+	" \x01(\x0e2\x1d.raftboard.board.v1.DiskLimitR\tdiskLimit\"\x90\x02\n" +
 	"\bComplete\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18784,7 +18805,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xcd\x0f\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xee\x0f\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -18856,7 +18877,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfinished_on\x18< \x01(\tR\n" +
 	"finishedOn\x12\x1f\n" +
 	"\vfinish_only\x18= \x01(\bR\n" +
-	"finishOnlyB\v\n" +
+	"finishOnly\x12\x1f\n" +
+	"\vdisk_limits\x18> \x01(\rR\n" +
+	"diskLimitsB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
@@ -19923,27 +19946,28 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*AddCounts)(nil),        // 189: raftboard.board.v1.AddCounts
 	(*Process)(nil),          // 190: raftboard.board.v1.Process
 	(*Attachment)(nil),       // 191: raftboard.board.v1.Attachment
-	(FailureKind)(0),         // 192: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 193: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 194: raftboard.board.v1.Count
-	(*FileSettings)(nil),     // 195: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 196: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 197: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 198: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 199: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 200: raftboard.board.v1.Watermark
-	(*File)(nil),             // 201: raftboard.board.v1.File
-	(*FileChange)(nil),       // 202: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 203: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 204: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 205: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 206: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 207: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 208: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 209: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 210: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 211: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 212: raftboard.board.v1.JobStep
+	(DiskLimit)(0),           // 192: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 193: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 194: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 195: raftboard.board.v1.Count
+	(*FileSettings)(nil),     // 196: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 197: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 198: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 199: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 200: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 201: raftboard.board.v1.Watermark
+	(*File)(nil),             // 202: raftboard.board.v1.File
+	(*FileChange)(nil),       // 203: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 204: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 205: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 206: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 207: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 208: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 209: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 210: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 211: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 212: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 213: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -20074,182 +20098,183 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	49,  // 125: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
 	51,  // 126: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
 	55,  // 127: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	58,  // 128: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	191, // 129: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	192, // 130: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 131: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 132: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 133: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 134: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 135: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 136: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 137: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 138: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	191, // 139: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 140: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 141: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 142: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 143: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 144: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 145: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 146: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	193, // 147: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 148: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 149: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	194, // 150: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 151: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 152: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 153: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 154: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 155: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 156: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 157: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 158: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	91,  // 159: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 160: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	191, // 161: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 162: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 163: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 164: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 165: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 166: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 167: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 168: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 169: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 170: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 171: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 172: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 173: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 174: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	195, // 175: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 176: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 177: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	191, // 178: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 179: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 180: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 181: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 182: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 183: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 184: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 185: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 186: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 187: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 188: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	196, // 189: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 190: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 191: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 192: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 193: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 194: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 195: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 196: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	190, // 197: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 198: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 199: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 200: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 201: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 202: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 203: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 204: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 205: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 206: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 207: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 208: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 209: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 210: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 211: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 212: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 213: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 214: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 215: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 216: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 217: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 218: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 219: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 220: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 221: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 222: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 223: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 224: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 225: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 226: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 227: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 228: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 229: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 230: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 231: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 232: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 233: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	191, // 234: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 235: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 236: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	197, // 237: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 238: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 239: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 240: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 241: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 242: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	198, // 243: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 244: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 245: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 246: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 247: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 248: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 249: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 250: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 251: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 252: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 253: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 254: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 255: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 256: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 257: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 258: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 259: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 260: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 261: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 262: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 263: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 264: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 265: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 266: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 267: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 268: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 269: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 270: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 271: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	199, // 272: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	200, // 273: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	201, // 274: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	202, // 275: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	203, // 276: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	204, // 277: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 278: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 279: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 280: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 281: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 282: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 283: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 284: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 285: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	205, // 286: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	206, // 287: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	207, // 288: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	208, // 289: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	209, // 290: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	210, // 291: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	211, // 292: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 293: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 294: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 295: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	212, // 296: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 297: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 298: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	299, // [299:299] is the sub-list for method output_type
-	299, // [299:299] is the sub-list for method input_type
-	299, // [299:299] is the sub-list for extension type_name
-	299, // [299:299] is the sub-list for extension extendee
-	0,   // [0:299] is the sub-list for field type_name
+	192, // 128: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	58,  // 129: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	191, // 130: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	193, // 131: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 132: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 133: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 134: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 135: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 136: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 137: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 138: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 139: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	191, // 140: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 141: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 142: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 143: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 144: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 145: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 146: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 147: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	194, // 148: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 149: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 150: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	195, // 151: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 152: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 153: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 154: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 155: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 156: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 157: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	1,   // 158: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 159: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	91,  // 160: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 161: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	191, // 162: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 163: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 164: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 165: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 166: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 167: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 168: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 169: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 170: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 171: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 172: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 173: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 174: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 175: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	196, // 176: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 177: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 178: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	191, // 179: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 180: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 181: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 182: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 183: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 184: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 185: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 186: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 187: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 188: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 189: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	197, // 190: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 191: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 192: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 193: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 194: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 195: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 196: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 197: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	190, // 198: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 199: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 200: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 201: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 202: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 203: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 204: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 205: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 206: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 207: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 208: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 209: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 210: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 211: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 212: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 213: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 214: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 215: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 216: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 217: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 218: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 219: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 220: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 221: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 222: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 223: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 224: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 225: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 226: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 227: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 228: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 229: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 230: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 231: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 232: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 233: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 234: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	191, // 235: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 236: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 237: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	198, // 238: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 239: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 240: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 241: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 242: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 243: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	199, // 244: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 245: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 246: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 247: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 248: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 249: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 250: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 251: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 252: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 253: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 254: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 255: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 256: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 257: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 258: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 259: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 260: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 261: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 262: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 263: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 264: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 265: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 266: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 267: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 268: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 269: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 270: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 271: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 272: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	200, // 273: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	201, // 274: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	202, // 275: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	203, // 276: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	204, // 277: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	205, // 278: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 279: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 280: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 281: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 282: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 283: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 284: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 285: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 286: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	206, // 287: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	207, // 288: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	208, // 289: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	209, // 290: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	210, // 291: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	211, // 292: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	212, // 293: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 294: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 295: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 296: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	213, // 297: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 298: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 299: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	300, // [300:300] is the sub-list for method output_type
+	300, // [300:300] is the sub-list for method input_type
+	300, // [300:300] is the sub-list for extension type_name
+	300, // [300:300] is the sub-list for extension extendee
+	0,   // [0:300] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }

@@ -205,6 +205,7 @@ func (e *encoder) release(o *boardpb.Release) {
 	e.signedField(7, o.PauseWorkerMs)
 	e.flagField(8, o.KeepsOutput)
 	e.flagField(9, o.NeedsJob)
+	e.signedField(10, int64(o.DiskLimit))
 }
 
 func (e *encoder) complete(o *boardpb.Complete) {

@@ -46,6 +46,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.RepeatedStep, to.StoredAfterRepeat = l.RepeatedStep, l.StoredAfterRepeat
 	to.Retries = l.Retries
 	to.FinishedOn, to.FinishOnly = l.FinishedOn, l.FinishOnly
+	to.DiskLimits = l.DiskLimits
 	return to
 }
 

@@ -128,6 +128,8 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	if q.steered.Len() == 0 {
 		return
 	}
+	q.sectionsWithDiskLimits(principal, each)
+	principal, _ = leaseinfo.CutDiskLimits(principal)
 	bare, takesFiles := strings.CutSuffix(principal, leaseinfo.WithFiles)
 	audiences := []string{"", bare, leaseinfo.WithFiles, principal}
 	if !takesFiles {

@@ -172,6 +172,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	r.repeatedStep(l)
 	l.Retries = r.retries()
 	r.finished(l)
+	l.DiskLimits = uint32(r.added(62))
 }
 
 func (r *reader) replacedInputs(l *boardpb.Lease) {

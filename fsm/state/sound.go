@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // perRev bounds the numbers of revs, on nodes of every version alike.
@@ -141,6 +142,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		s.must(isSoundRetries(l.Retries), "the retries of %q are not valid", key)
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
 		s.must(isSoundFinished(l), "the host with the finished work of %q is not valid", key)
+		s.must(l.DiskLimits <= leaseinfo.AllDiskLimits, "the disk limits of %q are not valid", key)
 		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
 		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)
 		generation, rev = l.Generation, l.Rev

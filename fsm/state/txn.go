@@ -237,6 +237,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.linkNeeds(old, l)
 	flipped := x.linkAfter(old, l)
 	x.countForRules(old, l)
+	forgetDiskLimits(old, l)
 	x.placeInQueue(l)
 	x.countForTurns(old, l)
 	if old == nil {

@@ -59,7 +59,7 @@ func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
 			return staged.lookup(number) != nil
 		}
 		w, _ := table.get(number)
-		return !leaseinfo.InAudience(assignee, ws.x.Claimant(Waiter(w), w.TakesAttachments))
+		return !leaseinfo.InAudience(assignee, leaseinfo.OnDiskOf(ws.x, w.Loop, ws.x.Claimant(Waiter(w), w.TakesAttachments)))
 	}
 	ws.x.b.wanted.byPattern.matching(key, func(line *patternLine) {
 		i := ws.passed[lineFor{line, assignee}]

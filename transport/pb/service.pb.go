@@ -6513,6 +6513,7 @@ type QueueAnswer struct {
 	Sums          []*pb.Count `protobuf:"bytes,7,rep,name=sums,proto3" json:"sums,omitempty"`                             // of all attempts at the items that are on the board, by name
 	Owed          uint64      `protobuf:"varint,8,opt,name=owed,proto3" json:"owed,omitempty"`                            // items that triggers have yet to post, because the board is full. counts has them as blocked
 	Feeders       *Feeders    `protobuf:"bytes,9,opt,name=feeders,proto3" json:"feeders,omitempty"`                       // if the query asks for them, and a trigger on done items feeds the pattern
+	Stranded      *Stranded   `protobuf:"bytes,10,opt,name=stranded,proto3" json:"stranded,omitempty"`                    // if there are any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6610,6 +6611,74 @@ func (x *QueueAnswer) GetFeeders() *Feeders {
 	return nil
 }
 
+func (x *QueueAnswer) GetStranded() *Stranded {
+	if x != nil {
+		return x.Stranded
+	}
+	return nil
+}
+
+// Stranded are the ready items whose files no running worker can hold on its disk, and the items that wait for those.
+type Stranded struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         uint64                 `protobuf:"varint,1,opt,name=items,proto3" json:"items,omitempty"` // without those that stuck or for_others counts
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`      // one of the ready ones, if the caller may read it
+	Needs         string                 `protobuf:"bytes,3,opt,name=needs,proto3" json:"needs,omitempty"`  // the disk that it needs, in words
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stranded) Reset() {
+	*x = Stranded{}
+	mi := &file_transport_pb_service_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stranded) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stranded) ProtoMessage() {}
+
+func (x *Stranded) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stranded.ProtoReflect.Descriptor instead.
+func (*Stranded) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *Stranded) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *Stranded) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Stranded) GetNeeds() string {
+	if x != nil {
+		return x.Needs
+	}
+	return ""
+}
+
 // Feeders counts the unfinished items whose completion makes triggers post items of a pattern, directly or through others.
 type Feeders struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6626,7 +6695,7 @@ type Feeders struct {
 
 func (x *Feeders) Reset() {
 	*x = Feeders{}
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6638,7 +6707,7 @@ func (x *Feeders) String() string {
 func (*Feeders) ProtoMessage() {}
 
 func (x *Feeders) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[66]
+	mi := &file_transport_pb_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6651,7 +6720,7 @@ func (x *Feeders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Feeders.ProtoReflect.Descriptor instead.
 func (*Feeders) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{66}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Feeders) GetAwaited() uint64 {
@@ -6715,7 +6784,7 @@ type ResultsAnswer struct {
 
 func (x *ResultsAnswer) Reset() {
 	*x = ResultsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6727,7 +6796,7 @@ func (x *ResultsAnswer) String() string {
 func (*ResultsAnswer) ProtoMessage() {}
 
 func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[67]
+	mi := &file_transport_pb_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6740,7 +6809,7 @@ func (x *ResultsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultsAnswer.ProtoReflect.Descriptor instead.
 func (*ResultsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{67}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ResultsAnswer) GetItems() []*ItemResult {
@@ -6784,7 +6853,7 @@ type RemovedCount struct {
 
 func (x *RemovedCount) Reset() {
 	*x = RemovedCount{}
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6796,7 +6865,7 @@ func (x *RemovedCount) String() string {
 func (*RemovedCount) ProtoMessage() {}
 
 func (x *RemovedCount) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[68]
+	mi := &file_transport_pb_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6809,7 +6878,7 @@ func (x *RemovedCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedCount.ProtoReflect.Descriptor instead.
 func (*RemovedCount) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{68}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RemovedCount) GetAtLeast() uint64 {
@@ -6866,7 +6935,7 @@ type ItemResult struct {
 
 func (x *ItemResult) Reset() {
 	*x = ItemResult{}
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6878,7 +6947,7 @@ func (x *ItemResult) String() string {
 func (*ItemResult) ProtoMessage() {}
 
 func (x *ItemResult) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[69]
+	mi := &file_transport_pb_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6891,7 +6960,7 @@ func (x *ItemResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemResult.ProtoReflect.Descriptor instead.
 func (*ItemResult) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{69}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ItemResult) GetKey() string {
@@ -7081,7 +7150,7 @@ type EventsAnswer struct {
 
 func (x *EventsAnswer) Reset() {
 	*x = EventsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7093,7 +7162,7 @@ func (x *EventsAnswer) String() string {
 func (*EventsAnswer) ProtoMessage() {}
 
 func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[70]
+	mi := &file_transport_pb_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7106,7 +7175,7 @@ func (x *EventsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsAnswer.ProtoReflect.Descriptor instead.
 func (*EventsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{70}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *EventsAnswer) GetEvents() []*pb.Event {
@@ -7150,7 +7219,7 @@ type DescribeAnswer struct {
 
 func (x *DescribeAnswer) Reset() {
 	*x = DescribeAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7162,7 +7231,7 @@ func (x *DescribeAnswer) String() string {
 func (*DescribeAnswer) ProtoMessage() {}
 
 func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[71]
+	mi := &file_transport_pb_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7175,7 +7244,7 @@ func (x *DescribeAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeAnswer.ProtoReflect.Descriptor instead.
 func (*DescribeAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{71}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *DescribeAnswer) GetHead() *pb.BoardHead {
@@ -7235,7 +7304,7 @@ type StatsAnswer struct {
 
 func (x *StatsAnswer) Reset() {
 	*x = StatsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7247,7 +7316,7 @@ func (x *StatsAnswer) String() string {
 func (*StatsAnswer) ProtoMessage() {}
 
 func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[72]
+	mi := &file_transport_pb_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7329,7 @@ func (x *StatsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsAnswer.ProtoReflect.Descriptor instead.
 func (*StatsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{72}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *StatsAnswer) GetCounters() *pb.Counters {
@@ -7374,7 +7443,7 @@ type Room struct {
 
 func (x *Room) Reset() {
 	*x = Room{}
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7386,7 +7455,7 @@ func (x *Room) String() string {
 func (*Room) ProtoMessage() {}
 
 func (x *Room) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[73]
+	mi := &file_transport_pb_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7399,7 +7468,7 @@ func (x *Room) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Room.ProtoReflect.Descriptor instead.
 func (*Room) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{73}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Room) GetBoardBytes() uint64 {
@@ -7439,7 +7508,7 @@ type RoomUse struct {
 
 func (x *RoomUse) Reset() {
 	*x = RoomUse{}
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7451,7 +7520,7 @@ func (x *RoomUse) String() string {
 func (*RoomUse) ProtoMessage() {}
 
 func (x *RoomUse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[74]
+	mi := &file_transport_pb_service_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7464,7 +7533,7 @@ func (x *RoomUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomUse.ProtoReflect.Descriptor instead.
 func (*RoomUse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{74}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *RoomUse) GetPrincipal() string {
@@ -7528,7 +7597,7 @@ type SpaceStats struct {
 
 func (x *SpaceStats) Reset() {
 	*x = SpaceStats{}
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7540,7 +7609,7 @@ func (x *SpaceStats) String() string {
 func (*SpaceStats) ProtoMessage() {}
 
 func (x *SpaceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[75]
+	mi := &file_transport_pb_service_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7553,7 +7622,7 @@ func (x *SpaceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SpaceStats.ProtoReflect.Descriptor instead.
 func (*SpaceStats) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{75}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SpaceStats) GetUsage() *pb.Usage {
@@ -7600,7 +7669,7 @@ type DiffItem struct {
 
 func (x *DiffItem) Reset() {
 	*x = DiffItem{}
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7612,7 +7681,7 @@ func (x *DiffItem) String() string {
 func (*DiffItem) ProtoMessage() {}
 
 func (x *DiffItem) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[76]
+	mi := &file_transport_pb_service_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7625,7 +7694,7 @@ func (x *DiffItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffItem.ProtoReflect.Descriptor instead.
 func (*DiffItem) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{76}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *DiffItem) GetKey() string {
@@ -7696,7 +7765,7 @@ type DiffAnswer struct {
 
 func (x *DiffAnswer) Reset() {
 	*x = DiffAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7708,7 +7777,7 @@ func (x *DiffAnswer) String() string {
 func (*DiffAnswer) ProtoMessage() {}
 
 func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[77]
+	mi := &file_transport_pb_service_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7721,7 +7790,7 @@ func (x *DiffAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffAnswer.ProtoReflect.Descriptor instead.
 func (*DiffAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{77}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DiffAnswer) GetItems() []*DiffItem {
@@ -7762,7 +7831,7 @@ type BoardsAnswer struct {
 
 func (x *BoardsAnswer) Reset() {
 	*x = BoardsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7774,7 +7843,7 @@ func (x *BoardsAnswer) String() string {
 func (*BoardsAnswer) ProtoMessage() {}
 
 func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[78]
+	mi := &file_transport_pb_service_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7787,7 +7856,7 @@ func (x *BoardsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardsAnswer.ProtoReflect.Descriptor instead.
 func (*BoardsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{78}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BoardsAnswer) GetBoards() []*BoardRow {
@@ -7823,7 +7892,7 @@ type BoardRow struct {
 
 func (x *BoardRow) Reset() {
 	*x = BoardRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7835,7 +7904,7 @@ func (x *BoardRow) String() string {
 func (*BoardRow) ProtoMessage() {}
 
 func (x *BoardRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[79]
+	mi := &file_transport_pb_service_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7848,7 +7917,7 @@ func (x *BoardRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BoardRow.ProtoReflect.Descriptor instead.
 func (*BoardRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{79}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *BoardRow) GetName() string {
@@ -7944,7 +8013,7 @@ type ViewAnswer struct {
 
 func (x *ViewAnswer) Reset() {
 	*x = ViewAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7956,7 +8025,7 @@ func (x *ViewAnswer) String() string {
 func (*ViewAnswer) ProtoMessage() {}
 
 func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[80]
+	mi := &file_transport_pb_service_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7969,7 +8038,7 @@ func (x *ViewAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewAnswer.ProtoReflect.Descriptor instead.
 func (*ViewAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{80}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ViewAnswer) GetText() string {
@@ -8057,7 +8126,7 @@ type ContentAnswer struct {
 
 func (x *ContentAnswer) Reset() {
 	*x = ContentAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8069,7 +8138,7 @@ func (x *ContentAnswer) String() string {
 func (*ContentAnswer) ProtoMessage() {}
 
 func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[81]
+	mi := &file_transport_pb_service_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8082,7 +8151,7 @@ func (x *ContentAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContentAnswer.ProtoReflect.Descriptor instead.
 func (*ContentAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{81}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ContentAnswer) GetContent() string {
@@ -8233,7 +8302,7 @@ type TraceAnswer struct {
 
 func (x *TraceAnswer) Reset() {
 	*x = TraceAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8245,7 +8314,7 @@ func (x *TraceAnswer) String() string {
 func (*TraceAnswer) ProtoMessage() {}
 
 func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[82]
+	mi := &file_transport_pb_service_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8258,7 +8327,7 @@ func (x *TraceAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceAnswer.ProtoReflect.Descriptor instead.
 func (*TraceAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{82}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *TraceAnswer) GetEntry() *pb.Entry {
@@ -8316,7 +8385,7 @@ type TraceRow struct {
 
 func (x *TraceRow) Reset() {
 	*x = TraceRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8328,7 +8397,7 @@ func (x *TraceRow) String() string {
 func (*TraceRow) ProtoMessage() {}
 
 func (x *TraceRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[83]
+	mi := &file_transport_pb_service_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8341,7 +8410,7 @@ func (x *TraceRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRow.ProtoReflect.Descriptor instead.
 func (*TraceRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{83}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *TraceRow) GetRef() string {
@@ -8395,7 +8464,7 @@ type PhaseAnswer struct {
 
 func (x *PhaseAnswer) Reset() {
 	*x = PhaseAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8407,7 +8476,7 @@ func (x *PhaseAnswer) String() string {
 func (*PhaseAnswer) ProtoMessage() {}
 
 func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[84]
+	mi := &file_transport_pb_service_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8420,7 +8489,7 @@ func (x *PhaseAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhaseAnswer.ProtoReflect.Descriptor instead.
 func (*PhaseAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{84}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *PhaseAnswer) GetPhase() *pb.Phase {
@@ -8483,7 +8552,7 @@ type ConflictsAnswer struct {
 
 func (x *ConflictsAnswer) Reset() {
 	*x = ConflictsAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8495,7 +8564,7 @@ func (x *ConflictsAnswer) String() string {
 func (*ConflictsAnswer) ProtoMessage() {}
 
 func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[85]
+	mi := &file_transport_pb_service_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8508,7 +8577,7 @@ func (x *ConflictsAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsAnswer.ProtoReflect.Descriptor instead.
 func (*ConflictsAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{85}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ConflictsAnswer) GetConflicts() []*pb.PhaseConflict {
@@ -8550,7 +8619,7 @@ type DetectAnswer struct {
 
 func (x *DetectAnswer) Reset() {
 	*x = DetectAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8562,7 +8631,7 @@ func (x *DetectAnswer) String() string {
 func (*DetectAnswer) ProtoMessage() {}
 
 func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[86]
+	mi := &file_transport_pb_service_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8575,7 +8644,7 @@ func (x *DetectAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DetectAnswer.ProtoReflect.Descriptor instead.
 func (*DetectAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{86}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *DetectAnswer) GetConflict() bool {
@@ -8651,7 +8720,7 @@ type PhasesAnswer struct {
 
 func (x *PhasesAnswer) Reset() {
 	*x = PhasesAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8663,7 +8732,7 @@ func (x *PhasesAnswer) String() string {
 func (*PhasesAnswer) ProtoMessage() {}
 
 func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[87]
+	mi := &file_transport_pb_service_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8676,7 +8745,7 @@ func (x *PhasesAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PhasesAnswer.ProtoReflect.Descriptor instead.
 func (*PhasesAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{87}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PhasesAnswer) GetPhases() []*PhaseAnswer {
@@ -8704,7 +8773,7 @@ type AuditAnswer struct {
 
 func (x *AuditAnswer) Reset() {
 	*x = AuditAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8716,7 +8785,7 @@ func (x *AuditAnswer) String() string {
 func (*AuditAnswer) ProtoMessage() {}
 
 func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[88]
+	mi := &file_transport_pb_service_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8729,7 +8798,7 @@ func (x *AuditAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditAnswer.ProtoReflect.Descriptor instead.
 func (*AuditAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{88}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *AuditAnswer) GetRecords() []*pb.AuditRecord {
@@ -8767,7 +8836,7 @@ type WhoReadAnswer struct {
 
 func (x *WhoReadAnswer) Reset() {
 	*x = WhoReadAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8779,7 +8848,7 @@ func (x *WhoReadAnswer) String() string {
 func (*WhoReadAnswer) ProtoMessage() {}
 
 func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[89]
+	mi := &file_transport_pb_service_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8792,7 +8861,7 @@ func (x *WhoReadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoReadAnswer.ProtoReflect.Descriptor instead.
 func (*WhoReadAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{89}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *WhoReadAnswer) GetRef() string {
@@ -8836,7 +8905,7 @@ type WhyAnswer struct {
 
 func (x *WhyAnswer) Reset() {
 	*x = WhyAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8848,7 +8917,7 @@ func (x *WhyAnswer) String() string {
 func (*WhyAnswer) ProtoMessage() {}
 
 func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[90]
+	mi := &file_transport_pb_service_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8861,7 +8930,7 @@ func (x *WhyAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyAnswer.ProtoReflect.Descriptor instead.
 func (*WhyAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{90}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WhyAnswer) GetRows() []*WhyRow {
@@ -8907,7 +8976,7 @@ type WhyRow struct {
 
 func (x *WhyRow) Reset() {
 	*x = WhyRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8919,7 +8988,7 @@ func (x *WhyRow) String() string {
 func (*WhyRow) ProtoMessage() {}
 
 func (x *WhyRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[91]
+	mi := &file_transport_pb_service_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8932,7 +9001,7 @@ func (x *WhyRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhyRow.ProtoReflect.Descriptor instead.
 func (*WhyRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{91}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *WhyRow) GetWhat() string {
@@ -8994,7 +9063,7 @@ type ReaderRow struct {
 
 func (x *ReaderRow) Reset() {
 	*x = ReaderRow{}
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9006,7 +9075,7 @@ func (x *ReaderRow) String() string {
 func (*ReaderRow) ProtoMessage() {}
 
 func (x *ReaderRow) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[92]
+	mi := &file_transport_pb_service_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9019,7 +9088,7 @@ func (x *ReaderRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReaderRow.ProtoReflect.Descriptor instead.
 func (*ReaderRow) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{92}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ReaderRow) GetReader() *pb.Reader {
@@ -9047,7 +9116,7 @@ type LoopAnswer struct {
 
 func (x *LoopAnswer) Reset() {
 	*x = LoopAnswer{}
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9059,7 +9128,7 @@ func (x *LoopAnswer) String() string {
 func (*LoopAnswer) ProtoMessage() {}
 
 func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[93]
+	mi := &file_transport_pb_service_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9072,7 +9141,7 @@ func (x *LoopAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoopAnswer.ProtoReflect.Descriptor instead.
 func (*LoopAnswer) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{93}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *LoopAnswer) GetLoop() *pb.Loop {
@@ -9115,7 +9184,7 @@ type SessionRequest struct {
 
 func (x *SessionRequest) Reset() {
 	*x = SessionRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9127,7 +9196,7 @@ func (x *SessionRequest) String() string {
 func (*SessionRequest) ProtoMessage() {}
 
 func (x *SessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[94]
+	mi := &file_transport_pb_service_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9140,7 +9209,7 @@ func (x *SessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionRequest.ProtoReflect.Descriptor instead.
 func (*SessionRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{94}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SessionRequest) GetId() uint64 {
@@ -9242,7 +9311,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9254,7 +9323,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[95]
+	mi := &file_transport_pb_service_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9267,7 +9336,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{95}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
 }
 
 type SessionResponse struct {
@@ -9295,7 +9364,7 @@ type SessionResponse struct {
 
 func (x *SessionResponse) Reset() {
 	*x = SessionResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9307,7 +9376,7 @@ func (x *SessionResponse) String() string {
 func (*SessionResponse) ProtoMessage() {}
 
 func (x *SessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[96]
+	mi := &file_transport_pb_service_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9320,7 +9389,7 @@ func (x *SessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResponse.ProtoReflect.Descriptor instead.
 func (*SessionResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{96}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SessionResponse) GetId() uint64 {
@@ -9424,7 +9493,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9436,7 +9505,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[97]
+	mi := &file_transport_pb_service_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9449,7 +9518,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{97}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -9487,7 +9556,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9499,7 +9568,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[98]
+	mi := &file_transport_pb_service_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9512,7 +9581,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{98}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *WatchRequest) GetBoard() string {
@@ -9640,7 +9709,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9652,7 +9721,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[99]
+	mi := &file_transport_pb_service_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9665,7 +9734,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{99}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *WatchResponse) GetMessage() isWatchResponse_Message {
@@ -9803,7 +9872,7 @@ type WatchesRequest struct {
 
 func (x *WatchesRequest) Reset() {
 	*x = WatchesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9815,7 +9884,7 @@ func (x *WatchesRequest) String() string {
 func (*WatchesRequest) ProtoMessage() {}
 
 func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[100]
+	mi := &file_transport_pb_service_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9828,7 +9897,7 @@ func (x *WatchesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesRequest.ProtoReflect.Descriptor instead.
 func (*WatchesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{100}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *WatchesRequest) GetId() uint32 {
@@ -9856,7 +9925,7 @@ type WatchesResponse struct {
 
 func (x *WatchesResponse) Reset() {
 	*x = WatchesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9868,7 +9937,7 @@ func (x *WatchesResponse) String() string {
 func (*WatchesResponse) ProtoMessage() {}
 
 func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[101]
+	mi := &file_transport_pb_service_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9881,7 +9950,7 @@ func (x *WatchesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchesResponse.ProtoReflect.Descriptor instead.
 func (*WatchesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{101}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WatchesResponse) GetIds() []uint32 {
@@ -9911,7 +9980,7 @@ type WatchOpened struct {
 
 func (x *WatchOpened) Reset() {
 	*x = WatchOpened{}
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9923,7 +9992,7 @@ func (x *WatchOpened) String() string {
 func (*WatchOpened) ProtoMessage() {}
 
 func (x *WatchOpened) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[102]
+	mi := &file_transport_pb_service_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9936,7 +10005,7 @@ func (x *WatchOpened) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchOpened.ProtoReflect.Descriptor instead.
 func (*WatchOpened) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{102}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WatchOpened) GetRev() uint64 {
@@ -9976,7 +10045,7 @@ type SnapshotEnd struct {
 
 func (x *SnapshotEnd) Reset() {
 	*x = SnapshotEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9988,7 +10057,7 @@ func (x *SnapshotEnd) String() string {
 func (*SnapshotEnd) ProtoMessage() {}
 
 func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[103]
+	mi := &file_transport_pb_service_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10001,7 +10070,7 @@ func (x *SnapshotEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotEnd.ProtoReflect.Descriptor instead.
 func (*SnapshotEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{103}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SnapshotEnd) GetRev() uint64 {
@@ -10020,7 +10089,7 @@ type WatchEvents struct {
 
 func (x *WatchEvents) Reset() {
 	*x = WatchEvents{}
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10032,7 +10101,7 @@ func (x *WatchEvents) String() string {
 func (*WatchEvents) ProtoMessage() {}
 
 func (x *WatchEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[104]
+	mi := &file_transport_pb_service_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10045,7 +10114,7 @@ func (x *WatchEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvents.ProtoReflect.Descriptor instead.
 func (*WatchEvents) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{104}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WatchEvents) GetEvents() []*WatchEvent {
@@ -10067,7 +10136,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10079,7 +10148,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[105]
+	mi := &file_transport_pb_service_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10092,7 +10161,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{105}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *WatchEvent) GetEvent() *pb.Event {
@@ -10132,7 +10201,7 @@ type Bookmark struct {
 
 func (x *Bookmark) Reset() {
 	*x = Bookmark{}
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10144,7 +10213,7 @@ func (x *Bookmark) String() string {
 func (*Bookmark) ProtoMessage() {}
 
 func (x *Bookmark) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[106]
+	mi := &file_transport_pb_service_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10157,7 +10226,7 @@ func (x *Bookmark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bookmark.ProtoReflect.Descriptor instead.
 func (*Bookmark) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{106}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Bookmark) GetRev() uint64 {
@@ -10178,7 +10247,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10190,7 +10259,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[107]
+	mi := &file_transport_pb_service_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10203,7 +10272,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{107}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ExportRequest) GetBoard() string {
@@ -10242,7 +10311,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10254,7 +10323,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[108]
+	mi := &file_transport_pb_service_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10267,7 +10336,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{108}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExportResponse) GetMessage() isExportResponse_Message {
@@ -10341,7 +10410,7 @@ type ExportHeader struct {
 
 func (x *ExportHeader) Reset() {
 	*x = ExportHeader{}
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10353,7 +10422,7 @@ func (x *ExportHeader) String() string {
 func (*ExportHeader) ProtoMessage() {}
 
 func (x *ExportHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[109]
+	mi := &file_transport_pb_service_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10366,7 +10435,7 @@ func (x *ExportHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportHeader.ProtoReflect.Descriptor instead.
 func (*ExportHeader) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{109}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ExportHeader) GetBoard() string {
@@ -10427,7 +10496,7 @@ type ExportRecords struct {
 
 func (x *ExportRecords) Reset() {
 	*x = ExportRecords{}
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10439,7 +10508,7 @@ func (x *ExportRecords) String() string {
 func (*ExportRecords) ProtoMessage() {}
 
 func (x *ExportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[110]
+	mi := &file_transport_pb_service_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10452,7 +10521,7 @@ func (x *ExportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRecords.ProtoReflect.Descriptor instead.
 func (*ExportRecords) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{110}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExportRecords) GetRecords() []*pb.SnapshotRecord {
@@ -10471,7 +10540,7 @@ type ExportEnd struct {
 
 func (x *ExportEnd) Reset() {
 	*x = ExportEnd{}
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10483,7 +10552,7 @@ func (x *ExportEnd) String() string {
 func (*ExportEnd) ProtoMessage() {}
 
 func (x *ExportEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[111]
+	mi := &file_transport_pb_service_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10496,7 +10565,7 @@ func (x *ExportEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportEnd.ProtoReflect.Descriptor instead.
 func (*ExportEnd) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{111}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ExportEnd) GetRecords() uint64 {
@@ -10515,7 +10584,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10527,7 +10596,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[112]
+	mi := &file_transport_pb_service_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10540,7 +10609,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{112}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *StatusRequest) GetLocal() bool {
@@ -10574,7 +10643,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10586,7 +10655,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[113]
+	mi := &file_transport_pb_service_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10599,7 +10668,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{113}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -10730,7 +10799,7 @@ type MemoryBudget struct {
 
 func (x *MemoryBudget) Reset() {
 	*x = MemoryBudget{}
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10742,7 +10811,7 @@ func (x *MemoryBudget) String() string {
 func (*MemoryBudget) ProtoMessage() {}
 
 func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[114]
+	mi := &file_transport_pb_service_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10755,7 +10824,7 @@ func (x *MemoryBudget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryBudget.ProtoReflect.Descriptor instead.
 func (*MemoryBudget) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{114}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *MemoryBudget) GetBudgetBytes() uint64 {
@@ -10854,7 +10923,7 @@ type NodeState struct {
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10866,7 +10935,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[115]
+	mi := &file_transport_pb_service_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10879,7 +10948,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{115}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *NodeState) GetId() string {
@@ -11167,7 +11236,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11179,7 +11248,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11192,7 +11261,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -11235,7 +11304,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11247,7 +11316,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11260,7 +11329,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -11341,7 +11410,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11353,7 +11422,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11366,7 +11435,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 type NodesResponse struct {
@@ -11378,7 +11447,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11390,7 +11459,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11403,7 +11472,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -11422,7 +11491,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11434,7 +11503,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11447,7 +11516,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *AddRequest) GetName() string {
@@ -11466,7 +11535,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11478,7 +11547,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11491,7 +11560,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -11511,7 +11580,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11523,7 +11592,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11536,7 +11605,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -11562,7 +11631,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11574,7 +11643,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11587,7 +11656,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -11606,7 +11675,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11618,7 +11687,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11631,7 +11700,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -11650,7 +11719,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11662,7 +11731,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11675,7 +11744,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -11694,7 +11763,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11706,7 +11775,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11719,7 +11788,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -11738,7 +11807,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11750,7 +11819,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11763,7 +11832,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -11782,7 +11851,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11794,7 +11863,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11807,7 +11876,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -11826,7 +11895,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11838,7 +11907,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11851,7 +11920,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -11873,7 +11942,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11885,7 +11954,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11898,7 +11967,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -11941,7 +12010,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11953,7 +12022,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11966,7 +12035,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -12006,7 +12075,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12018,7 +12087,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12031,7 +12100,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -12052,7 +12121,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12064,7 +12133,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12077,7 +12146,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -12109,7 +12178,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12121,7 +12190,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12134,7 +12203,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 type MembersResponse struct {
@@ -12155,7 +12224,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12167,7 +12236,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12180,7 +12249,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -12264,7 +12333,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12276,7 +12345,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12289,7 +12358,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -12326,7 +12395,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12338,7 +12407,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12351,7 +12420,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -12406,7 +12475,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12418,7 +12487,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12431,7 +12500,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -12508,7 +12577,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12520,7 +12589,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12533,7 +12602,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -12568,7 +12637,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12580,7 +12649,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12593,7 +12662,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -12629,7 +12698,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12641,7 +12710,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12654,7 +12723,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -12696,7 +12765,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12708,7 +12777,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12721,7 +12790,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -12761,7 +12830,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12773,7 +12842,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12786,7 +12855,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -12844,7 +12913,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12856,7 +12925,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12869,7 +12938,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -12916,7 +12985,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12928,7 +12997,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12941,7 +13010,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -12961,7 +13030,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12973,7 +13042,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12986,7 +13055,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -13012,7 +13081,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13024,7 +13093,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13037,7 +13106,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -13057,7 +13126,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13069,7 +13138,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13082,7 +13151,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -13108,7 +13177,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13120,7 +13189,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13133,7 +13202,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -13154,7 +13223,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13166,7 +13235,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13179,7 +13248,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -13212,7 +13281,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13224,7 +13293,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13237,7 +13306,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -13256,7 +13325,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13268,7 +13337,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13281,7 +13350,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13786,7 +13855,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04rule\x18\n" +
 	" \x01(\tR\x04rule\x122\n" +
 	"\arunning\x18\v \x01(\v2\x18.raftboard.v1.AttemptRowR\arunning\x12/\n" +
-	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\xe7\x02\n" +
+	"\alanding\x18\f \x01(\v2\x15.raftboard.v1.LandingR\alanding\"\x9b\x03\n" +
 	"\vQueueAnswer\x12;\n" +
 	"\x06counts\x18\x01 \x01(\v2#.raftboard.board.v1.NamespaceCountsR\x06counts\x12\x14\n" +
 	"\x05stuck\x18\x02 \x01(\x04R\x05stuck\x121\n" +
@@ -13797,7 +13866,13 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x05rules\x18\x06 \x03(\v2\x15.raftboard.v1.RuleRowR\x05rules\x12-\n" +
 	"\x04sums\x18\a \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12\x12\n" +
 	"\x04owed\x18\b \x01(\x04R\x04owed\x12/\n" +
-	"\afeeders\x18\t \x01(\v2\x15.raftboard.v1.FeedersR\afeeders\"\xc0\x01\n" +
+	"\afeeders\x18\t \x01(\v2\x15.raftboard.v1.FeedersR\afeeders\x122\n" +
+	"\bstranded\x18\n" +
+	" \x01(\v2\x16.raftboard.v1.StrandedR\bstranded\"H\n" +
+	"\bStranded\x12\x14\n" +
+	"\x05items\x18\x01 \x01(\x04R\x05items\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
+	"\x05needs\x18\x03 \x01(\tR\x05needs\"\xc0\x01\n" +
 	"\aFeeders\x12\x18\n" +
 	"\aawaited\x18\x01 \x01(\x04R\aawaited\x12\x14\n" +
 	"\x05later\x18\x02 \x01(\x04R\x05later\x12\x16\n" +
@@ -14447,7 +14522,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 153)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 154)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -14518,182 +14593,183 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*LeasesAnswer)(nil),         // 66: raftboard.v1.LeasesAnswer
 	(*LeaseRow)(nil),             // 67: raftboard.v1.LeaseRow
 	(*QueueAnswer)(nil),          // 68: raftboard.v1.QueueAnswer
-	(*Feeders)(nil),              // 69: raftboard.v1.Feeders
-	(*ResultsAnswer)(nil),        // 70: raftboard.v1.ResultsAnswer
-	(*RemovedCount)(nil),         // 71: raftboard.v1.RemovedCount
-	(*ItemResult)(nil),           // 72: raftboard.v1.ItemResult
-	(*EventsAnswer)(nil),         // 73: raftboard.v1.EventsAnswer
-	(*DescribeAnswer)(nil),       // 74: raftboard.v1.DescribeAnswer
-	(*StatsAnswer)(nil),          // 75: raftboard.v1.StatsAnswer
-	(*Room)(nil),                 // 76: raftboard.v1.Room
-	(*RoomUse)(nil),              // 77: raftboard.v1.RoomUse
-	(*SpaceStats)(nil),           // 78: raftboard.v1.SpaceStats
-	(*DiffItem)(nil),             // 79: raftboard.v1.DiffItem
-	(*DiffAnswer)(nil),           // 80: raftboard.v1.DiffAnswer
-	(*BoardsAnswer)(nil),         // 81: raftboard.v1.BoardsAnswer
-	(*BoardRow)(nil),             // 82: raftboard.v1.BoardRow
-	(*ViewAnswer)(nil),           // 83: raftboard.v1.ViewAnswer
-	(*ContentAnswer)(nil),        // 84: raftboard.v1.ContentAnswer
-	(*TraceAnswer)(nil),          // 85: raftboard.v1.TraceAnswer
-	(*TraceRow)(nil),             // 86: raftboard.v1.TraceRow
-	(*PhaseAnswer)(nil),          // 87: raftboard.v1.PhaseAnswer
-	(*ConflictsAnswer)(nil),      // 88: raftboard.v1.ConflictsAnswer
-	(*DetectAnswer)(nil),         // 89: raftboard.v1.DetectAnswer
-	(*PhasesAnswer)(nil),         // 90: raftboard.v1.PhasesAnswer
-	(*AuditAnswer)(nil),          // 91: raftboard.v1.AuditAnswer
-	(*WhoReadAnswer)(nil),        // 92: raftboard.v1.WhoReadAnswer
-	(*WhyAnswer)(nil),            // 93: raftboard.v1.WhyAnswer
-	(*WhyRow)(nil),               // 94: raftboard.v1.WhyRow
-	(*ReaderRow)(nil),            // 95: raftboard.v1.ReaderRow
-	(*LoopAnswer)(nil),           // 96: raftboard.v1.LoopAnswer
-	(*SessionRequest)(nil),       // 97: raftboard.v1.SessionRequest
-	(*Cancel)(nil),               // 98: raftboard.v1.Cancel
-	(*SessionResponse)(nil),      // 99: raftboard.v1.SessionResponse
-	(*Goodbye)(nil),              // 100: raftboard.v1.Goodbye
-	(*WatchRequest)(nil),         // 101: raftboard.v1.WatchRequest
-	(*WatchResponse)(nil),        // 102: raftboard.v1.WatchResponse
-	(*WatchesRequest)(nil),       // 103: raftboard.v1.WatchesRequest
-	(*WatchesResponse)(nil),      // 104: raftboard.v1.WatchesResponse
-	(*WatchOpened)(nil),          // 105: raftboard.v1.WatchOpened
-	(*SnapshotEnd)(nil),          // 106: raftboard.v1.SnapshotEnd
-	(*WatchEvents)(nil),          // 107: raftboard.v1.WatchEvents
-	(*WatchEvent)(nil),           // 108: raftboard.v1.WatchEvent
-	(*Bookmark)(nil),             // 109: raftboard.v1.Bookmark
-	(*ExportRequest)(nil),        // 110: raftboard.v1.ExportRequest
-	(*ExportResponse)(nil),       // 111: raftboard.v1.ExportResponse
-	(*ExportHeader)(nil),         // 112: raftboard.v1.ExportHeader
-	(*ExportRecords)(nil),        // 113: raftboard.v1.ExportRecords
-	(*ExportEnd)(nil),            // 114: raftboard.v1.ExportEnd
-	(*StatusRequest)(nil),        // 115: raftboard.v1.StatusRequest
-	(*StatusResponse)(nil),       // 116: raftboard.v1.StatusResponse
-	(*MemoryBudget)(nil),         // 117: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),            // 118: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 119: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 120: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 121: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 122: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 123: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 124: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 125: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 126: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 127: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 128: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 129: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 130: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 131: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 132: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 133: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 134: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 135: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 136: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 137: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 138: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 139: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 140: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 141: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 142: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 143: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 144: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 145: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 146: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 147: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 148: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 149: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 150: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 151: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 152: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 153: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 154: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 155: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 156: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 157: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 158: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 159: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 160: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 161: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 162: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 163: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 164: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 165: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 166: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 167: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 168: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 169: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 170: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 171: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 172: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 173: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 174: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 175: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 176: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 177: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 178: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 179: raftboard.v1.StepsQuery
-	(pb.LeaseState)(0),           // 180: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 181: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 182: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 183: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 184: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 185: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 186: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 187: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 188: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 189: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 190: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 191: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 192: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 193: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 194: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 195: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 196: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 197: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 198: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 199: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 200: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 201: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 202: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 203: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 204: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 205: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 206: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 207: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 208: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 209: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 210: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 211: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 212: raftboard.v1.StepsAnswer
-	(*pb.Entry)(nil),             // 213: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 214: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 215: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 216: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 217: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 218: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 219: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 220: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 221: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 222: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 223: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 224: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 225: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 226: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 227: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 228: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 229: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 230: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 231: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 232: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 233: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 234: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 235: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 236: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 237: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 238: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 239: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 240: raftboard.board.v1.Actor
+	(*Stranded)(nil),             // 69: raftboard.v1.Stranded
+	(*Feeders)(nil),              // 70: raftboard.v1.Feeders
+	(*ResultsAnswer)(nil),        // 71: raftboard.v1.ResultsAnswer
+	(*RemovedCount)(nil),         // 72: raftboard.v1.RemovedCount
+	(*ItemResult)(nil),           // 73: raftboard.v1.ItemResult
+	(*EventsAnswer)(nil),         // 74: raftboard.v1.EventsAnswer
+	(*DescribeAnswer)(nil),       // 75: raftboard.v1.DescribeAnswer
+	(*StatsAnswer)(nil),          // 76: raftboard.v1.StatsAnswer
+	(*Room)(nil),                 // 77: raftboard.v1.Room
+	(*RoomUse)(nil),              // 78: raftboard.v1.RoomUse
+	(*SpaceStats)(nil),           // 79: raftboard.v1.SpaceStats
+	(*DiffItem)(nil),             // 80: raftboard.v1.DiffItem
+	(*DiffAnswer)(nil),           // 81: raftboard.v1.DiffAnswer
+	(*BoardsAnswer)(nil),         // 82: raftboard.v1.BoardsAnswer
+	(*BoardRow)(nil),             // 83: raftboard.v1.BoardRow
+	(*ViewAnswer)(nil),           // 84: raftboard.v1.ViewAnswer
+	(*ContentAnswer)(nil),        // 85: raftboard.v1.ContentAnswer
+	(*TraceAnswer)(nil),          // 86: raftboard.v1.TraceAnswer
+	(*TraceRow)(nil),             // 87: raftboard.v1.TraceRow
+	(*PhaseAnswer)(nil),          // 88: raftboard.v1.PhaseAnswer
+	(*ConflictsAnswer)(nil),      // 89: raftboard.v1.ConflictsAnswer
+	(*DetectAnswer)(nil),         // 90: raftboard.v1.DetectAnswer
+	(*PhasesAnswer)(nil),         // 91: raftboard.v1.PhasesAnswer
+	(*AuditAnswer)(nil),          // 92: raftboard.v1.AuditAnswer
+	(*WhoReadAnswer)(nil),        // 93: raftboard.v1.WhoReadAnswer
+	(*WhyAnswer)(nil),            // 94: raftboard.v1.WhyAnswer
+	(*WhyRow)(nil),               // 95: raftboard.v1.WhyRow
+	(*ReaderRow)(nil),            // 96: raftboard.v1.ReaderRow
+	(*LoopAnswer)(nil),           // 97: raftboard.v1.LoopAnswer
+	(*SessionRequest)(nil),       // 98: raftboard.v1.SessionRequest
+	(*Cancel)(nil),               // 99: raftboard.v1.Cancel
+	(*SessionResponse)(nil),      // 100: raftboard.v1.SessionResponse
+	(*Goodbye)(nil),              // 101: raftboard.v1.Goodbye
+	(*WatchRequest)(nil),         // 102: raftboard.v1.WatchRequest
+	(*WatchResponse)(nil),        // 103: raftboard.v1.WatchResponse
+	(*WatchesRequest)(nil),       // 104: raftboard.v1.WatchesRequest
+	(*WatchesResponse)(nil),      // 105: raftboard.v1.WatchesResponse
+	(*WatchOpened)(nil),          // 106: raftboard.v1.WatchOpened
+	(*SnapshotEnd)(nil),          // 107: raftboard.v1.SnapshotEnd
+	(*WatchEvents)(nil),          // 108: raftboard.v1.WatchEvents
+	(*WatchEvent)(nil),           // 109: raftboard.v1.WatchEvent
+	(*Bookmark)(nil),             // 110: raftboard.v1.Bookmark
+	(*ExportRequest)(nil),        // 111: raftboard.v1.ExportRequest
+	(*ExportResponse)(nil),       // 112: raftboard.v1.ExportResponse
+	(*ExportHeader)(nil),         // 113: raftboard.v1.ExportHeader
+	(*ExportRecords)(nil),        // 114: raftboard.v1.ExportRecords
+	(*ExportEnd)(nil),            // 115: raftboard.v1.ExportEnd
+	(*StatusRequest)(nil),        // 116: raftboard.v1.StatusRequest
+	(*StatusResponse)(nil),       // 117: raftboard.v1.StatusResponse
+	(*MemoryBudget)(nil),         // 118: raftboard.v1.MemoryBudget
+	(*NodeState)(nil),            // 119: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 120: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 121: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 122: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 123: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 124: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 125: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 126: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 127: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 128: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 129: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 130: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 131: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 132: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 133: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 134: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 135: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 136: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 137: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 138: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 139: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 140: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 141: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 142: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 143: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 144: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 145: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 146: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 147: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 148: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 149: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 150: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 151: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 152: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 153: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 154: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 155: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 156: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 157: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 158: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 159: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 160: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 161: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 162: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 163: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 164: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 165: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 166: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 167: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 168: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 169: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 170: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 171: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 172: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 173: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 174: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 175: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 176: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 177: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 178: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 179: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 180: raftboard.v1.StepsQuery
+	(pb.LeaseState)(0),           // 181: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 182: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 183: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 184: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 185: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 186: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 187: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 188: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 189: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 190: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 191: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 192: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 193: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 194: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 195: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 196: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 197: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 198: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 199: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 200: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 201: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 202: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 203: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 204: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 205: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 206: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 207: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 208: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 209: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 210: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 211: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 212: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 213: raftboard.v1.StepsAnswer
+	(*pb.Entry)(nil),             // 214: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 215: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 216: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 217: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 218: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 219: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 220: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 221: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 222: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 223: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 224: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 225: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 226: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 227: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 228: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 229: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 230: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 231: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 232: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 233: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 234: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 235: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 236: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 237: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 238: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 239: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 240: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 241: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	156, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	157, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	157, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	158, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -14721,18 +14797,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	55,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	59,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	57,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	158, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	159, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	160, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	161, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	162, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	163, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	164, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	165, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	166, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	167, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	159, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	160, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	161, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	162, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	163, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	164, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	165, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	166, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	167, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	168, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	41,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	168, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	169, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -14740,84 +14816,84 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	169, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	170, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	171, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	172, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	173, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	174, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	175, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	176, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	177, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	178, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	179, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	180, // 59: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	181, // 60: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	170, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	171, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	172, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	173, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	174, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	175, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	176, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	177, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	178, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	179, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	180, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	181, // 59: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	182, // 60: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	14,  // 61: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
 	17,  // 62: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	182, // 63: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	183, // 64: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	184, // 65: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	183, // 63: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	184, // 64: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	185, // 65: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
 	28,  // 66: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	67,  // 67: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
 	29,  // 68: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
 	29,  // 69: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
 	29,  // 70: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
 	29,  // 71: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	185, // 72: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	186, // 72: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
 	31,  // 73: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
 	33,  // 74: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
 	34,  // 75: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	186, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	183, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	187, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	184, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	36,  // 78: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	187, // 79: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	188, // 79: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
 	29,  // 80: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	188, // 81: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	189, // 81: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
 	38,  // 82: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
 	40,  // 83: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	189, // 84: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	190, // 85: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	157, // 86: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	190, // 84: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	191, // 85: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	158, // 86: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	3,   // 87: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	184, // 88: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	185, // 88: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	61,  // 89: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	62,  // 90: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	64,  // 91: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
 	65,  // 92: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
 	66,  // 93: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	73,  // 94: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	74,  // 95: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	75,  // 96: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	81,  // 97: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	96,  // 98: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	83,  // 99: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	85,  // 100: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	84,  // 101: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	92,  // 102: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	93,  // 103: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	80,  // 104: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	74,  // 94: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	75,  // 95: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	76,  // 96: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	82,  // 97: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	97,  // 98: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	84,  // 99: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	86,  // 100: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	85,  // 101: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	93,  // 102: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	94,  // 103: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	81,  // 104: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
 	68,  // 105: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	70,  // 106: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	71,  // 106: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
 	27,  // 107: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	87,  // 108: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	90,  // 109: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	88,  // 110: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	89,  // 111: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	91,  // 112: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	88,  // 108: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	91,  // 109: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	89,  // 110: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	90,  // 111: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	92,  // 112: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	58,  // 113: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	191, // 114: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	192, // 115: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	193, // 116: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	194, // 117: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	195, // 118: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	196, // 119: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	197, // 120: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	198, // 121: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	199, // 122: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	200, // 123: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	192, // 114: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	193, // 115: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	194, // 116: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	195, // 117: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	196, // 118: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	197, // 119: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	198, // 120: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	199, // 121: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	200, // 122: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	201, // 123: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	42,  // 124: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	201, // 125: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	202, // 125: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
 	16,  // 126: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
 	19,  // 127: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
 	30,  // 128: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
@@ -14825,205 +14901,206 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	35,  // 130: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
 	37,  // 131: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
 	39,  // 132: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	202, // 133: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	203, // 134: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	204, // 135: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	205, // 136: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	206, // 137: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	207, // 138: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	208, // 139: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	209, // 140: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	210, // 141: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	211, // 142: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	212, // 143: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	213, // 144: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	214, // 145: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	215, // 146: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	185, // 147: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	216, // 148: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	213, // 149: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	185, // 150: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	203, // 133: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	204, // 134: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	205, // 135: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	206, // 136: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	207, // 137: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	208, // 138: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	209, // 139: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	210, // 140: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	211, // 141: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	212, // 142: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	213, // 143: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	214, // 144: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	215, // 145: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	216, // 146: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	186, // 147: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	217, // 148: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	214, // 149: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	186, // 150: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	63,  // 151: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	213, // 152: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	214, // 153: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	185, // 154: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	214, // 152: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	215, // 153: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	186, // 154: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	67,  // 155: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	214, // 156: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	186, // 157: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	217, // 158: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	218, // 159: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	183, // 160: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	214, // 161: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	215, // 156: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	187, // 157: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	218, // 158: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	219, // 159: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	184, // 160: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	215, // 161: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
 	17,  // 162: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	219, // 163: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	69,  // 164: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	72,  // 165: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	71,  // 166: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	185, // 167: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	185, // 168: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	186, // 169: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	218, // 170: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	220, // 171: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	220, // 172: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	221, // 173: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	219, // 174: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	222, // 175: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	223, // 176: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	183, // 177: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	224, // 178: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	76,  // 179: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	225, // 180: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	183, // 181: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	222, // 182: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	226, // 183: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	78,  // 184: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	77,  // 185: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	227, // 186: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	215, // 187: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	228, // 188: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 189: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	213, // 190: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	213, // 191: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	185, // 192: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	185, // 193: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	79,  // 194: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	82,  // 195: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	229, // 196: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	185, // 197: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	213, // 198: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	185, // 199: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	86,  // 200: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	95,  // 201: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	213, // 202: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	230, // 203: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	231, // 204: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	232, // 205: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	233, // 206: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	87,  // 207: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	234, // 208: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	95,  // 209: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	94,  // 210: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	217, // 211: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	219, // 212: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	218, // 213: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	227, // 214: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	235, // 215: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	236, // 216: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	214, // 217: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 218: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 219: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	98,  // 220: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	97,  // 221: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 222: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 223: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	100, // 224: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	99,  // 225: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	138, // 226: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 227: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	181, // 228: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	105, // 229: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	213, // 230: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	106, // 231: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	107, // 232: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	109, // 233: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	157, // 234: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	185, // 235: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	138, // 236: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	101, // 237: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	102, // 238: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	108, // 239: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	222, // 240: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	213, // 241: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	185, // 242: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	112, // 243: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	113, // 244: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	114, // 245: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	237, // 246: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	229, // 247: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	118, // 248: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 249: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	82,  // 250: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	117, // 251: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 252: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	120, // 253: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	119, // 254: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	238, // 255: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	118, // 256: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 257: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	117, // 258: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 259: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	239, // 260: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	240, // 261: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	239, // 262: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 263: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	239, // 264: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 265: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	239, // 266: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	139, // 267: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	239, // 268: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	239, // 269: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	139, // 270: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	239, // 271: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	156, // 272: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	146, // 273: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	157, // 274: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 275: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	147, // 276: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	157, // 277: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	118, // 278: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	97,  // 279: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 280: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 281: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	101, // 282: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	103, // 283: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	110, // 284: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	115, // 285: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	121, // 286: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	123, // 287: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	125, // 288: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	127, // 289: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	129, // 290: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	131, // 291: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	133, // 292: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	135, // 293: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	137, // 294: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	140, // 295: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	142, // 296: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	144, // 297: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	146, // 298: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	148, // 299: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	150, // 300: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	154, // 301: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	152, // 302: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	99,  // 303: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 304: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 305: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	102, // 306: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	104, // 307: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	111, // 308: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	116, // 309: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	122, // 310: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	124, // 311: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	126, // 312: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	128, // 313: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	130, // 314: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	132, // 315: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	134, // 316: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	136, // 317: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	138, // 318: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	141, // 319: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	143, // 320: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	145, // 321: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	147, // 322: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	149, // 323: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	151, // 324: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	155, // 325: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	153, // 326: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	303, // [303:327] is the sub-list for method output_type
-	279, // [279:303] is the sub-list for method input_type
-	279, // [279:279] is the sub-list for extension type_name
-	279, // [279:279] is the sub-list for extension extendee
-	0,   // [0:279] is the sub-list for field type_name
+	220, // 163: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	70,  // 164: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	69,  // 165: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	73,  // 166: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	72,  // 167: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	186, // 168: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	186, // 169: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	187, // 170: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	219, // 171: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	221, // 172: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	221, // 173: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	222, // 174: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	220, // 175: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	223, // 176: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	224, // 177: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	184, // 178: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	225, // 179: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	77,  // 180: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	226, // 181: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	184, // 182: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	223, // 183: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	227, // 184: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	79,  // 185: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	78,  // 186: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	228, // 187: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	216, // 188: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	229, // 189: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 190: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	214, // 191: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	214, // 192: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	186, // 193: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	186, // 194: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	80,  // 195: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	83,  // 196: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	230, // 197: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	186, // 198: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	214, // 199: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	186, // 200: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	87,  // 201: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	96,  // 202: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	214, // 203: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	231, // 204: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	232, // 205: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	233, // 206: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	234, // 207: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	88,  // 208: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	235, // 209: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	96,  // 210: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	95,  // 211: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	218, // 212: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	220, // 213: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	219, // 214: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	228, // 215: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	236, // 216: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	237, // 217: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	215, // 218: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 219: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 220: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	99,  // 221: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	98,  // 222: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 223: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 224: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	101, // 225: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	100, // 226: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	139, // 227: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 228: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	182, // 229: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	106, // 230: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	214, // 231: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	107, // 232: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	108, // 233: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	110, // 234: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	158, // 235: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	186, // 236: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	139, // 237: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	102, // 238: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	103, // 239: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	109, // 240: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	223, // 241: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	214, // 242: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	186, // 243: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	113, // 244: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	114, // 245: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	115, // 246: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	238, // 247: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	230, // 248: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	119, // 249: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 250: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	83,  // 251: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	118, // 252: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	2,   // 253: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	121, // 254: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	120, // 255: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	239, // 256: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	119, // 257: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 258: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	118, // 259: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	3,   // 260: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	240, // 261: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	241, // 262: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	240, // 263: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	140, // 264: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	240, // 265: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 266: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	240, // 267: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	140, // 268: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	240, // 269: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	240, // 270: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	140, // 271: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	240, // 272: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	157, // 273: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	147, // 274: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	158, // 275: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 276: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	148, // 277: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	158, // 278: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	119, // 279: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	98,  // 280: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 281: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 282: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	102, // 283: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	104, // 284: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	111, // 285: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	116, // 286: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	122, // 287: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	124, // 288: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	126, // 289: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	128, // 290: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	130, // 291: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	132, // 292: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	134, // 293: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	136, // 294: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	138, // 295: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	141, // 296: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	143, // 297: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	145, // 298: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	147, // 299: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	149, // 300: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	151, // 301: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	155, // 302: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	153, // 303: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	100, // 304: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 305: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 306: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	103, // 307: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	105, // 308: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	112, // 309: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	117, // 310: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	123, // 311: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	125, // 312: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	127, // 313: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	129, // 314: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	131, // 315: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	133, // 316: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	135, // 317: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	137, // 318: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	139, // 319: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	142, // 320: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	144, // 321: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	146, // 322: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	148, // 323: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	150, // 324: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	152, // 325: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	156, // 326: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	154, // 327: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	304, // [304:328] is the sub-list for method output_type
+	280, // [280:304] is the sub-list for method input_type
+	280, // [280:280] is the sub-list for extension type_name
+	280, // [280:280] is the sub-list for extension extendee
+	0,   // [0:280] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15153,23 +15230,23 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Attachments)(nil),
 		(*ReadResponse_Steps)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[73].OneofWrappers = []any{}
-	file_transport_pb_service_proto_msgTypes[94].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[95].OneofWrappers = []any{
 		(*SessionRequest_Apply)(nil),
 		(*SessionRequest_Read)(nil),
 		(*SessionRequest_Cancel)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[96].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[97].OneofWrappers = []any{
 		(*SessionResponse_Applied)(nil),
 		(*SessionResponse_Read)(nil),
 		(*SessionResponse_Goodbye)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[98].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[99].OneofWrappers = []any{
 		(*WatchRequest_FromRev)(nil),
 		(*WatchRequest_Snapshot)(nil),
 		(*WatchRequest_Now)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[99].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[100].OneofWrappers = []any{
 		(*WatchResponse_Opened)(nil),
 		(*WatchResponse_Entry)(nil),
 		(*WatchResponse_SnapshotEnd)(nil),
@@ -15177,19 +15254,19 @@ func file_transport_pb_service_proto_init() {
 		(*WatchResponse_Bookmark)(nil),
 		(*WatchResponse_Cut)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[108].OneofWrappers = []any{
+	file_transport_pb_service_proto_msgTypes[109].OneofWrappers = []any{
 		(*ExportResponse_Header)(nil),
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[130].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[131].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   153,
+			NumMessages:   154,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

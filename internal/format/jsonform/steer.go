@@ -87,6 +87,7 @@ func QueueSet(res *boardpb.Result, rows []*wirepb.RuleRow) Object {
 func QueueSteering(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("open", q.GetOpen())
 	o.AddSet("for_others", q.GetForOthers())
+	o = append(o, Stranded(q)...)
 	o.AddSet("rules", Each(q.GetRules(), Rule))
 	return append(o, StillToPost(q)...)
 }

@@ -3,6 +3,7 @@ package attempts
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/retryfor"
 )
 
@@ -67,7 +68,8 @@ func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
 	item := c.Board.Lease(key)
 	for _, m := range c.list() {
-		if fits(m) && m.pattern.Match(key) && item.MayGoTo(m.loop.Principal) {
+		mayHaveIt := item.MayGoTo(m.loop.Principal) && leaseinfo.FitsDisk(item, m.record)
+		if mayHaveIt && fits(m) && m.pattern.Match(key) {
 			return m.loop
 		}
 	}

@@ -12,13 +12,18 @@ const WithFiles = "\x01"
 // Audience says who may claim an item, which may be nil. It stands wherever the queues take an assignee.
 func Audience(l *boardpb.Lease) string {
 	if l.GetHasAttachments() {
-		return l.Assignee + WithFiles
+		return withDiskLimits(l.Assignee+WithFiles, l.DiskLimits)
 	}
-	return l.GetAssignee()
+	return withDiskLimits(l.GetAssignee(), l.GetDiskLimits())
 }
 
 // InAudience tells whether a claimant may have the items of an audience.
 func InAudience(audience, claimant string) bool {
+	audience, unfit := CutDiskLimits(audience)
+	claimant, limits := CutDiskLimits(claimant)
+	if unfit&limits != 0 {
+		return false
+	}
 	assignee, hasFiles := strings.CutSuffix(audience, WithFiles)
 	principal, takesFiles := strings.CutSuffix(claimant, WithFiles)
 	return (assignee == "" || assignee == principal) && (takesFiles || !hasFiles)

@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // preferenceMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
@@ -63,7 +64,7 @@ func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool
 		})
 	}
 	for _, w := range f.workers {
-		if !w.pattern.Match(l.Key) || !l.MayGoTo(w.loop.Principal) {
+		if !w.pattern.Match(l.Key) || !l.MayGoTo(w.loop.Principal) || !leaseinfo.FitsDisk(l, f.board.FailureStreak(w.loop)) {
 			continue
 		}
 		for slot := range Slots(w.loop) {

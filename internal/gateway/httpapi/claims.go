@@ -222,6 +222,7 @@ type (
 		PauseHeader jsonform.Raw `json:"pause_worker" doc:"Instead of pause_worker_ms: the seconds or the date of Retry-After, where 0 means a second."`
 		KeepsOutput bool         `json:"keeps_output" doc:"With a delay: this host has the output of the job, so the item waits for its workers for up to an hour."`
 		NeedsJob    bool         `json:"needs_job" doc:"After a claim with finish_only: the kept output is of no use, so the item waits for its budget."`
+		DiskLimit   string       `json:"disk_limit" enum:"names case unicode" doc:"Why your disk cannot hold the item's files: it forbids a name, or takes two letter cases or Unicode forms for one. The item goes to workers without that limit, and uses no attempt. Without a worker, it waits for retry_after_ms instead."`
 		Reason      string       `json:"reason" doc:"Why the item goes back. The first 512 bytes are kept."`
 		lastReport
 	}
@@ -241,10 +242,14 @@ func (in failure) op() (*boardpb.Fail, error) {
 }
 
 func (in release) op() (*boardpb.Release, error) {
+	limit, known := jsonform.DiskLimit(in.DiskLimit)
+	if !known {
+		return nil, badRequest("disk_limit", "use names, case or unicode, or leave it out", "%q is no limit of a disk", in.DiskLimit)
+	}
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 1)
 	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, 1000)
 	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason,
-		KeepsOutput: in.KeepsOutput, NeedsJob: in.NeedsJob}, cmp.Or(err, pauseErr)
+		KeepsOutput: in.KeepsOutput, NeedsJob: in.NeedsJob, DiskLimit: limit}, cmp.Or(err, pauseErr)
 }
 
 // delayMs reads a time that is given either as in the header Retry-After, or in milliseconds.

@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attemptreads"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 	wirepb "raftboard/transport/pb"
 )
@@ -25,6 +26,12 @@ func readQueue(ctx context.Context, b *state.Board, actor *boardpb.Actor, q *wir
 	out := &wirepb.QueueAnswer{Counts: progress.Counts, Stuck: progress.Stuck, ForOthers: progress.ForOthers}
 	if !KnowsAttachments(ctx) {
 		out.ForOthers += board.BehindAttachments(b, q.Pattern, state.Principal(actor))
+	}
+	if n, example := board.Stranded(b, q.Pattern, state.Principal(actor)); n > 0 {
+		out.Stranded = &wirepb.Stranded{Items: n, Needs: leaseinfo.NeededDisk(example)}
+		if mayReadKey(b, actor, example.Key) == nil {
+			out.Stranded.Key = example.Key
+		}
 	}
 	out.Counts.Parked += out.Counts.Cancelled // for older clients
 	pattern, _ := state.ParsePattern(q.Pattern)

@@ -1,0 +1,33 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// sectionsWithDiskLimits calls each for the sections of items that some disks cannot hold, as far as a claimant may have them.
+// They have sections of their own, so that any number of them costs the workers with those disks nothing.
+func (q *readyQueue) sectionsWithDiskLimits(claimant string, each func(*section)) {
+	q.steered.Ascend(leaseinfo.DiskMark, func(name string, s *section) bool {
+		audience, _, _ := strings.Cut(name, "\x00")
+		hasLimits := strings.HasPrefix(audience, leaseinfo.DiskMark)
+		if hasLimits && leaseinfo.InAudience(audience, claimant) {
+			each(s)
+		}
+		return hasLimits
+	})
+}
+
+// forgetDiskLimits opens an item to all workers again once its files, or those of its prerequisites, may change.
+func forgetDiskLimits(old, l *boardpb.Lease) {
+	if l.DiskLimits == 0 || old == nil {
+		return
+	}
+	isEdited := old.PostedVersion != l.PostedVersion || old.NeedsPos != l.NeedsPos || !slices.Equal(old.After, l.After)
+	if isEdited || !l.Pending() || l.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED {
+		l.DiskLimits = 0
+	}
+}
