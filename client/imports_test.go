@@ -32,6 +32,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 	own["raftboard/internal/fsm/counts"] = true
 	own["raftboard/internal/worker/failkind"] = true
 	own["raftboard/internal/worker/posts"] = true
+	own["raftboard/internal/worker/diskname"] = true
 	own["raftboard/internal/keys/itemname"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {

@@ -133,3 +133,14 @@ func TestARunningClientFollowsOnlyTheLoginsToItsCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestALoginOrLogoutUnderASimilarNameLeavesAProfileAlone(t *testing.T) {
+	store, _, bundle := saved(t)
+	for _, name := range []string{"Prod", "prod."} {
+		_, saving := store.Save(profile.Profile{Name: name, ClusterID: "two", Endpoints: []string{"n2:8970"}}, bundle, token)
+		removing := store.Remove(name)
+		if p, err := store.Open("prod"); err != nil || p.ClusterID != "one" {
+			t.Fatal(name, p, err, saving, removing)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	"raftboard/internal/login/tokenfile"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/diskname"
 )
 
 // Variable names the profile to use in place of the current one.
@@ -53,7 +54,11 @@ func (s Store) locate(name string) (Profile, error) {
 	if err := CheckName(name); err != nil {
 		return Profile{}, err
 	}
-	return Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}, nil
+	p := Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}
+	if err := diskname.In(s.profilesDir()).Add(name); err != nil { // a login or logout would reach the files of another profile
+		return p, fmt.Errorf("%q cannot name a profile here, because %w", name, err)
+	}
+	return p, nil
 }
 
 // Current is the name of the current profile, or "". A directory that cannot be entered has none, because under

@@ -5,19 +5,26 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"raftboard/internal/worker/diskname"
 )
 
 // Names lists the paths under which a file is locked: the one that Resolve gives, and for a symbolic link also its
 // target. The link keeps its own name, because a caller who cannot see the files locks only that.
+// Where the disk ignores letter case, readme.md is such a second name of README.md.
 func Names(dir, path string) []string {
 	if fromTop, is := RepeatsDir(dir, path); is {
 		path = fromTop
 	}
 	names, full := []string{Resolve(dir, path)}, absolute(dir, path)
 	if target := targetOf(full); target != full {
-		names = append(names, Resolve(dir, target))
+		path = target
 	}
-	return slices.Compact(names)
+	top, name := resolve(dir, path)
+	if top != "" {
+		name = diskname.AsOnDisk(top, name)
+	}
+	return slices.Compact(append(names, name))
 }
 
 // WithTargets takes paths from the top of the working directory's tree, and adds where in that tree their links lead.
@@ -33,8 +40,11 @@ func WithTargets(paths []string) []string {
 			continue
 		}
 		full := filepath.Join(top, path)
-		target := targetOf(full)
-		if name, inTree := below(top, target); inTree && target != full && !slices.Contains(all, name) {
+		name, inTree := below(top, targetOf(full))
+		if !inTree {
+			continue
+		}
+		if name = diskname.AsOnDisk(top, name); filepath.Join(top, name) != full && !slices.Contains(all, name) {
 			all, followed[i] = append(all, name), name
 		}
 	}
@@ -49,7 +59,7 @@ func WithTargets(paths []string) []string {
 func RepeatsDir(dir, path string) (file string, is bool) {
 	top, found := topFor(dir)
 	here, _ := below(top, absolute(dir, "."))
-	if !found || here == "." || !strings.HasPrefix(composed(filepath.ToSlash(path))+"/", composed(here)+"/") || exists(absolute(dir, here)) {
+	if !found || here == "." || !strings.HasPrefix(composed(path)+"/", composed(here)+"/") || exists(absolute(dir, here)) {
 		return "", false
 	}
 	return filepath.Join(top, path), true

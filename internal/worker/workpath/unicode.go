@@ -1,6 +1,7 @@
 package workpath
 
 import (
+	"path/filepath"
 	"slices"
 
 	"golang.org/x/text/unicode/norm"
@@ -15,6 +16,7 @@ const (
 
 // Composed spells paths in Unicode's form NFC, because macOS often writes é as two characters. The state machine
 // cannot do this: its decisions must not depend on the version of Unicode that a binary knows.
+// On Windows it also turns backslashes into slashes, or a path from filepath.Join would exclude nobody.
 func Composed(paths []string) []string {
 	out := make([]string, len(paths))
 	for i, path := range paths {
@@ -24,6 +26,7 @@ func Composed(paths []string) []string {
 }
 
 func composed(path string) string {
+	path = filepath.ToSlash(path)
 	if spelled := norm.NFC.String(path); len(spelled) <= LongestPath { // a few characters grow
 		return spelled
 	}

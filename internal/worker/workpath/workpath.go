@@ -14,9 +14,15 @@ import (
 // Outside a work tree the result is relative to dir if the path is below dir, and otherwise it is the path as given.
 // An empty path stays empty, so that an unset variable does not name a whole directory.
 func Resolve(dir, path string) string {
+	_, name := resolve(dir, path)
+	return name
+}
+
+// resolve also returns the directory from which the name counts, or "" if the name is the path as given.
+func resolve(dir, path string) (top, name string) {
 	base, err := filepath.Abs(dir)
 	if path == "" || err != nil {
-		return path
+		return "", path
 	}
 	base = followLinks(base) // first, because ".." leaves the real directory and not the link to it
 	full := path
@@ -32,9 +38,9 @@ func Resolve(dir, path string) string {
 		top = base
 	}
 	if rel, ok := below(top, full); ok {
-		return rel
+		return top, rel
 	}
-	return filepath.ToSlash(path)
+	return "", filepath.ToSlash(path)
 }
 
 // Top returns the top of the nearest Git work tree at or above the working directory.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"raftboard/internal/worker/workpath"
+	"raftboard/internal/testing/needs"
 )
 
 // tree makes directories (names that end in a slash) and empty files, and returns a function that names a path in it.
@@ -154,5 +155,18 @@ func TestAFileIsLockedUnderItsNameAndThatOfItsTarget(t *testing.T) {
 	}
 	if got := workpath.WithTargets(strings.Fields("alias/b" + strings.Repeat(" d", workpath.PerCommand-1))); len(got) != workpath.PerCommand || got[0] != "pkg/b" {
 		t.Errorf("a full command has %d paths, and begins with %s", len(got), got[0])
+	}
+}
+
+func TestALockNamesAFileAsOtherSystemsDo(t *testing.T) {
+	t.Chdir(tree(t, ".git/", "src/README.md")("."))
+	typed, want := filepath.Join("src", "readme.md"), "src/readme.md"
+	if needs.OneName(t, "a", "A") {
+		want += " src/README.md"
+	}
+	for _, names := range [][]string{workpath.Names("", typed), workpath.WithTargets([]string{typed})} {
+		if got := strings.Join(workpath.Composed(names), " "); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }

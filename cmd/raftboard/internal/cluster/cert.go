@@ -19,6 +19,7 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/worker/diskname"
 	"raftboard/transport/certs"
 )
 
@@ -70,6 +71,9 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 				return exitcode.Usagef("--host n1,127.0.0.1", "a node needs --host: the names and addresses that it is dialled by")
 			case r.TTL <= 0:
 				return exitcode.Usagef("--ttl 720h", "--ttl %v must be above zero", r.TTL)
+			}
+			if err := diskname.In(out).Add(r.Name + ".key"); err != nil { // --name CA --force would replace the authority's key
+				return exitcode.Usagef("choose another --name or --out", "--name %q cannot name the files of a certificate, because %v", r.Name, err)
 			}
 			authority, err := certs.OpenAuthority(ca)
 			if err != nil {

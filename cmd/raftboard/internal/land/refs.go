@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"raftboard/fsm/state"
+	"raftboard/internal/worker/diskname"
 )
 
 // The kinds of refs below a branch's prefix. A worker that only writes the board cannot make any of them.
@@ -35,6 +36,7 @@ type attemptID struct {
 }
 
 // inRef writes a dot as a comma, since Git forbids dots in many places, and marks capitals for file systems that ignore case.
+// It also marks the folders that Windows forbids, such as aux.
 func (id attemptID) inRef() string {
 	var name strings.Builder
 	for _, c := range strings.ReplaceAll(id.Key, ".", ",") {
@@ -43,7 +45,13 @@ func (id attemptID) inRef() string {
 		}
 		name.WriteRune(c)
 	}
-	return fmt.Sprintf("%s@%d", &name, id.Generation)
+	segments := strings.Split(fmt.Sprintf("%s@%d", &name, id.Generation), "/")
+	for i, segment := range segments {
+		if diskname.Forbidden(segment) {
+			segments[i] += "+"
+		}
+	}
+	return strings.Join(segments, "/")
 }
 
 // refOf lacks the branch's prefix.

@@ -61,6 +61,9 @@ func (r *Reader) Open(name string) (io.ReadCloser, error) {
 		return nil, exitcode.Usagef(readHint, "%s is a directory", name)
 	}
 	f, err := os.Open(name)
+	if err != nil && strings.ContainsAny(name, "*?") { // the shells of Windows pass them on
+		return nil, exitcode.Usagef(readHint+"; raftboard expands no wildcards", "%v", err)
+	}
 	if err != nil {
 		return nil, exitcode.Usagef(readHint, "%v", err)
 	}

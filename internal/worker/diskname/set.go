@@ -1,0 +1,110 @@
+package diskname
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Error says why this disk cannot hold a name.
+type Error struct {
+	Limit       boardpb.DiskLimit
+	Name, Other string // the disk takes Name for Other, unless it forbids it
+}
+
+func (e *Error) Error() string {
+	switch e.Limit {
+	case boardpb.DiskLimit_DISK_LIMIT_NAMES:
+		return fmt.Sprintf("Windows allows no file or folder named %q", e.Name)
+	case boardpb.DiskLimit_DISK_LIMIT_UNICODE: // the two look the same unless they are escaped
+		return fmt.Sprintf("this disk takes %+q and %+q for one name", e.Other, e.Name)
+	}
+	return fmt.Sprintf("this disk takes %q and %q for one name", e.Other, e.Name)
+}
+
+// A disk that tells so many spellings of one name apart is not asked about every further pair.
+const comparedSpellings = 8
+
+// Set has the paths that are to be written below a directory.
+type Set struct {
+	dir       string
+	spellings map[string][]string // of an entry, by its directory and its folded name
+	onDisk    listings
+}
+
+// In returns an empty set. The directory need not exist.
+func In(dir string) *Set {
+	return &Set{dir: dir, spellings: map[string][]string{}, onDisk: listings{}}
+}
+
+// Add takes a clean path with slashes. It returns an *Error if the disk forbids a part of it, or takes that for a
+// different name in the set or in the directory.
+func (s *Set) Add(name string) error {
+	parent := ""
+	for segment := range strings.SplitSeq(name, "/") {
+		if err := s.addEntry(parent, segment); err != nil {
+			return err
+		}
+		parent += segment + "/"
+	}
+	return nil
+}
+
+func (s *Set) addEntry(parent, name string) error {
+	id := parent + fold(name)
+	alike := s.spellings[id]
+	if slices.Contains(alike, name) {
+		return nil
+	}
+	if runtime.GOOS == "windows" && Forbidden(name) {
+		return &Error{Limit: boardpb.DiskLimit_DISK_LIMIT_NAMES, Name: parent + name}
+	}
+	if other := s.onDisk.spelling(filepath.Join(s.dir, parent), name); other != name {
+		return clash(parent+name, parent+other)
+	}
+	for _, other := range alike[:min(len(alike), comparedSpellings)] {
+		if same, err := s.takesForOne(name, other); err != nil {
+			return err
+		} else if same {
+			return clash(parent+name, parent+other)
+		}
+	}
+	s.spellings[id] = append(alike, name)
+	return nil
+}
+
+func clash(name, other string) error {
+	if strings.EqualFold(name, other) {
+		return &Error{boardpb.DiskLimit_DISK_LIMIT_CASE, name, other}
+	}
+	return &Error{boardpb.DiskLimit_DISK_LIMIT_UNICODE, name, other}
+}
+
+func (s *Set) takesForOne(name, other string) (bool, error) {
+	if err := os.MkdirAll(s.dir, 0o777); err != nil {
+		return false, err
+	}
+	trial, err := os.MkdirTemp(s.dir, ".raftboard-")
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = os.RemoveAll(trial) }()
+	err = os.Mkdir(filepath.Join(trial, other), 0o700)
+	return exists(trial, name), err
+}
+
+type checkedKey struct{}
+
+// WithChecked is for a caller that keeps one Set for many downloads, so that not each of them lists the same large directory.
+func WithChecked(ctx context.Context) context.Context {
+	return context.WithValue(ctx, checkedKey{}, true)
+}
+
+// IsChecked tells a context of WithChecked.
+func IsChecked(ctx context.Context) bool { return ctx.Value(checkedKey{}) != nil }

@@ -1,0 +1,66 @@
+package diskname
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// constant: what any version of Windows forbids, or changes in silence.
+var notOnWindows = regexp.MustCompile(`(?i)[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)`)
+
+// Forbidden tells whether Windows allows no file or folder with this name, which has no slash.
+func Forbidden(segment string) bool { return notOnWindows.MatchString(segment) }
+
+// fold is the same for all names that a disk may take for one.
+func fold(name string) string {
+	return strings.ReplaceAll(strings.ToLower(strings.ToUpper(norm.NFKD.String(name))), "ß", "ss")
+}
+
+// AsOnDisk gives a path below dir, with slashes, the letter case in which its existing parts were created.
+func AsOnDisk(dir, name string) string {
+	segments, seen := strings.Split(name, "/"), listings{}
+	for i, segment := range segments {
+		segments[i] = seen.spelling(dir, segment)
+		dir = filepath.Join(dir, segment)
+	}
+	return strings.Join(segments, "/")
+}
+
+// listings has the entries of some directories, by their folded names.
+type listings map[string]map[string][]string
+
+// spelling returns the entry of dir that a name reaches. It ignores Unicode forms, because some disks change those themselves.
+func (l listings) spelling(dir, name string) string {
+	otherCase := strings.ToUpper(name)
+	if otherCase == name {
+		otherCase = strings.ToLower(name)
+	}
+	if otherCase == name || !exists(dir, otherCase) || !exists(dir, name) {
+		return name
+	}
+	if l[dir] == nil {
+		l[dir] = map[string][]string{}
+		entries, _ := os.ReadDir(dir) // a directory may allow its use but no listing
+		for _, entry := range entries {
+			folded := fold(entry.Name())
+			l[dir][folded] = append(l[dir][folded], entry.Name())
+		}
+	}
+	found := name
+	for _, entry := range l[dir][fold(name)] {
+		if norm.NFC.String(entry) == norm.NFC.String(name) {
+			return name
+		}
+		found = entry
+	}
+	return found
+}
+
+func exists(dir, name string) bool {
+	_, err := os.Lstat(filepath.Join(dir, name))
+	return err == nil
+}
