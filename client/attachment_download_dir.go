@@ -16,6 +16,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/diskname"
 	"raftboard/internal/worker/filecache"
 )
 
@@ -23,23 +24,61 @@ import (
 // It makes the directories, follows no link below dir, and gives a file its name only when it is whole.
 //
 // It skips a file that is there with the right hash, so a second call fetches the rest. It overwrites nothing: anything else
-// in a file's place is ErrExists. That includes the file of another key, or one whose name the disk takes for the same.
+// in a file's place is ErrExists. That includes the file of another key, and a file or folder whose name the disk takes
+// for the same, as a Mac does with Makefile and makefile. A name that Windows forbids is ErrBadPath there.
 func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
+	if !diskname.IsChecked(ctx) {
+		if err := checkNames(diskname.In(dir), below, files); err != nil {
+			return err
+		}
+	}
 	return eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
 		return b.downloadTo(ctx, ref, files[i], dir, below, nil, opts)
 	})
 }
 
-func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, cache *filecache.Cache, opts TransferOptions) error {
+// pathBelow is the path of a file within the directory of a download.
+func pathBelow(below string, file *boardpb.Attachment) (string, error) {
 	if err := attachname.Check(file.GetName()); err != nil {
-		return refuseName(err)
+		return "", refuseName(err)
 	}
 	name := file.Name
 	if below != "" && below != "." {
-		name = below + "/" + name // path.Join would hide a ".."
+		name = filepath.ToSlash(below) + "/" + name // path.Join would hide a ".."
 	}
-	if _, err := filepath.Localize(name); err != nil {
-		return refuseFile(boardpb.Code_CODE_BAD_PATH, "download this file alone, under another name", "%q cannot be the path of a file on this system", name)
+	if !fs.ValidPath(name) || strings.Contains(name, "\x00") {
+		return "", refuseFile(boardpb.Code_CODE_BAD_PATH, underAnotherName, "%q cannot be the path of a file on this system", name)
+	}
+	return name, nil
+}
+
+const underAnotherName = "download this file alone, under another name"
+
+// checkNames refuses files that the disk cannot hold side by side, before any of them is fetched.
+func checkNames(names *diskname.Set, below string, files []*boardpb.Attachment) error {
+	for _, file := range files {
+		name, err := pathBelow(below, file)
+		if err == nil {
+			err = names.Add(name)
+		}
+		if unfit, is := errors.AsType[*diskname.Error](err); is {
+			refused := refuseFile(boardpb.Code_CODE_EXISTS, "download them to different directories", "%v", unfit)
+			if unfit.Limit == boardpb.DiskLimit_DISK_LIMIT_NAMES {
+				refused = refuseFile(boardpb.Code_CODE_BAD_PATH, underAnotherName, "%v", unfit)
+			}
+			refused.cause = unfit
+			return refused
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, cache *filecache.Cache, opts TransferOptions) error {
+	name, err := pathBelow(below, file)
+	if err != nil {
+		return err
 	}
 	parent, err := openBelow(dir, path.Dir(name))
 	if err != nil {
@@ -84,7 +123,7 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	if there, err := hasFile(parent, file); there || err != nil {
 		return err
 	}
-	return parent.Rename(partial, path.Base(name))
+	return platform.WhenNotInUse(func() error { return parent.Rename(partial, path.Base(name)) })
 }
 
 // openBelow makes and opens dir/below. An os.Root alone would follow the links that stay inside it.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"runtime"
 	"slices"
 	"time"
 
@@ -57,6 +58,11 @@ func isProgram(r io.ReaderAt) bool {
 	file, ok := r.(fs.File)
 	if !ok {
 		return false
+	}
+	if runtime.GOOS == "windows" { // it has no executable bit, so a script would not run on a worker with Linux
+		start := make([]byte, 4)
+		_, _ = r.ReadAt(start, 0) // the upload reports a file that cannot be read
+		return string(start[:2]) == "#!" || string(start) == "\x7fELF"
 	}
 	info, err := file.Stat()
 	return err == nil && info.Mode()&0o100 != 0

@@ -175,6 +175,9 @@ func randomHex(n int) string {
 // submit completes a new command of this board and sends it.
 func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 	b.address(ctx, cmd)
+	if namesDiskLimit(cmd) {
+		return b.submitDiskLimits(ctx, cmd)
+	}
 	if namesFailureKind(cmd) {
 		return b.submitFailureKinds(ctx, cmd)
 	}

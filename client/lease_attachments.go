@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/errcode"
 	"raftboard/internal/fsm/attachname"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/diskname"
 	"raftboard/internal/worker/filecache"
 	wirepb "raftboard/transport/pb"
 )
@@ -25,12 +25,14 @@ func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
 // with the field "withheld". Under [Board.Work], a content that several items have is downloaded once, and copied from a cache.
 //
 // Return its error from a work function, or pass it to [Lease.Finish]. If the store, the cluster or a full disk is
-// at fault, the item is then postponed without using up an attempt.
+// at fault, the item is then postponed without using up an attempt. If this disk cannot hold the names of the files,
+// the item is left to other workers, which uses no attempt either.
 func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) error {
 	if !l.HasAttachments() {
 		return nil
 	}
 	return l.moveFiles(ctx, 0, func(error) bool { return false }, opts, func(ctx context.Context, opts TransferOptions) (withheld error) {
+		names := diskname.In(dir)
 		for after := ""; ; {
 			page, _, err := l.loop.b.Attachments(ctx, &wirepb.AttachmentsQuery{Item: l.Key(), After: after}, ReadOptions{})
 			if err != nil {
@@ -43,6 +45,9 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 					refused := refuseFile(boardpb.Code_CODE_FORBIDDEN, "use a credential that may read that result",
 						"%s needs the files of %s, which this credential does not reach", l.Key(), row.Prerequisite)
 					refused.Result.Field, withheld = "withheld", refused
+				}
+				if err := checkNames(names, folderOf(row), row.Attachments); err != nil {
+					return forOtherDisks(err)
 				}
 				for _, file := range row.Attachments {
 					files, rows = append(files, file), append(rows, row)
@@ -60,6 +65,14 @@ func (l *Lease) Download(ctx context.Context, dir string, opts TransferOptions) 
 	})
 }
 
+// folderOf is where a job finds the files of a row among its inputs.
+func folderOf(row *wirepb.AttachmentsRow) string {
+	if row.Prerequisite == "" {
+		return ""
+	}
+	return attachname.NeedsDir + "/" + row.Prerequisite
+}
+
 func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, file *boardpb.Attachment, dir string, opts TransferOptions) error {
 	var cache *filecache.Cache
 	if w := l.loop.worker; w != nil {
@@ -68,7 +81,7 @@ func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, f
 	if row.Prerequisite == "" {
 		return l.loop.b.downloadTo(ctx, row.Ref, file, dir, "", cache, opts)
 	}
-	below := attachname.NeedsDir + "/" + row.Prerequisite
+	below := folderOf(row)
 	return l.loop.b.downloadTo(ctx, row.Ref, file, dir, below, cache,
 		TransferOptions{OnProgress: func(name string, done, total int64) { opts.progress(below+"/"+name, done, total) }})
 }
@@ -121,7 +134,7 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 			failed.Store(true)
 		case errcode.LacksStore(resultOf(err)):
 			return blamelessError{err}
-		case !errcode.HoldsUpFiles(resultOf(err)) && !survivable(err) && !diskFull(err):
+		case !errcode.HoldsUpFiles(resultOf(err)) && !survivable(err) && !platform.IsDiskFull(err):
 			return err
 		default:
 			last = err
@@ -136,12 +149,6 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 	}
 }
 
-func diskFull(err error) bool {
-	const handleDiskFull, diskFull = 39, 112 // of Windows
-	errno, _ := errors.AsType[syscall.Errno](err)
-	return errno == syscall.ENOSPC || errno == syscall.EDQUOT || runtime.GOOS == "windows" && (errno == handleDiskFull || errno == diskFull)
-}
-
 // blamelessError is a failure to move files that says nothing about their item.
 type blamelessError struct{ error }
 
@@ -153,7 +160,9 @@ func blameless(err error) bool {
 		return false
 	}
 	_, marked := errors.AsType[blamelessError](err)
-	return marked || errcode.HoldsUpFiles(resultOf(err)) && !errors.Is(err, ErrLimitBoardBytes)
+	_, needsOtherDisk := errors.AsType[otherDiskError](err)
+	heldUp := errcode.HoldsUpFiles(resultOf(err)) && !errors.Is(err, ErrLimitBoardBytes)
+	return marked || needsOtherDisk || heldUp
 }
 
 // fileOutage is a time in which a board's items are postponed because of their files.
@@ -190,7 +199,13 @@ func (w *worker) excuse(lease *Lease, err error) error {
 	if _, postpones := errors.AsType[retryAfterError](err); postpones || !blameless(err) || errors.Is(err, ErrStopWork) {
 		return err
 	}
-	if diskFull(err) {
+	if unfit, is := errors.AsType[otherDiskError](err); is {
+		w.unfitDisk.Do(func() {
+			w.report(fmt.Errorf("items whose files this disk cannot hold use no attempt; the first is %s: %w", lease.Key(), unfit))
+		})
+		return RetryAfter(otherDiskDelay, err)
+	}
+	if platform.IsDiskFull(err) {
 		w.cache.Clear()
 	}
 	if w.opts.UntilEmpty && errors.Is(err, ErrLimitBoardBytes) { // only a person can end this

@@ -31,6 +31,9 @@ func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason stri
 		PauseWorkerMs: wholeMillis(later.pause), Reason: reason}
 	_, op.KeepsOutput = errors.AsType[*kept.Error](later.cause)
 	op.NeedsJob = errors.Is(later.cause, kept.ErrNeedsJob)
+	if unfit, is := errors.AsType[otherDiskError](later.cause); is && later.pause == 0 {
+		op.DiskLimit = unfit.cause.Limit
+	}
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if refused, ok := errors.AsType[*Error](err); ok {
 		nameInactive(refused.Result, "postponing an item")
@@ -79,6 +82,9 @@ func (e retryAfterError) request() string {
 func (e retryAfterError) Error() string {
 	if e.cause == nil {
 		return e.request()
+	}
+	if _, is := errors.AsType[otherDiskError](e.cause); is { // the board usually has no need of the delay
+		return e.cause.Error()
 	}
 	return fmt.Sprintf("%v; %s", e.cause, e.request())
 }

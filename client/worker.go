@@ -26,7 +26,8 @@ type WorkOptions struct {
 	Concurrency int
 	// UntilEmpty ends Work when no item of the pattern is ready, held, delayed, or blocked by an item that
 	// can still succeed, and the queue is not open. It does not wait for items that are assigned to other
-	// names. If parked or stuck items remain, Work returns a *StuckError. Cancelled items are no error.
+	// names. If parked or stuck items remain, Work returns a *StuckError. So it does for items whose files
+	// no running worker can hold on its disk. Cancelled items are no error.
 	UntilEmpty bool
 	// MaxAttempts parks an item that fails on this attempt or a later one. With 0, only the
 	// namespace's max_attempts parks items. From feature level 3 on, the board also parks the item
@@ -205,6 +206,7 @@ type worker struct {
 	process   *boardpb.Process // without a slot
 	backsOff  atomic.Bool      // OnError has heard so since the last completion
 	noRideOut sync.Once        // warns
+	unfitDisk sync.Once        // warns
 
 	pausedSlots     pausedSlots
 	knowsNamespaces bool // slot 0 has compared their limits with RetryFor

@@ -32,7 +32,7 @@ func (w *worker) restNeedsStore(p WorkProgress) error {
 	defer w.mu.Unlock()
 	counts := p.Queue.GetCounts()
 	unblocked := counts.GetReady() + counts.GetDelayed() + counts.GetHeld()
-	hasOtherWork := unblocked > uint64(len(w.needStore))+p.Queue.GetForOthers()
+	hasOtherWork := unblocked > uint64(len(w.needStore))+p.Queue.GetForOthers()+p.Queue.GetStranded().GetItems()
 	if len(w.needStore) == 0 || hasOtherWork {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -103,6 +104,7 @@ func (w *worker) monitor(ctx context.Context) {
 // stopIfEmpty judges one count of the queue, or the error that came instead.
 func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 	parked, stuck := p.Queue.GetCounts().GetParked(), p.Queue.GetStuck()
+	stranded := p.Queue.GetStranded()
 	switch {
 	case errors.Is(err, ErrBadRequest): // a claim has accepted the pattern, so the node does not know the query
 		w.stop(&Error{cause: err, Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE,
@@ -111,12 +113,12 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 	case err != nil:
 		w.stop(err)
 	case p.Running > 0 || p.Queue.GetOpen():
-	case p.Left() > 0:
+	case p.Left() > stranded.GetItems():
 		if err := w.restNeedsStore(p); err != nil {
 			w.stop(err)
 		}
-	case parked+stuck > 0:
-		w.stop(&StuckError{Pattern: w.opts.Pattern, Parked: parked, Stuck: stuck, Causes: p.Queue.GetParked()})
+	case parked+stuck+stranded.GetItems() > 0:
+		w.stop(&StuckError{Pattern: w.opts.Pattern, Parked: parked, Stuck: stuck, Causes: p.Queue.GetParked(), Stranded: stranded})
 	default:
 		w.stop(nil)
 	}
@@ -150,6 +152,8 @@ type StuckError struct {
 	// Causes are up to 10 of the items to act on. Status tells their kinds apart: parked ones, cancelled ones that
 	// others need, and blocked ones that come after a pattern which no item has matched.
 	Causes []*boardpb.Lease
+	// Stranded counts the items that wait for a worker whose disk can hold their files. It is nil if there are none.
+	Stranded *wirepb.Stranded
 }
 
 func (e *StuckError) Error() string {
@@ -158,6 +162,9 @@ func (e *StuckError) Error() string {
 		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
 	}
 	text := fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d stuck", e.Pattern, e.Parked, e.Stuck)
+	if e.Stranded != nil {
+		text += "; " + diskname.StrandedText(e.Stranded) + "; start one on Linux, or attach the files under other names"
+	}
 	step := func(status boardpb.ItemStatus, format string) {
 		if len(keys[status]) > 0 {
 			text += fmt.Sprintf(format, strings.Join(keys[status], ", "))

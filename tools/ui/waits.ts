@@ -102,6 +102,19 @@ export function waitTests() {
     await see(page, "Nothing is stalled");
   });
 
+  test("waits: an item whose files no worker can hold needs you", async (t) => {
+    const board = await newBoard("disks");
+    const { attachment } = await eventually(() => board.call("uploads?name=aux.c", "text"));
+    await board.post(["source"]);
+    await board.finish("source", "scout", "complete", { attachments: [attachment] });
+    await board.post(["build"], { needs: ["claims/source"] });
+    await (await worker(board, "claims/*", {}))("release", { disk_limit: "names" });
+    const page = await open(t, "disks/now");
+    await see(needsRow(page, "claims/build"), "No running worker has a disk");
+    await follow(page, "claims/build");
+    await see(page, "it is left to workers with a disk that allows");
+  });
+
   test("waits: a postponed item still shows its failure", async (t) => {
     const { post, finish } = await newBoard("postponed");
     await post(["job"]);

@@ -5,6 +5,7 @@ import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { format, inspect } from "node:util";
+import { forOtherDisks, NeedsOtherDisk } from "./disk-names.js";
 import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter, StopWork, unstorable } from "./errors.js";
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
@@ -162,7 +163,8 @@ export class Attempt {
       }
     } catch (error) {
       const diskFailed = !this.#inputDir || ["ENOSPC", "EDQUOT", "EMFILE"].includes((error as Answer).code);
-      throw diskFailed || isTransient(error) ? new RetryAfter(FILES_DELAY_MS, `its files cannot be fetched now: ${error}`) : error;
+      if (diskFailed || isTransient(error)) throw new RetryAfter(FILES_DELAY_MS, `its files cannot be fetched now: ${error}`);
+      throw forOtherDisks(error);
     }
     job.signal.throwIfAborted();
   }
@@ -210,13 +212,14 @@ export class Attempt {
     const isStopped = lease.loss || lease.job.signal.aborted || lease.gaveUp;
     const warnsWithAnswer = !(isExcused || isStopped || this.#steps.running); // Only the board knows when the item is tried again.
     const wasCompleted = error === lease.loss && lease.cause === "completed";
-    if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line + this.#outlookIfOverdue());
+    if (error instanceof NeedsOtherDisk) lease.session.warnSeldom("disk", `${key} uses no attempt: ${reason}`);
+    else if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line + this.#outlookIfOverdue());
     await this.#awaitSteps();
     if (error instanceof StopWork) throw error; // The slot gives the item back once no other slot can claim it.
     try {
       if (lease.loss) throw lease.loss;
       if (error instanceof RetryAfter) {
-        const plain = { retry_after_ms: error.delayMs };
+        const plain = { retry_after_ms: error.delayMs, disk_limit: error instanceof NeedsOtherDisk ? error.limit : undefined };
         await this.#end("release", { ...(error instanceof PauseWorker ? { pause_worker_ms: error.delayMs } : plain), reason }, plain);
       } else if (lease.job.signal.aborted || lease.gaveUp) {
         await this.#end("release", { refund: true }); // The trouble was the cluster's, not the item's.
@@ -279,7 +282,10 @@ export class Attempt {
       return answer;
     } catch (error) {
       if (report?.json.rising && this.journal.reporter.noteOldNode(error)) return this.#end(route, body, plain);
-      if (body.kind && isUnsupported(error)) return this.#end(route, { ...body, kind: undefined }, plain && { ...plain, kind: undefined });
+      if ((body.kind || body.disk_limit) && isUnsupported(error)) {
+        const belowLevel6 = { kind: undefined, disk_limit: undefined };
+        return this.#end(route, { ...body, ...belowLevel6 }, plain && { ...plain, ...belowLevel6 });
+      }
       if (!plain || !(isUnsupported(error) || (hasCode(error, "forbidden") && error.details.field === "hook"))) throw error;
       this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without a reason or a pause of the worker: ${error}`);
       return this.#end(route, plain);

@@ -3,6 +3,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { lstat, mkdir, open, rename, rm } from "node:fs/promises";
 import { dirname, join, resolve, sep } from "node:path";
+import { NameSet } from "./disk-names.js";
 import { failure, Permanent } from "./errors.js";
 import type { Session } from "./session.js";
 import type { Attachment } from "./types.js";
@@ -11,14 +12,15 @@ export const PIECE_BYTES = 4 << 20;
 export const STORE_WAIT_MS = 60_000;
 
 export async function fetchInputs(session: Session, item: string, directory: string, signal: AbortSignal): Promise<void> {
+  const names = new NameSet(directory);
   let after: string | undefined;
   do {
     const page = await session.send("GET", "attachments", { query: { item, after }, signal });
     for (const { prerequisite, withheld, attachments, ref } of page.rows) {
       if (withheld) throw failure("forbidden", `the files of ${prerequisite ?? item} are withheld`, "use a token whose keys include them");
-      for (const file of attachments) {
-        await download(session, ref, file, pathIn(directory, prerequisite ? `needs/${prerequisite}/${file.name}` : file.name), signal);
-      }
+      const below = prerequisite ? `needs/${prerequisite}/` : "";
+      for (const file of attachments) await names.add(below + file.name);
+      for (const file of attachments) await download(session, ref, file, pathIn(directory, below + file.name), signal);
     }
     after = page.next;
   } while (after);
@@ -27,6 +29,8 @@ export async function fetchInputs(session: Session, item: string, directory: str
 /** Somebody else has chosen the names, so a file replaces nothing and follows no link. It appears only when it is whole. */
 export async function saveFiles(session: Session, ref: string, directory: string, signal?: AbortSignal): Promise<string[]> {
   const [row] = (await session.send("GET", "attachments", { query: { ref }, signal })).rows;
+  const names = new NameSet(directory);
+  for (const file of row?.attachments ?? []) await names.add(file.name);
   const paths: string[] = [];
   for (const file of row?.attachments ?? []) {
     const path = pathIn(directory, file.name);
@@ -61,8 +65,7 @@ async function isSaved(directory: string, path: string, file: Attachment): Promi
 
 export function pathIn(directory: string, name: string): string {
   const path = resolve(directory, name);
-  const special = sep === "\\" && /:|(^|\/)(con|prn|aux|nul|com\d|lpt\d)(\.|\/|$)/i.test(name);
-  if (path.startsWith(resolve(directory) + sep) && !name.split(/[/\\]/).includes("..") && !special) return path;
+  if (path.startsWith(join(resolve(directory), sep)) && !name.split(/[/\\]/).includes("..")) return path;
   throw new Permanent(`${JSON.stringify(name)} is no safe name for a file: attach it under another`);
 }
 

@@ -1,6 +1,6 @@
 // Holds a lock on paths while a function runs.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { posix } from "node:path";
+import { posix, sep } from "node:path";
 import { failure, hasCode, isLeaseLost, type RaftboardError } from "./errors.js";
 import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
@@ -47,7 +47,8 @@ export class Lock {
     this.#deadline = now() + waitMs;
     this.#name = `the lock on ${paths.join(", ")}`;
     this.#board = `${session.board} ${session.access.urls}`;
-    this.#normalized = paths.map(normalize);
+    this.paths = paths.map((path) => path.replaceAll(sep, "/")); // Or a path from join() on Windows would exclude nobody.
+    this.#normalized = this.paths.map(normalize);
     const parent = this.#outer.find((lock) => lock.session === session);
     this.#loop = parent ? parent.#loop : { users: 0 };
   }

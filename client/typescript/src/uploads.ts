@@ -69,8 +69,10 @@ async function upload(send: SendPiece, file: LocalFile, starts: number): Promise
   const { name, stats } = file;
   const hash = createHash("sha256");
   let answer: Answer = {};
+  let start: string | undefined;
   try {
     for await (const body of pieces(file)) {
+      start ??= body.toString("latin1", 0, 4);
       hash.update(body);
       answer = await send({ body, query: { name, size: stats.size, resume: answer.resume }, waitMs: STORE_WAIT_MS, idempotencyKey: "" });
     }
@@ -82,7 +84,9 @@ async function upload(send: SendPiece, file: LocalFile, starts: number): Promise
   if (answer.attachment?.sha256 !== hash.digest("hex")) {
     throw failure("attachment_lost", `${name} has arrived with another SHA-256`, "upload it again");
   }
-  const isExecutable = answer.takes_executable && stats.mode & 0o100;
+  // Windows has no executable bit, so a script would not run on a worker with Linux.
+  const isProgram = process.platform === "win32" ? start?.startsWith("#!") || start === "\x7fELF" : stats.mode & 0o100;
+  const isExecutable = answer.takes_executable && isProgram;
   return isExecutable ? { ...answer.attachment, executable: true } : answer.attachment;
 }
 

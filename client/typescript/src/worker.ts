@@ -299,13 +299,19 @@ export class Worker {
     this.#counting = true;
     const call = { ...this.#untilDrained, headers: CLAIM_HEADERS };
     const queue = await countQueue(this.session, this.pattern, 0, call).finally(() => (this.#counting = false));
-    if (queue.left > (queue.for_others ?? 0) || queue.open) return this.#explainWait(queue.counts.held);
+    if (queue.left > (queue.for_others ?? 0) + (queue.stranded?.items ?? 0) || queue.open) return this.#explainWait(queue.counts.held);
     await this.#noteNearMiss();
     const matchesNothing = !this.#hadJob() && !Object.values(queue.counts).some((count) => typeof count === "number" && count > 0);
     if (matchesNothing)
       this.session.warnSeldom(`empty ${this.pattern}`, `no item matches "${this.pattern}", so the worker has done nothing`);
     if (queue.feeders?.note) this.session.warn(`${this.pattern} is not complete: ${queue.feeders.note}`);
     const message = `${this.pattern} has items that wait until you act: ${queue.counts.parked} parked and ${queue.stuck} blocked`;
+    if (queue.stranded) {
+      const { items, key = "a prerequisite", needs } = queue.stranded;
+      const whole = `${message}; ${items} left to other workers, because the files of ${key} need ${needs}`;
+      const hint = "start a worker on Linux, or attach the files under other names";
+      return this.#stop(failure("stuck", whole, hint, { ...queue, summary: this.#summary }));
+    }
     const stuck = failure("stuck", message, `run \`raftboard why ${queue.parked[0]?.key}\``, { ...queue, summary: this.#summary });
     this.#stop(queue.counts.parked || queue.stuck ? stuck : undefined);
   }

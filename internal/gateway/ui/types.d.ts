@@ -107,7 +107,16 @@ type RetryWait = {
   failure?: string;
   last_error: string;
 };
-type Trouble = { looping: Matches; backingOff: NamedProcess[][]; waits: RetryWait[]; unlisted: number; hasWorkers: boolean; time: string };
+type Stranded = { items: number; needs: string; key?: string };
+type Trouble = {
+  looping: Matches;
+  backingOff: NamedProcess[][];
+  waits: RetryWait[];
+  stranded: Stranded[];
+  unlisted: number;
+  hasWorkers: boolean;
+  time: string;
+};
 type Rounds = { count: number; reviewer?: string; since: string };
 type Sums = Record<string, number | { rawJSON: string }>;
 type Run = { counts: Queue; sums: Sums; began_at?: string; ended_at?: string; removed?: number };

@@ -49,14 +49,17 @@ func (w *waiter) whyNotClaimed(ctx context.Context) *boardpb.Result {
 	if err != nil {
 		return w.unreachable()
 	}
+	unserved := "no worker serves " + w.key
 	for _, row := range why.Rows {
 		switch row.What {
 		case "held", "done": // since the last look
 			return w.notYet(fieldRunning, row.Who+" has just taken "+w.key, hint.New("see its output: {logs $key}", w.key))
 		case "paused", "limited":
 			return w.notYet("held_back", w.key+" cannot start: "+row.About, cmp.Or(row.CommandWording, hint.New("{queue-list}")))
+		case "disk":
+			unserved += ": " + row.About
 		case "unserved":
-			return w.notYet("unserved", "no worker serves "+w.key, hint.New("start one: {work $pattern -- CMD}", queueOf(w.key)))
+			return w.notYet("unserved", unserved, hint.New("start one: {work $pattern -- CMD}", queueOf(w.key)))
 		}
 	}
 	message := w.key + " is ready, but no worker has taken it yet"

@@ -149,6 +149,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 await lease.download()
             except Exception as error:
                 lease._held.log_cause(error)
+                self._tell_of_disk(lease, error)
                 failed[lease], outage = error, error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)

@@ -13,10 +13,12 @@ import traceback
 from concurrent import futures
 from itertools import dropwhile, pairwise
 
+from ._disk_names import UnfitName
 from ._errors import Error
 
 MAX_RETRY_AFTER = 24 * 3600
 FILES_RETRY_AFTER = 30.0
+OTHER_DISK_DELAY = 60.0  # The board applies it only outside a worker, and below feature level 6.
 
 
 class StopWork(Exception):
@@ -94,6 +96,11 @@ def holds_up_files(cause: object) -> bool:
     return cause.code in ("store_unavailable", "limit_attachments")
 
 
+def disk_limit_of(cause: object) -> str | None:
+    """Why this disk cannot hold the files of the item, if that is the cause."""
+    return cause.limit if isinstance(cause, UnfitName) and cause.of_item else None
+
+
 def is_recursion_limit(cause: object) -> bool:
     """Whether a LangGraph graph has used up its steps. This does not import LangGraph."""
     if isinstance(cause, BaseExceptionGroup):
@@ -140,6 +147,8 @@ def postponement(cause: BaseException | None) -> float | None:
     """The seconds that the work asks for, if it has raised nothing but RetryAfter or what holds up files."""
     if holds_up_files(cause):
         return FILES_RETRY_AFTER
+    if disk_limit_of(cause):
+        return OTHER_DISK_DELAY
     if isinstance(cause, BaseExceptionGroup):
         delays = [delay for delay in map(postponement, cause.exceptions) if delay is not None]
         return max(delays) if len(delays) == len(cause.exceptions) else None

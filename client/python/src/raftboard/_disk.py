@@ -13,6 +13,7 @@ from itertools import islice
 from pathlib import Path, PurePosixPath
 
 from ._config import File
+from ._disk_names import NameSet
 from ._errors import Error
 from ._records import Attachment
 
@@ -22,7 +23,6 @@ MAX_NAME_BYTES = 512
 NEEDS_DIR = "needs"
 COMPLETION = ".raftboard-completion"  # As in internal/worker/attachfile.
 _NOT_IN_NAMES = re.compile(r"[\x00-\x1f\x7f-\x9f\\\ud800-\udfff]")
-_NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)', re.I)
 
 Attach = Sequence[File | Attachment]
 
@@ -64,6 +64,13 @@ def _is_directory(status: os.stat_result) -> bool:
     if sys.platform == "win32" and status.st_reparse_tag == stat.IO_REPARSE_TAG_MOUNT_POINT:
         return False  # A junction is a link too.
     return stat.S_ISDIR(status.st_mode)
+
+
+def _is_program(path: str, status: os.stat_result) -> bool:
+    if sys.platform == "win32":  # It has no executable bit, so a script would not run on a worker with Linux.
+        with open(path, "rb") as opened:
+            return opened.read(4).startswith((b"#!", b"\x7fELF"))
+    return bool(status.st_mode & stat.S_IXUSR)
 
 
 def find(attach: Attach, outputs: Path | None = None) -> Found:
@@ -117,7 +124,7 @@ def _walk(path: str, name: str, status: os.stat_result, above: tuple[str, ...] =
             if name or child != COMPLETION:
                 yield from _walk(below, f"{name}/{child}" if name else child, os.lstat(below), (*above, path))
     elif stat.S_ISREG(status.st_mode):
-        yield LocalFile(name, path, status.st_size, _state(status), bool(status.st_mode & stat.S_IXUSR))
+        yield LocalFile(name, path, status.st_size, _state(status), _is_program(path, status))
     else:
         raise ValueError(f"{path!r} is a link or a special file: remove it, or put a copy in its place")
 
@@ -144,11 +151,16 @@ def _segments(name: str) -> list[str]:
     return segments
 
 
+def check_names(directory: Path, names: Sequence[str]) -> None:
+    """Refuse files that the disk cannot hold side by side, before any of them is fetched."""
+    planned = NameSet(directory)
+    for name in names:
+        planned.add(_segments(name))
+
+
 def make_room(directory: Path, name: str) -> Path:
     """Make the directories that lead to a file, and return its path."""
     segments = _segments(name)
-    if sys.platform == "win32" and any(map(_NOT_ON_WINDOWS.search, segments)):
-        raise ValueError(f"Windows allows no file with the name {name!r}: attach it under another")
     directory.mkdir(parents=True, exist_ok=True)
     for segment in segments[:-1]:
         directory /= segment

@@ -13,6 +13,7 @@ from typing import BinaryIO
 from ._causes import NoRoomOnDisk, has_wrong_store, holds_up_files, lacks_store
 from ._config import setting
 from ._disk import COMPLETION, NEEDS_DIR, Attach, find
+from ._disk_names import UnfitName, is_too_long
 from ._engine import Runner, backoff, first, in_thread, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
@@ -153,6 +154,21 @@ class OutputTransfer(JobTransfer):
         return waits
 
 
+@contextmanager
+def _leaving_to_other_disks() -> Iterator[None]:
+    try:
+        yield
+    except UnfitName as error:
+        error.of_item = True
+        raise
+    except OSError as error:
+        if not is_too_long(error):
+            raise
+        unfit = UnfitName("the path of a file is too long for Windows: switch on LongPathsEnabled, or shorten its name")
+        unfit.of_item = True
+        raise unfit from error
+
+
 async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progress | None) -> None:
     transfer, after, withheld = JobTransfer(hold, run, progress, Patience(0)), None, []
     while True:
@@ -163,7 +179,8 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
             files += [(below + file.name, file) for file in attachments_in(row, "attachments", row.get("ref", ""))]
             if row.get("withheld"):
                 withheld.append(row.get("prerequisite", hold.name))
-        await transfer.download(files, directory)
+        with _leaving_to_other_disks():
+            await transfer.download(files, directory)
         if not (after := page.get("next")):
             break
     if withheld:

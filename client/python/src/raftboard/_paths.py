@@ -7,15 +7,18 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path, PurePath
 
+from ._disk_names import as_on_disk
+
 Paths = str | PurePath | Iterable[str | PurePath]
 
 _MAX_PATHS = 256
 
 
 def path_list(paths: Paths) -> list[str]:
-    """A string is one path. A Path gets forward slashes, and accents are composed, so that all systems agree."""
+    """A string is one path. Each gets forward slashes, and accents are composed, so that all systems agree."""
     several = [paths] if isinstance(paths, str | PurePath) else paths
     names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
+    names = [name.replace(os.sep, "/") for name in names]
     targets = _link_targets(names)
     if len(names) + len(targets) > _MAX_PATHS:  # One request has no room for both names.
         names = [name for name in names if cleaned(name) not in targets]
@@ -28,7 +31,7 @@ def cleaned(path: str) -> str:
 
 
 def _link_targets(names: list[str]) -> dict[str, str]:
-    """Find where in the working directory's Git work tree the symbolic links among these paths lead."""
+    """Find where in the working directory's Git work tree these paths lead, by links or in another letter case."""
     if (top := _work_tree()) is None:
         return {}
     targets = {}
@@ -36,7 +39,7 @@ def _link_targets(names: list[str]) -> dict[str, str]:
         if os.path.isabs(name) or name.startswith("../"):
             continue
         with suppress(ValueError, OSError):  # A path is any text, and a link may leave the tree.
-            target = Path(os.path.realpath(top / name)).relative_to(top).as_posix()
+            target = as_on_disk(top, Path(os.path.realpath(top / name)).relative_to(top).as_posix())
             if target != name and target not in names:
                 targets[name] = target
     return targets

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from ._causes import pause_of, seconds_of, why_postponed
+from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
 from ._errors import Error, is_unknown_to_node
 from ._journal import Journal
 from ._records import decode, encode, given, millis
@@ -22,6 +22,9 @@ def release_later(journal: Journal, delay: float | str | None, pause: float | st
 
 
 def release_for(journal: Journal, cause: BaseException, delay: float) -> Request:
+    if limit := disk_limit_of(cause):
+        reason = journal.line(str(cause))
+        return post(f"claims/{journal.handle}/release", retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
     pause = pause_of(cause)
     return release_later(journal, None if delay == pause else delay, pause, why_postponed(cause))
 
@@ -32,9 +35,13 @@ def release_until_budget(journal: Journal) -> Request:
 
 
 def plainer_release(request: Request, refusal: Error) -> Request | None:
-    """Leave out what a hook or a node before 0.5.0 has refused, if there is any."""
+    """Leave out what a hook or an older cluster has refused, if there is any."""
     old_node = is_unknown_to_node(refusal)
-    if not request.path.endswith("/release") or not (old_node or refusal.json.get("field") == "hook"):
+    if not request.path.endswith("/release"):
+        return None
+    if "disk_limit" in decode(request.body) and (old_node or refusal.code == "not_active"):
+        return replace(request, body=encode(given(**decode(request.body) | {"disk_limit": None})))
+    if not (old_node or refusal.json.get("field") == "hook"):
         return None
     body = given(**decode(request.body) | {"reason": None} | ({"keeps_output": None} if old_node else {}))
     if old_node and "pause_worker_ms" in body:

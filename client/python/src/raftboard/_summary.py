@@ -9,7 +9,10 @@ from ._rules import Queue
 
 
 class Stuck(Error):
-    """Only items remain that are parked, or blocked until somebody acts. `json["parked"]` lists up to ten causes."""
+    """Only items remain that are parked, or blocked until somebody acts. `json["parked"]` lists up to ten causes.
+
+    `json["stranded"]` is there if no running worker can hold the files of some items on its disk.
+    """
 
     summary: "WorkSummary"  # What `work` would have returned.
 
@@ -49,6 +52,11 @@ def counted_as(hold: Hold) -> str:
     )
 
 
+def stranded_in(queue: Queue) -> int:
+    """Count the items that wait for a worker whose disk can hold their files."""
+    return int(queue.json.get("stranded", {}).get("items", 0))
+
+
 def stuck_error(pattern: str, queue: Queue) -> Stuck:
     steps = {
         "parked": "fix the cause, and put {} back with board.retry",
@@ -59,4 +67,8 @@ def stuck_error(pattern: str, queue: Queue) -> Stuck:
     causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
     hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
     message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
+    if stranded := queue.json.get("stranded"):
+        key = stranded.get("key", "a prerequisite")
+        message += f"; {stranded['items']} left to other workers, because the files of {key} need {stranded['needs']}"
+        hint = "; ".join(filter(None, [hint, "start a worker on Linux, or attach the files under other names"]))
     return Stuck.make("stuck", message, hint, **queue.json)

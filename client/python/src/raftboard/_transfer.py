@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
-from ._disk import Attach, Found, LocalFile, find, has_content, make_room
+from ._disk import Attach, Found, LocalFile, check_names, find, has_content, make_room
 from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound, needs_new_node
 from ._records import Attachment, Object, given
@@ -147,6 +147,8 @@ class Transfer:
 
     async def download(self, files: Iterable[tuple[str, Attachment]], directory: Path) -> list[Path]:
         """Save each file under the name that stands beside it."""
+        files = list(files)
+        await self._run.compute(check_names, directory, [name for name, _ in files])
         paths: list[Path] = []
         for name, file in files:
             path = await self._run.compute(make_room, directory, name)

@@ -15,6 +15,7 @@ from . import _kept
 from ._causes import (
     NoRoomOnDisk,
     StopWork,
+    disk_limit_of,
     ends_worker,
     holds_up_files,
     is_clean_exit,
@@ -48,7 +49,7 @@ from ._rules import Queue, count_again_in
 from ._session import Request, get
 from ._sigterm import before_sigterm
 from ._step_ending import ending_steps
-from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stuck_error
+from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stranded_in, stuck_error
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
@@ -117,7 +118,7 @@ class BaseWorker(ABC, Generic[C]):
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
         self._error: BaseException | None = None
-        self._interrupted = self._warned = self._looked_below = False
+        self._interrupted = self._warned = self._looked_below = self._told_of_disk = False
         self.signal_name = ""  # Of the signal that began the stop.
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
@@ -396,7 +397,7 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _stop_if_empty(self) -> None:
         queue = Queue.parse(await self.client._session.send(get("queue", pattern=self.pattern)))
-        if queue.left > queue.for_others or queue.open:
+        if queue.left > queue.for_others + stranded_in(queue) or queue.open:
             self._stop_if_rest_lacks_store(queue)
             waits_for_others = queue.counts["held"] and not self._working
             if waits_for_others and self._session.config.strict:
@@ -408,13 +409,13 @@ class BaseWorker(ABC, Generic[C]):
         if self._session.config.strict and not has_seen_items:
             log.warning("no item matches %s, so the worker has done nothing", self.pattern)
         self._at_end = {"cancelled_in_queue": queue.counts["cancelled"], "for_others": queue.for_others}
-        if queue.counts["parked"] or queue.stuck:
+        if queue.counts["parked"] or queue.stuck or stranded_in(queue):
             self._error = self._error or stuck_error(self.pattern, queue)
 
     def _stop_if_rest_lacks_store(self, queue: Queue) -> None:
         set_aside = self._lacking_store.copy()
         unblocked = sum(queue.counts[status] for status in ("ready", "delayed", "held")) - queue.for_others
-        if set_aside and unblocked <= len(set_aside) and not queue.open:
+        if set_aside and unblocked <= len(set_aside) + stranded_in(queue) and not queue.open:
             problem = set_aside[min(set_aside)]
             message = f"the files of {some(set_aside)} wait for a store: {problem['message']}"
             self._stopped = True
@@ -511,7 +512,13 @@ class BaseWorker(ABC, Generic[C]):
                 await self._pause(error, failures)
                 failures += 1
 
+    def _tell_of_disk(self, lease: AsyncLease, cause: BaseException) -> None:
+        if disk_limit_of(cause) and not self._told_of_disk:
+            self._told_of_disk = True
+            log.warning("%s and items like it are left to other workers, and use no attempt: %s", lease.key, cause)
+
     async def _postpone(self, lease: AsyncLease, delay: float, cause: BaseException) -> None:
+        self._tell_of_disk(lease, cause)
         if isinstance(cause, NoRoomOnDisk):
             self._files.cache.clear()
         if isinstance(cause, Error) and lacks_store(cause) and self.until_empty:

@@ -14,6 +14,7 @@ import (
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/triggertext"
+	"raftboard/internal/worker/diskname"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -30,7 +31,7 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		}
 		waiting, cancel := context.WithTimeout(ctx, f.wait)
 		defer cancel()
-		last, err := b.WaitForQueueFunc(waiting, pattern, a.triggerExplainer())
+		last, err := b.WaitForQueueFunc(waiting, pattern, a.waitExplainer())
 		if queue = cmp.Or(last, queue); err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			a.console.NoteStillToPost(queue)
 			return &exitcode.Error{Status: exitcode.Timeout,
@@ -54,10 +55,14 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 	return nil
 }
 
-// triggerExplainer returns a function that says once for each reason why triggers keep a wait from ending.
-func (a *app) triggerExplainer() func(*wirepb.QueueAnswer) {
-	var saidOwed, saidFeeders bool
+// waitExplainer returns a function that says once for each reason why triggers or disks keep a wait from ending.
+func (a *app) waitExplainer() func(*wirepb.QueueAnswer) {
+	var saidOwed, saidFeeders, saidStranded bool
 	return func(queue *wirepb.QueueAnswer) {
+		if queue.GetStranded() != nil && !saidStranded {
+			saidStranded = true
+			a.console.Warn("waiting: %s", diskname.StrandedText(queue.Stranded))
+		}
 		if queue.GetOwed() > 0 && !saidOwed {
 			saidOwed = true
 			a.console.Warn("waiting: %s", a.console.OwedText(queue))

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
@@ -17,6 +16,8 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/diskname"
 )
 
 // DownloadFlag declares --download. An empty variable must not turn it off.
@@ -41,6 +42,7 @@ type Downloader struct {
 	board    *client.Board
 	dir      string
 	taken    map[string]occupant // by KEY/NAME in lower case, because many file systems ignore the case
+	names    *diskname.Set
 	failures []string
 }
 
@@ -54,7 +56,7 @@ func NewDownloader(console *cli.Console, b *client.Board, dir string) (*Download
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, exitcode.Usagef("--download names a directory that you may write to", "%v", err)
 	}
-	return &Downloader{meter: meter{console: console, verb: "downloading"}, board: b, dir: dir, taken: map[string]occupant{}}, nil
+	return &Downloader{meter: meter{console: console, verb: "downloading"}, board: b, dir: dir, taken: map[string]occupant{}, names: diskname.In(dir)}, nil
 }
 
 // Fetch downloads the files of some versions. It fails only if further files would fail too.
@@ -63,7 +65,7 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 		return nil
 	}
 	defer d.erase()
-	group, ctx := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(diskname.WithChecked(ctx))
 	group.SetLimit(AtOnce)
 	var steps []func() error
 	for _, v := range versions {
@@ -80,9 +82,11 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	return cli.Refused(group.Wait())
 }
 
-// place chooses the directory of a file, because another that this command fetches may have its usual place.
+// place chooses the directory of a file, because another that this command fetches may have its usual place,
+// or the disk may take that for the place of another.
 func (d *Downloader) place(v Version, f *boardpb.Attachment) (below string, wanted bool) {
 	own := occupant{v.Key, f.Name, f.Sha256}
+	why, failure := "another file has its place", "other names differ from it only in letter case"
 	for _, below := range []string{v.Key, v.Ref} {
 		path := strings.ToLower(below + "/" + f.Name)
 		switch other, taken := d.taken[path]; {
@@ -90,13 +94,19 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (below string, want
 			return "", false
 		case taken:
 			continue
-		case below != v.Key:
-			d.console.Warn("note: %q of %s goes to %s, because another file has its place", f.Name, v.Ref, filepath.Join(d.dir, below))
+		}
+		if err := d.names.Add(below + "/" + f.Name); err != nil {
+			why, failure = err.Error(), err.Error()+"; save it from the dashboard, or download it on Linux"
+			continue
+		}
+		if below != v.Key {
+			d.console.Warn("note: %q of %s goes to %s, because %s", f.Name, v.Ref, filepath.Join(d.dir, below), why)
 		}
 		d.taken[path] = own
 		return below, true
 	}
-	d.failures = append(d.failures, fmt.Sprintf("%s %q: other names differ from it only in letter case", v.Ref, f.Name))
+	d.warnOfFailure(v.Ref, f)
+	d.failures = append(d.failures, fmt.Sprintf("%s %q: %s", v.Ref, f.Name, failure))
 	return "", false
 }
 
@@ -105,15 +115,20 @@ func (d *Downloader) fetch(ctx context.Context, ref string, f *boardpb.Attachmen
 		return ctx.Err()
 	}
 	err := d.board.DownloadAll(ctx, ref, []*boardpb.Attachment{f}, d.dir, below, d.options())
-	if err == nil || ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable || errors.Is(err, syscall.ENOSPC) {
+	if err == nil || ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable || platform.IsDiskFull(err) {
 		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.console.ShowProgress("")
-	d.console.Warn("warning: %q of %s cannot be downloaded", f.Name, ref) // a command that follows may never end
+	d.warnOfFailure(ref, f)
 	d.failures = append(d.failures, fmt.Sprintf("%s %q: %v", ref, f.Name, cli.Refused(err)))
 	return nil
+}
+
+// warnOfFailure does not wait for Finish, because a command that follows may never end.
+func (d *Downloader) warnOfFailure(ref string, f *boardpb.Attachment) {
+	d.console.ShowProgress("")
+	d.console.Warn("warning: %q of %s cannot be downloaded", f.Name, ref)
 }
 
 // Finish sums up a command that has ended with err, and returns its final error.

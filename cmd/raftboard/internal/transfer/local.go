@@ -126,7 +126,11 @@ func Walk(local, name string) ([]File, error) {
 	}
 	files, err := attachfile.Walk(local, name, asError)
 	if e, is := errors.AsType[*fs.PathError](err); is {
-		return nil, exitcode.Usagef("a relative path starts at the current directory", "%q cannot be attached: %v", e.Path, e.Err)
+		advice := "a relative path starts at the current directory"
+		if strings.ContainsAny(local, "*?") { // the shells of Windows pass them on
+			advice += ", and raftboard expands no wildcards: name each file, or attach their directory"
+		}
+		return nil, exitcode.Usagef(advice, "%q cannot be attached: %v", e.Path, e.Err)
 	}
 	return files, err
 }

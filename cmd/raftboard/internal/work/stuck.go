@@ -1,6 +1,7 @@
 package work
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/keys/keyset"
+	"raftboard/internal/worker/diskname"
 )
 
 // listCauses has a line for each item that keeps a queue from finishing. On a terminal, items with one reason share a line.
@@ -70,6 +72,13 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	if len(parked) < len(e.Causes) {
 		stuck = "stuck"
 	}
-	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(steps, "; "),
-		Msg: fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, causes)}
+	var lines []string
+	if e.Parked+e.Stuck > 0 {
+		lines = append(lines, fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d %s%s", e.Pattern, e.Parked, e.Stuck, stuck, causes))
+	}
+	if e.Stranded != nil {
+		lines = append(lines, diskname.StrandedText(e.Stranded))
+		steps = append(steps, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
+	}
+	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(steps, "; "), Msg: strings.Join(lines, "\n")}
 }

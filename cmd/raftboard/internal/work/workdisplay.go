@@ -26,6 +26,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/worker/diskname"
 	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/kept"
 )
@@ -123,7 +124,9 @@ func (d *workDisplay) attempt(at client.Attempt) {
 	if at.Outcome == client.AttemptDone && at.Err == nil && !d.a.g.Verbose {
 		return
 	}
-	warned := at.Outcome == client.AttemptPostponed && (errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs))
+	_, unfitDisk := errors.AsType[*diskname.Error](at.Err)
+	ofFiles := unfitDisk || errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs)
+	warned := at.Outcome == client.AttemptPostponed && ofFiles
 	if (warned || errors.Is(at.Err, land.ErrCannotStart) || at.Outcome == client.AttemptPostponed && !d.postponed.Allow()) && !d.a.g.Verbose { // every item of the queue would get the same line
 		return
 	}
@@ -307,6 +310,7 @@ func (d *workDisplay) finish(err error) error {
 	steering.AddSet("cancelled_attempts", p.Cancelled)
 	steering.AddSet("cancelled", p.Queue.GetCounts().GetCancelled())
 	steering.AddSet("for_others", p.Queue.GetForOthers())
+	steering = append(steering, jsonform.Stranded(p.Queue)...)
 	steering.AddSet("open", p.Queue.GetOpen())
 	if d.untilEmpty {
 		d.a.console.NoteStillToPost(p.Queue)

@@ -17,7 +17,7 @@ import { countsRounds, roundsTable } from "../rounds.js";
 import { href } from "../route.js";
 import { countText } from "../team.js";
 import { Fragment, h } from "../third_party/preact.js";
-import { age, badge, card, empty, html, itemsLink, show, table, tile, toneOf } from "../widgets.js";
+import { age, badge, card, empty, html, itemsLink, refLink, show, table, tile, toneOf } from "../widgets.js";
 import { CurrentRuns } from "./runs.js";
 
 const NEEDS_SHOWN = 5;
@@ -73,8 +73,18 @@ async function loadTrouble(get, session) {
   const none = { matches: [], total: 0 };
   const query = { pattern: scope, status: "looping", limit: NEEDS_SHOWN, count: true };
   const looping = hasQueue && countsRounds(session) ? await get("search", query).catch(ifNoQueue(none)) : none;
-  return { looping, backingOff, waits, unlisted, hasWorkers, time };
+  /** @type {{stranded?: Stranded}} */
+  const { stranded } = hasWorkers ? await get("queue", { pattern: scope || "**" }).catch(ifNoQueue({})) : {};
+  return { looping, backingOff, waits, stranded: stranded ? [stranded] : [], unlisted, hasWorkers, time };
 }
+
+/** @param {Stranded[]} rows */
+const strandedTable = (rows) =>
+  table(rows, (s) => s.needs, [
+    ["Status", () => badge("warning"), "status"],
+    ["Items", (s) => html`${s.key && refLink(s.key)}<small class="below">${plural(s.items, "waiting item")}</small>`, "item"],
+    ["Details", (s) => `No running worker has ${s.needs}. Start one on Linux, or attach the files under other names.`, "text"],
+  ]);
 
 /** @param {string} status @param {Matches} found */
 const linkToAll = (status, found) =>
@@ -90,8 +100,8 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed,
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
   const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
-  const { backingOff = [], waits = [], unlisted = 0, looping } = trouble.data ?? {};
-  const rows = [stalls, budgets, notes, backingOff, waits, quiet, conflicts].flat().length;
+  const { backingOff = [], waits = [], stranded = [], unlisted = 0, looping } = trouble.data ?? {};
+  const rows = [stalls, budgets, notes, backingOff, waits, stranded, quiet, conflicts].flat().length;
   const count = rows + asked + stalled.total + parked.total + heldUp.total + (looping?.total ?? 0);
   const isLoaded = questions.data && trouble.data && listed.data;
   const body = html`<div class="needs">
@@ -111,6 +121,7 @@ function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed,
       roundsTable(found.looping, board),
       linkToAll("looping", found.looping),
       retryTable(found, scope),
+      strandedTable(stranded),
       processTable(backingOff.slice(0, NEEDS_SHOWN)),
       backingOff.length > NEEDS_SHOWN &&
         html`<footer><a href=${href("workers")}>Show all ${number(backingOff.flat().length)} workers that back off</a></footer>`,

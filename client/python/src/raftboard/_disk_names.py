@@ -1,0 +1,89 @@
+"""Finds the names that this disk cannot hold, or would take for other names, as internal/worker/diskname does."""
+
+import os
+import re
+import sys
+import tempfile
+import unicodedata
+from contextlib import suppress
+from pathlib import Path
+
+COMPARED_SPELLINGS = 8  # A disk that tells so many spellings of one name apart is not asked about every further pair.
+_NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)', re.I)
+
+
+class UnfitName(FileExistsError, ValueError):
+    """Programs expect FileExistsError for a name that is taken, and ValueError for one that Windows forbids."""
+
+    limit = "names"  # The disk_limit of a release.
+    of_item = False  # It is about the files of the job's own item, which another worker may be able to hold.
+
+
+def _fold(name: str) -> str:
+    return unicodedata.normalize("NFKD", name).upper().casefold()
+
+
+def _spelling(directory: Path, name: str) -> str:
+    """Return the entry that a name reaches. Unicode forms are ignored, because some disks change those themselves."""
+    spellings = {name, name.swapcase()}
+    if len(spellings) > 1 and all(os.path.lexists(directory / spelling) for spelling in spellings):
+        with suppress(OSError):  # A directory may allow its use but no listing.
+            folded = _fold(name)
+            alike = [unicodedata.normalize("NFC", entry) for entry in os.listdir(directory) if _fold(entry) == folded]
+            if alike and unicodedata.normalize("NFC", name) not in alike:
+                return alike[0]
+    return name
+
+
+def as_on_disk(directory: Path, name: str) -> str:
+    """Give a path below a directory the letter case in which its existing parts were created."""
+    segments: list[str] = []
+    for segment in name.split("/"):
+        segments.append(_spelling(directory.joinpath(*segments), segment))
+    return "/".join(segments)
+
+
+def _clash(name: str, other: str) -> UnfitName:
+    only_case = name.lower() == other.lower()
+    show = repr if only_case else ascii  # Two Unicode forms look the same unless they are escaped.
+    error = UnfitName(f"this disk takes {show(other)} and {show(name)} for one name: attach one under another")
+    error.limit = "case" if only_case else "unicode"
+    return error
+
+
+class NameSet:
+    """The paths that are to be written below a directory."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._spellings: dict[str, list[str]] = {}
+
+    def add(self, segments: list[str]) -> None:
+        parent = ""
+        for segment in segments:
+            alike = self._spellings.setdefault(parent + _fold(segment), [])
+            if segment not in alike:
+                self._check(parent, segment, alike)
+                alike.append(segment)
+            parent += segment + "/"
+
+    def _check(self, parent: str, name: str, alike: list[str]) -> None:
+        if sys.platform == "win32" and _NOT_ON_WINDOWS.search(name):
+            raise UnfitName(f"Windows allows no file with the name {parent + name!r}: attach it under another")
+        if (other := _spelling(self._directory / parent, name)) != name:
+            raise _clash(parent + name, parent + other)
+        for other in alike[:COMPARED_SPELLINGS]:
+            if self._takes_for_one(name, other):
+                raise _clash(parent + name, parent + other)
+
+    def _takes_for_one(self, name: str, other: str) -> bool:
+        self._directory.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(prefix=".raftboard-", dir=self._directory) as trial:
+            Path(trial, other).mkdir()
+            return Path(trial, name).exists()
+
+
+def is_too_long(error: OSError) -> bool:
+    """Unless long paths are switched on, Windows reports one as missing."""
+    longest = max(len(os.path.abspath(path or ".")) for path in (error.filename, error.filename2))
+    return sys.platform == "win32" and isinstance(error, FileNotFoundError) and longest >= 248

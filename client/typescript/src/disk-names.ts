@@ -1,0 +1,88 @@
+// Finds the names that this disk cannot hold, or would take for other names, as internal/worker/diskname does.
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { failure, hasCode, type RaftboardError, RetryAfter } from "./errors.js";
+
+const NOT_ON_WINDOWS = /[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)/i;
+const COMPARED_SPELLINGS = 8; // A disk that tells so many spellings of one name apart is not asked about every further pair.
+const DELAY_MS = 60_000; // Below feature level 6, the board cannot keep the item from this worker.
+
+const fold = (name: string) => name.normalize("NFKD").toUpperCase().toLowerCase();
+
+/** Gives an item back for workers whose disks do not have this limit. */
+export class NeedsOtherDisk extends RetryAfter {
+  constructor(
+    readonly limit: string,
+    problem: string,
+  ) {
+    super(DELAY_MS, `${problem}, so the item is left to workers with another disk`);
+  }
+
+  override toString(): string {
+    return this.message;
+  }
+}
+
+/** Turns a refusal of a NameSet into the ending of an attempt. Any other error stays as it is. */
+export function forOtherDisks(error: unknown): unknown {
+  const isUnfit = hasCode(error, "bad_path", "exists") && error.details.disk_limit;
+  return isUnfit ? new NeedsOtherDisk(error.details.disk_limit, error.details.message) : error;
+}
+
+function clash(name: string, other: string): RaftboardError {
+  const onlyCase = name.toLowerCase() === other.toLowerCase();
+  const message = `this disk takes "${other}" and "${name}"${onlyCase ? "" : ", which differ in their Unicode form,"} for one name`;
+  return failure("exists", message, "attach one under another name", { disk_limit: onlyCase ? "case" : "unicode" });
+}
+
+/** The entry that a name reaches. Unicode forms are ignored, because some disks change those themselves. */
+async function spelling(directory: string, name: string): Promise<string> {
+  const cases = [name, name.toUpperCase(), name.toLowerCase()];
+  if (!cases.every((spelled) => existsSync(join(directory, spelled)))) return name;
+  const entries = await readdir(directory).catch(() => []); // A directory may allow its use but no listing.
+  const alike = entries.filter((entry) => fold(entry) === fold(name)).map((entry) => entry.normalize());
+  return alike.includes(name.normalize()) ? name : (alike[0] ?? name);
+}
+
+/** The paths that are to be written below a directory. */
+export class NameSet {
+  readonly #spellings = new Map<string, string[]>();
+
+  constructor(private readonly directory: string) {}
+
+  async add(name: string): Promise<void> {
+    let parent = "";
+    for (const segment of name.split("/")) {
+      const alike = this.#spellings.get(parent + fold(segment)) ?? [];
+      if (!alike.includes(segment)) {
+        await this.#check(parent, segment, alike);
+        this.#spellings.set(parent + fold(segment), [...alike, segment]);
+      }
+      parent += `${segment}/`;
+    }
+  }
+
+  async #check(parent: string, name: string, alike: string[]): Promise<void> {
+    if (process.platform === "win32" && NOT_ON_WINDOWS.test(name)) {
+      const message = `Windows allows no file or folder named "${parent}${name}"`;
+      throw failure("bad_path", message, "attach it under another name", { disk_limit: "names" });
+    }
+    const existing = await spelling(join(this.directory, parent), name);
+    if (existing !== name) throw clash(parent + name, parent + existing);
+    for (const other of alike.slice(0, COMPARED_SPELLINGS)) {
+      if (await this.#takesForOne(name, other)) throw clash(parent + name, parent + other);
+    }
+  }
+
+  async #takesForOne(name: string, other: string): Promise<boolean> {
+    await mkdir(this.directory, { recursive: true });
+    const trial = await mkdtemp(join(this.directory, ".raftboard-"));
+    try {
+      await mkdir(join(trial, other));
+      return existsSync(join(trial, name));
+    } finally {
+      await rm(trial, { recursive: true, force: true });
+    }
+  }
+}

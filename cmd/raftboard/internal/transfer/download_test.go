@@ -1,0 +1,41 @@
+package transfer
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/needs"
+)
+
+func TestAKeyWhoseFolderTheDiskCannotHoldGetsThatOfItsVersion(t *testing.T) {
+	dir, mixesCase := t.TempDir(), needs.OneName(t, "a", "A")
+	if err := os.MkdirAll(filepath.Join(dir, "claims", "Yesterday"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	d, err := NewDownloader(cli.NewConsole(&cli.Globals{Quiet: true}), nil, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		key, name string
+		moves     bool
+	}{
+		{"claims/A", "one", false},
+		{"claims/a", "two", mixesCase},
+		{"claims/yesterday", "one", mixesCase},
+		{"claims/aux", "one", runtime.GOOS == "windows"},
+		{"claims/A.", "three", runtime.GOOS == "windows"},
+	} {
+		v, want := Version{Key: c.key, Ref: c.key + "@2"}, c.key
+		if c.moves {
+			want = v.Ref
+		}
+		if got, _ := d.place(v, &boardpb.Attachment{Name: c.name}); got != want {
+			t.Errorf("the file of %s goes to %q, want %s", c.key, got, want)
+		}
+	}
+}
