@@ -153,6 +153,11 @@ accessTests();
 attemptTests();
 attachmentTests();
 
+test("Connect shows a browser on Windows the environment for PowerShell", async (t) => {
+  const page = await open(t, "research/connect", operator, { userAgent: "Mozilla/5.0 (Windows NT 10.0; Win64; x64)" });
+  await see(page, /\$env:RAFTBOARD_TOKEN = 'YOUR-TOKEN'/);
+});
+
 test("a token from Connect has only its role, and a key scope still has screens", async (t) => {
   const admin = await open(t, "research/connect");
   await button(admin, "Create a token").click();

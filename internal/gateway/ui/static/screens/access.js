@@ -165,7 +165,9 @@ const noAuthentication = () =>
     "This cluster has no authentication",
     html`<article><p>Whoever reaches this node chooses their own name and needs no token, so there is nothing to invite to or revoke.
       That is how <code>raftboard dev</code> and <code>--auth off</code> work. These commands found a secured cluster and invite you to it:</p>
-      <pre>${"raftboard serve --init --data-dir data\nraftboard invite YOUR-NAME --role operator --data-dir data   # in a second terminal"}</pre></article>`,
+      <pre>raftboard serve --init --data-dir data</pre>
+      <p>Then, in a second terminal:</p>
+      <pre>raftboard invite YOUR-NAME --role operator --data-dir data</pre></article>`,
   );
 
 export function Access() {

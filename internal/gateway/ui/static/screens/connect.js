@@ -12,6 +12,9 @@ const snippet = (title, text) => card(title, html`<article><pre>${text}</pre></a
 /** @param {string} text */
 const shellWord = (text) => (/^[\w:/.,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
+/** The agent's machine may still be a Linux one, so PowerShell's form comes in addition. */
+const onWindows = () => navigator.userAgent.includes("Windows");
+
 /** Such a proxy has its own certificate, and the nodes' addresses may be out of reach behind it. */
 const proxyEndsTLS = () => location.protocol === "https:" && behindProxy();
 
@@ -35,11 +38,17 @@ function snippets(session, secret) {
     authenticated && "unset RAFTBOARD_TOKEN_FILE RAFTBOARD_CERT RAFTBOARD_KEY_FILE",
   ];
   const curl = ["curl", needsAuthority && '--cacert "$RAFTBOARD_CACERT"', authenticated && '-H "Authorization: Bearer $RAFTBOARD_TOKEN"'];
+  const powerShell = [
+    ...Object.entries(variables).map(([name, value]) => value && `$env:RAFTBOARD_${name} = '${value.replace(/['‘’‚‛]/g, "$&$&")}'`),
+    needsAuthority && "if (-not $env:RAFTBOARD_CACERT) { $env:RAFTBOARD_CACERT = 'ca.crt' }",
+    authenticated && "$env:RAFTBOARD_TOKEN_FILE = $env:RAFTBOARD_CERT = $env:RAFTBOARD_KEY_FILE = $null",
+  ];
   return {
+    powerShell: powerShell.filter(Boolean).join("\n"),
     environment: environment.filter(Boolean).join("\n"),
     curl: `${curl.filter(Boolean).join(" ")} "$RAFTBOARD_URL/v1/boards/$RAFTBOARD_BOARD/keys"`,
     uses: {
-      "An MCP agent": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge   # or codex, gemini, opencode, cursor`,
+      "An MCP agent: claude-code, codex, gemini, opencode or cursor": `raftboard mcp config claude-code${authenticated ? "" : " --as scout"} --merge`,
       "Any program as a worker": `raftboard work ${shellWord(counts?.queues[0]?.pattern ?? "claims/*")} -j 4 -- ./your-program`,
       Python: 'import raftboard\n\nraftboard.connect().append("facts/hello", "world")',
     },
@@ -75,6 +84,7 @@ const shortWay = ({ board }) =>
       <pre>raftboard invite scout --role worker --boards ${shellWord(board)}</pre>
       <p>Then log in on the agent's machine. The commands, MCP and Python use that login from then on.</p>
       <pre>raftboard login STRING${board !== "default" && `\nexport RAFTBOARD_BOARD=${shellWord(board)}`}</pre>
+      ${board !== "default" && onWindows() && html`<p>In PowerShell, the second line is <code>$env:RAFTBOARD_BOARD = '${board}'</code>.</p>`}
     </article>`,
     inviteAction({ role: "worker", board }),
   );
@@ -82,9 +92,10 @@ const shortWay = ({ board }) =>
 export function Connect() {
   const session = useSession();
   const [secret, setSecret] = useState("");
-  const { environment, curl, uses } = snippets(session, secret);
+  const { environment, powerShell, curl, uses } = snippets(session, secret);
   const examples = Object.entries(uses).map(([title, text]) => snippet(title, text));
-  if (!isAuthenticated(session)) return [snippet("First, set the environment", environment), examples, snippet("HTTP", curl)];
+  const forWindows = onWindows() && snippet("The environment in PowerShell", powerShell);
+  if (!isAuthenticated(session)) return [snippet("First, set the environment", environment), forWindows, examples, snippet("HTTP", curl)];
   const advice = secret
     ? "The new token is in the environment below. Copy it now: it is shown only once."
     : proxyEndsTLS()
@@ -99,6 +110,7 @@ export function Connect() {
       h(Action, { label: "Create a token", roles: ["operator"], question: () => newToken(session, setSecret) }),
     ),
     snippet("The environment", environment),
+    forWindows,
     snippet("HTTP", curl),
   ];
 }
