@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"raftboard/internal/system/platform"
+	"raftboard/internal/testing/needs"
 )
 
 // Each example gets a new board and an empty directory, so it has to set up all that it needs.
@@ -149,28 +150,47 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/locks.md":           `src/parser is locked by ann`,
 		"docs/messages.md":        `message 3 from bob.*sent message 4`,
 	} {
-		t.Run(page, func(t *testing.T) {
-			t.Parallel()
-			script, grpc, dir := pastedLines(t, page), unusedAddr(), t.TempDir()
-			if !strings.Contains(script, "raftboard dev") { // the page expects a running node
-				script = "raftboard dev &\ntrap \"kill $!; wait\" EXIT\nuntil raftboard list >/dev/null 2>&1; do sleep 1; done\n" + script
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
-			// The node gets free ports, and a failing line must not leave it running.
-			shell := exec.CommandContext(ctx, "sh", "-ec", "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+script)
-			shell.Dir, shell.SysProcAttr = dir, platform.OwnGroup()
-			shell.Cancel = func() error {
-				platform.KillOrphanedGroup(shell.Process.Pid)
-				return nil
-			}
-			shell.Env = append(os.Environ(), "TMPDIR="+dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
-				"RAFTBOARD_ENDPOINTS="+grpc)
-			out, err := shell.CombinedOutput()
-			if err != nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "never posted") {
-				t.Errorf("%v; want %s in:\n%s", err, want, out)
-			}
-			checkShownOutput(t, page, string(out))
-		})
+		for _, shell := range []string{"sh", "zsh"} {
+			t.Run(page+"/"+shell, func(t *testing.T) {
+				t.Parallel()
+				needs.Programs(t, shell)
+				pastePage(t, shell, page, want)
+			})
+		}
 	}
+}
+
+// pasteInto returns a shell that runs the lines until one fails.
+func pasteInto(ctx context.Context, shell, lines string) *exec.Cmd {
+	if shell != "zsh" {
+		return exec.CommandContext(ctx, shell, "-ec", lines)
+	}
+	// zsh treats # and ! as in a terminal only if it reads the lines from its input. With the braces it reads
+	// all of them first, as after a paste. The options turn off the prompt, the line editor and job control.
+	zsh := exec.CommandContext(ctx, "env", "PS1=", "PS2=", "zsh", "-fie", "+Z", "+m", "+o", "promptsp", "+o", "promptcr", "+o", "bgnice")
+	zsh.Stdin = strings.NewReader("{\n" + lines + "\n}\n")
+	return zsh
+}
+
+func pastePage(t *testing.T, shellName, page, want string) {
+	script, grpc, dir := pastedLines(t, page), unusedAddr(), t.TempDir()
+	if !strings.Contains(script, "raftboard dev") { // the page expects a running node
+		script = "raftboard dev & node_pid=$!\ntrap 'kill $node_pid; wait' EXIT\nuntil raftboard list >/dev/null 2>&1; do sleep 1; done\n" + script
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	// The node gets free ports, and a failing line must not leave it running.
+	shell := pasteInto(ctx, shellName, "trap '[ $? = 0 ] || kill $!; wait' EXIT\n"+script)
+	shell.Dir, shell.SysProcAttr = dir, platform.OwnGroup()
+	shell.Cancel = func() error {
+		platform.KillOrphanedGroup(shell.Process.Pid)
+		return nil
+	}
+	shell.Env = append(os.Environ(), "TMPDIR="+dir, "RAFTBOARD_TIMEOUT=1m", "RAFTBOARD_GRPC_ADDR="+grpc,
+		"RAFTBOARD_ENDPOINTS="+grpc)
+	out, err := shell.CombinedOutput()
+	if err != nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "never posted") {
+		t.Errorf("%v; want %s in:\n%s", err, want, out)
+	}
+	checkShownOutput(t, page, string(out))
 }
