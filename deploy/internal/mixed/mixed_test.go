@@ -124,22 +124,22 @@ func writeItems(t *testing.T, dir string) map[string]item {
 func checkResults(t *testing.T, reader *machine, folder string, items map[string]item) {
 	doneBy := map[string]int{}
 	for line := range strings.Lines(reader.run("results", "claims/*", "--download", folder, "-o", "jsonl")) {
-		var got struct{ Key, Result, By string }
+		var got struct{ Key, Result, Worker string }
 		must(t, json.Unmarshal([]byte(line), &got))
 		it := items[got.Key]
-		doneBy[got.By]++
+		doneBy[got.Worker]++
 		want := fmt.Sprintf("%s %s\n%s\n%d %x", argument, strings.ToUpper(it.Text), it.Text, len(it.Files), sha256.Sum256(it.data))
 		if got.Result != want {
-			t.Errorf("%s has the result %q from %s, and not %q", got.Key, got.Result, got.By, want)
+			t.Errorf("%s has the result %q from %s, and not %q", got.Key, got.Result, got.Worker, want)
 		}
-		if it.needsLinux && got.By != "linux" {
-			t.Errorf("%s finished %s, whose files it cannot hold", got.By, got.Key)
+		if it.needsLinux && got.Worker != "linux" {
+			t.Errorf("%s finished %s, whose files it cannot hold", got.Worker, got.Key)
 		}
 		file, err := os.ReadFile(filepath.Join(reader.dir, folder, got.Key, "résumé", "結果.bin"))
 		must(t, err)
 		slices.Reverse(file)
 		if !bytes.Equal(file, it.data) {
-			t.Errorf("%s has a wrong file from %s", got.Key, got.By)
+			t.Errorf("%s has a wrong file from %s", got.Key, got.Worker)
 		}
 	}
 	t.Logf("the workers finished %v", doneBy)
