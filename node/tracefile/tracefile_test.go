@@ -14,6 +14,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/needs"
 	"raftboard/node"
 )
 
@@ -115,10 +116,14 @@ func TestALifeBeginsOnALineOfItsOwn(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeWrittenIsFatalOnce(t *testing.T) {
+func TestNoTraceBeginsOnAFullDevice(t *testing.T) {
+	needs.Linux(t, "it writes to /dev/full")
 	if _, err := Open("/dev/full", Life{Node: "n1"}, never(t)); err == nil {
 		t.Error("a life began on a full device")
 	}
+}
+
+func TestWhatCannotBeWrittenIsFatalOnce(t *testing.T) {
 	var told []error
 	w, err := Open(filepath.Join(t.TempDir(), "trace"), Life{Node: "n1"}, func(err error) { told = append(told, err) })
 	if err != nil {

@@ -42,6 +42,14 @@ func Programs(t testing.TB, names ...string) {
 	}
 }
 
+// That skips the test unless it has found what it looked for itself, such as "a console".
+func That(t testing.TB, found bool, what string) {
+	t.Helper()
+	if !found {
+		t.Skip("needs " + what)
+	}
+}
+
 // File skips the test unless a file, folder or device exists.
 func File(t testing.TB, path string) {
 	t.Helper()

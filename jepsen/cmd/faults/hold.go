@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"raftboard/internal/system/platform"
 )
@@ -12,6 +13,9 @@ import (
 // hold makes dir if it is not there, and this process its only holder until release; a dead
 // process holds nothing.
 func hold(dir string) (release func(), err error) {
+	if runtime.GOOS == "windows" {
+		return nil, errors.New("a run of faults locks its directory, which Windows cannot do: run it in WSL")
+	}
 	for {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return nil, err

@@ -7,9 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 func TestADirectoryHasOneHolder(t *testing.T) {
+	needs.Unix(t, "it locks a directory")
 	dir := filepath.Join(t.TempDir(), "a", "run")
 	release, err := hold(dir)
 	if err != nil {
@@ -42,6 +45,7 @@ func TestADirectoryHasOneHolder(t *testing.T) {
 }
 
 func TestBinariesOfKilledCommandsAreRemoved(t *testing.T) {
+	needs.Unix(t, "it locks a directory")
 	t.Setenv("TMPDIR", t.TempDir())
 	dead := filepath.Join(os.TempDir(), binaries+"1")
 	alive := filepath.Join(os.TempDir(), binaries+"2")

@@ -2,14 +2,17 @@ package sdnotify
 
 import (
 	"net"
-	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"raftboard/internal/testing/needs"
 )
 
 func TestTheSupervisorIsToldThroughItsSocket(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "notify")
+	needs.Unix(t, "systemd listens on a Unix datagram socket")
+	t.Chdir(t.TempDir()) // on a Mac, the whole path is too long for a socket
+	const path = "notify"
 	l, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +28,7 @@ func TestTheSupervisorIsToldThroughItsSocket(t *testing.T) {
 	if got := string(buf[:n]); got != "READY=1\nSTATUS=leader, term 4" {
 		t.Errorf("got %q", got)
 	}
-	t.Setenv("NOTIFY_SOCKET", filepath.Join(t.TempDir(), "nobody"))
+	t.Setenv("NOTIFY_SOCKET", "nobody")
 	New().Say("READY=1") // nobody listens: that is no reason to fail
 }
 
