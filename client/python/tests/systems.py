@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 IS_WINDOWS = sys.platform == "win32"
+IS_WINE = IS_WINDOWS and hasattr(ctypes.windll.ntdll, "wine_get_version")
 OWN_SIGNAL = signal.SIGBREAK if IS_WINDOWS else signal.SIGUSR1  # The package leaves it alone.
 
 # Ctrl-C reaches all processes of a console, so a program that is to get it needs its own.
@@ -58,7 +59,9 @@ def needs_program(name):
     return pytest.mark.skipif(not shutil.which(name), reason=f"{name} is not installed")
 
 
+CAN_LINK = _can_link()
+
 needs_fork = needs_unix("Windows has no fork")
 needs_sigterm = needs_unix("Windows cannot send SIGTERM")
 needs_shell = needs_unix("the test runs a script for a Unix shell")
-needs_links = pytest.mark.skipif(not _can_link(), reason="this user or system cannot create symbolic links")
+needs_links = pytest.mark.skipif(not CAN_LINK, reason="this user or system cannot create symbolic links")

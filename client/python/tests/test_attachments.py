@@ -11,6 +11,7 @@ from dataclasses import replace
 
 import pytest
 from cluster import Cluster
+from systems import CAN_LINK, IS_WINDOWS, needs_links, needs_unix
 
 import raftboard
 from raftboard import Item, _filecache, _kept, _transfer, _workspace
@@ -50,7 +51,8 @@ def rows(board):
 
 
 def test_files_travel_with_every_kind_of_write(board, file, tmp_path):
-    content = {"docs/a b+%&#?ü.txt": b"odd\r\n", "docs/deep/empty": b"", "one.json": b'{"code":"forbidden"}'}
+    odd_name = "docs/a b+%&#ü.txt" if IS_WINDOWS else "docs/a b+%&#?ü.txt"
+    content = {odd_name: b"odd\r\n", "docs/deep/empty": b"", "one.json": b'{"code":"forbidden"}'}
     odd, _, one = [file(name, data) for name, data in content.items()]
     assert board.set("draft", {"value": 1}, attach=[odd.parent, str(one)])
     assert board.get("draft").value == {"value": 1}
@@ -91,18 +93,21 @@ def test_a_list_uploads_each_file_once_and_again_only_after_a_purge(board, file,
 
 def test_what_cannot_be_attached_is_refused_before_it_is_sent(relay, configure, file):
     configure(f"max_attachment_bytes={MIB}", f"max_item_attachment_bytes={MIB}")
-    (file("linked/a").parent / "link").symlink_to(small := file("small"))
-    os.mkfifo(small.with_name("pipe"))
+    small, of_this_system = file("small"), []
+    if CAN_LINK:
+        (file("linked/a").parent / "link").symlink_to(small)
+        of_this_system.append(([small.with_name("linked")], "is a link"))
+    if not IS_WINDOWS:
+        os.mkfifo(pipe := small.with_name("pipe"))
+        of_this_system += [([pipe], "special file"), ([file("line\nbreak")], "control characters")]
     for attach, text in [
+        *of_this_system,
         ([small, file("huge", bytes(MIB + 1))], "too_large"),
         ([small, file("large", bytes(MIB))], "max_item_attachment_bytes"),
         ([small] * 1001, "more than 1000 files"),
-        ([small.with_name("linked")], "is a link"),
-        ([small.with_name("pipe")], "special file"),
         ([small, small], "collides"),
         ([file("needs")], "reserved"),
-        ([file("line\nbreak")], "control characters"),
-        ([small.with_name("absent")], "No such file"),
+        ([small.with_name("absent")], r"No such file|WinError 2\]"),
         (str(small), "are a list"),
     ]:
         with pytest.raises(Exception, match=text):
@@ -116,7 +121,8 @@ def test_a_file_that_changes_during_its_upload_is_not_attached(board, file):
         board.set("draft", 1, attach=[path], progress=lambda *_: os.truncate(path, 2 * MIB))
 
 
-def test_a_download_stays_in_its_directory_and_leaves_no_wrong_file(board, file, tmp_path):
+@needs_links
+def test_a_download_follows_no_link(board, file, tmp_path):
     board.set("draft", 1, attach=[file("a"), file("sub/b").parent])
     (got := tmp_path / "got").mkdir()
     (got / "a").symlink_to(outside := file("outside/kept", b"kept"))
@@ -127,6 +133,11 @@ def test_a_download_stays_in_its_directory_and_leaves_no_wrong_file(board, file,
     with pytest.raises(ValueError, match="is a link"):
         board.download("draft", got)
     assert (tree(outside.parent), (got / "a").read_bytes()) == ({"kept": b"kept"}, b"text")
+
+
+def test_a_download_stays_in_its_directory_and_leaves_no_wrong_file(board, file, tmp_path):
+    board.set("draft", 1, attach=[file("a")])
+    board.download("draft", got := tmp_path / "got")
     first = board.get("draft").attachments[0]
     assert board.download([first], got) == [got / "a"]
     with pytest.raises(ValueError, match="cannot name a file"):
@@ -252,7 +263,7 @@ def test_an_item_without_files_costs_no_directory_and_no_request(relay, jobs):
 
 def test_a_damaged_input_or_an_unfit_output_fails_only_its_item(node, board, work, configure, file):
     def job(lease):
-        if lease.input == "link":
+        if lease.input == "link" and CAN_LINK:
             (lease.output_dir / "link").symlink_to(file("outside"))
         (lease.output_dir / "out").write_bytes(bytes(4 * MIB if lease.input == "large" else 1))
 
@@ -266,7 +277,8 @@ def test_a_damaged_input_or_an_unfit_output_fails_only_its_item(node, board, wor
         work(job)
     found = rows(board)
     assert re.search("attachment_lost.*scan.pdf", found["damaged"].reason)
-    assert "is a link" in found["link"].reason and "too_large" in found["large"].reason
+    assert not CAN_LINK or "is a link" in found["link"].reason
+    assert "too_large" in found["large"].reason
     assert names(found["fine"]) == ["out"]
 
 
@@ -396,7 +408,8 @@ def test_a_worker_runs_one_job_while_the_store_is_the_wrong_one(binary, tmp_path
 def test_kept_output_is_stored_later_unless_its_task_has_changed(node, options, board, work, itself, configure):
     def job(lease):
         (lease.output_dir / "epoch3").write_bytes(b"weights")
-        (lease.output_dir / "last").symlink_to(lease.output_dir / "epoch3")
+        link = os.symlink if CAN_LINK else os.link
+        link(lease.output_dir / "epoch3", lease.output_dir / "last")
         if lease.key == "claims/tidied":
             try:
                 lease.complete("first")
@@ -422,7 +435,8 @@ def test_kept_output_is_stored_later_unless_its_task_has_changed(node, options, 
         board.post("claims/tidied", 1)
     with pytest.raises(raftboard.Stuck):
         work(job)
-    assert str(_kept.root()) in node.command("why", "claims/same", "-b", options["board"])
+    quoted_root = str(_kept.root()).replace("\\", "\\\\")
+    assert quoted_root in node.command("why", "claims/same", "-b", options["board"])
     configure("max_attachment_bytes=0")
     board.edit("claims/edited", value=2)
     finish("claims/x2")
@@ -482,6 +496,7 @@ def test_a_result_outlasts_an_outage_that_is_longer_than_its_lease(binary, tmp_p
 
 
 @pytest.mark.parametrize("level", [4, 5])
+@needs_unix("Windows has no executable bit")
 def test_mutate_keeps_programs_and_files_of_one_name(binary, tmp_path, file, level):
     (tool := file("tool")).chmod(0o755)
     flags = (f"--max-feature-level={level}",)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from cluster import free_addresses
-from systems import IS_WINDOWS, send_signal, status_after
+from systems import IS_WINDOWS, IS_WINE, send_signal, status_after
 
 import raftboard
 from raftboard import _proxy
@@ -38,6 +38,18 @@ options = {options}
     assert program.wait(30) == status_after(signal.SIGINT)
 
 
+@pytest.mark.skipif(not IS_WINDOWS, reason="other systems have O_APPEND")
+def test_windows_itself_puts_a_count_at_the_end_of_the_file(tmp_path):
+    import _winapi
+    import msvcrt
+
+    with open(path := tmp_path / "田中", "ab", opener=raftboard._counts_file.open_for_appending) as file:
+        path.write_bytes(b"theirs ")
+        _winapi.WriteFile(msvcrt.get_osfhandle(file.fileno()), b"ours")  # Unlike file.write, this does not seek first.
+    assert path.read_bytes() == b"theirs ours"
+
+
+@pytest.mark.skipif(IS_WINE, reason="Wine 8 does not append atomically")
 def test_processes_that_add_at_the_same_time_lose_nothing(tmp_path, start_script, board):
     path, grant = tmp_path / "田中", {"key": "claims/a", "generation": 1}
     script = f"""
