@@ -43,11 +43,11 @@ func TestTheWindowsPageCanBePasted(t *testing.T) {
 	})
 }
 
-// The examples of other commands have only plain words, or need more than one node that runs.
+// It leaves out the examples that have only plain words, run until they are stopped, or need a secured cluster.
 func TestTheExamplesOfHelpCanBePasted(t *testing.T) {
 	reference, err := os.ReadFile("../../../cmd/raftboard/REFERENCE.md")
 	check(t, err)
-	cannotRun := regexp.MustCompile(`^(dev|serve|demo|bench|watch|invite|login|profile)\b`)
+	cannotRun := regexp.MustCompile(`^(dev|serve|demo|bench|watch|mcp|invite|login|profile)\b`)
 	w := newWindow(t, "5.1")
 	w.useDev(os.Getenv("RAFTBOARD_BIN"), "dev")
 	script := "$env:RAFTBOARD_AS = 'ada'\n"
