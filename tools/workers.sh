@@ -31,23 +31,26 @@ install_for_linux() {
   go build -o bin/worker .
 }
 
-# Under Wine, Node takes only files as its standard streams.
-in_wine() { "$wine" run "$@" </dev/null &>install.log || { cat install.log >&2 && false; }; }
+# Under Wine, Python can write only to a pipe of Linux, and Node only to a file.
+windows_pip() { "$wine" run python -m pip "$@" </dev/null 2>&1 | cat; }
 
 install_for_windows() {
-  in_wine python -m pip wheel "Z:$root/client/python"
-  in_wine python -m pip install --target from-wheel raftboard-*.whl
-  in_wine python -m pip install --target from-source "Z:$root/client/python"
-  in_wine node C:/tools/node_modules/npm/bin/npm-cli.js "${npm_install[@]}"
+  windows_pip wheel "Z:$root/client/python"
+  windows_pip install --target from-wheel raftboard-*.whl
+  windows_pip install --target from-source "Z:$root/client/python"
+  if ! "$wine" run node C:/tools/node_modules/npm/bin/npm-cli.js "${npm_install[@]}" </dev/null &>npm.log; then
+    cat npm.log >&2
+    exit 1
+  fi
   "$wine" go build -o windows/worker.exe .
 }
 
 system=linux wine=$root/tools/wine.sh
-tests=(go test -parallel 3)
+runner=(env)
 if [ "${1:-}" = windows ]; then
   shift
   system=windows
-  tests=("$wine" env go test -parallel 3 -timeout 20m)
+  runner=("$wine" env)
   windows_program "$work/windows"
   export WINEPATH=Z:$work/windows
 fi
@@ -62,4 +65,5 @@ go mod tidy
 "install_for_$system"
 
 cd "$root"
-PATH=$work/bin:$PATH WORKERS_DIR=$work WORKERS_SYSTEM=$system "${tests[@]}" -vet=off -tags workers -count 1 ./deploy/internal/workers "$@"
+export PATH=$work/bin:$PATH WORKERS_DIR=$work WORKERS_SYSTEM=$system
+"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 20m ./deploy/internal/workers "$@"

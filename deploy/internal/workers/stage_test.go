@@ -5,6 +5,7 @@ package workers
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -164,7 +165,7 @@ func (s *stage) check(err error) {
 func (s *stage) await(w *worker, what string, holds func() bool) {
 	s.t.Helper()
 	for poll, began := time.Tick(50*time.Millisecond), time.Now(); !holds(); <-poll {
-		if w.exited() && w.cmd.ProcessState.ExitCode() > 0 || time.Since(began) > time.Minute {
+		if w.exited() && w.cmd.ProcessState.ExitCode() > 0 || time.Since(began) > workersSystem().patience {
 			s.t.Fatalf("%s did not %s; its item is %v\n%s", w.name, what, s.item(w.first), w.output())
 		}
 	}
@@ -190,8 +191,12 @@ func (s *stage) start(w *worker, env []string) {
 	w.log, w.ended, w.cmd = log.Name(), make(chan struct{}), s.command(env, workersSystem().commands()[w.name], w.pattern())
 	w.cmd.Env = slices.Concat(w.cmd.Env, strings.Fields(s.options))
 	w.cmd.Stdout, w.cmd.Stderr = log, log
-	s.check(cmp.Or(w.cmd.Start(), log.Close()))
-	go func() { _ = w.cmd.Wait(); close(w.ended) }()
+	if workersSystem().wine && w.name != "typescript" { // there, Python can write only to a pipe of Linux, and Node only to a file
+		pipe := io.MultiWriter(log)
+		w.cmd.Stdout, w.cmd.Stderr, w.cmd.WaitDelay = pipe, pipe, time.Second
+	}
+	s.check(w.cmd.Start())
+	go func() { _, _ = w.cmd.Wait(), log.Close(); close(w.ended) }()
 	s.t.Cleanup(w.kill)
 }
 

@@ -6,23 +6,25 @@ import (
 	"os"
 	"strings"
 	"syscall"
+	"time"
 )
 
 // A system is where the workers run. The nodes and the provider always run on this machine.
 type system struct {
-	wine  bool
-	job   string // of the command line's worker
-	drive string // stands before an absolute path
-	stop  os.Signal
-	env   []string
+	wine     bool
+	job      string // of the command line's worker
+	drive    string // stands before an absolute path
+	stop     os.Signal
+	patience time.Duration // for each thing that a scenario awaits
+	env      []string
 }
 
 func workersSystem() system {
 	if os.Getenv("WORKERS_SYSTEM") != "windows" {
-		return system{job: "sh job.sh", stop: syscall.SIGTERM}
+		return system{job: "sh job.sh", stop: syscall.SIGTERM, patience: time.Minute}
 	}
 	// Windows cannot send SIGTERM. Wine turns SIGINT into Ctrl-C for that process alone.
-	windows := system{wine: true, job: "python -S job.py", drive: "Z:", stop: syscall.SIGINT}
+	windows := system{wine: true, job: "python -S job.py", drive: "Z:", stop: syscall.SIGINT, patience: 4 * time.Minute}
 	for _, variable := range os.Environ() {
 		if strings.HasPrefix(variable, "WINE") || strings.HasPrefix(variable, "LC_ALL=") {
 			windows.env = append(windows.env, variable)
