@@ -29,7 +29,7 @@ func asked(t *testing.T, pattern string) map[string][]string {
 				return err
 			}
 			for _, m := range question.FindAllStringSubmatch(string(text), -1) {
-				file := filepath.ToSlash(strings.TrimPrefix(path, root+"/"))
+				file := strings.TrimPrefix(filepath.ToSlash(path), root+"/")
 				if !slices.Contains(found[m[1]], file) {
 					found[m[1]] = append(found[m[1]], file)
 				}
