@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -223,7 +224,8 @@ func TestAnExistingFileIsReplacedOnlyWhenAskedAndKeysAreTheOwners(t *testing.T) 
 		t.Fatal(err)
 	}
 	info, err := os.Stat(p.Key)
-	if err != nil || info.Mode().Perm() != 0o600 {
+	hasModes := runtime.GOOS != "windows"
+	if err != nil || hasModes && info.Mode().Perm() != 0o600 {
 		t.Errorf("the key has mode %v: %v", info.Mode(), err)
 	}
 	if _, err := authority(t).Write(dir, certs.AuthorityName, false); !errors.Is(err, fs.ErrExist) {

@@ -50,5 +50,9 @@ func ReadNow(pipe uintptr, into []byte) int {
 // OpenRemovable is os.Open for a file that somebody may remove while it is read.
 func OpenRemovable(path string) (*os.File, error) { return os.Open(path) }
 
+func createRemovable(path string, mode os.FileMode) (*os.File, error) {
+	return os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
+}
+
 // EnableEscapes has nothing to do, because a terminal obeys escape sequences from the start.
 func EnableEscapes(*os.File) {}

@@ -40,11 +40,25 @@ func lockedByte() *windows.Overlapped {
 
 // OpenRemovable is os.Open for a file that somebody may remove while it is read.
 func OpenRemovable(path string) (*os.File, error) {
+	return openSharingRemoval(path, windows.GENERIC_READ, windows.OPEN_EXISTING, windows.FILE_ATTRIBUTE_NORMAL)
+}
+
+// createRemovable makes a new file that somebody may remove while it is written, as happens to an abandoned upload.
+func createRemovable(path string, mode os.FileMode) (*os.File, error) {
+	attributes := uint32(windows.FILE_ATTRIBUTE_NORMAL)
+	if mode&0o200 == 0 {
+		attributes = windows.FILE_ATTRIBUTE_READONLY
+	}
+	attributes |= windows.FILE_FLAG_OPEN_REPARSE_POINT // like O_EXCL, it follows no link
+	return openSharingRemoval(path, windows.GENERIC_READ|windows.GENERIC_WRITE, windows.CREATE_NEW, attributes)
+}
+
+func openSharingRemoval(path string, access, disposition, attributes uint32) (*os.File, error) {
 	const share = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
 	var handle windows.Handle
 	name, err := windows.UTF16PtrFromString(path)
 	if err == nil {
-		handle, err = windows.CreateFile(name, windows.GENERIC_READ, share, nil, windows.OPEN_EXISTING, windows.FILE_ATTRIBUTE_NORMAL, 0)
+		handle, err = windows.CreateFile(name, access, share, nil, disposition, attributes, 0)
 	}
 	if err != nil {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}

@@ -32,7 +32,7 @@ func (w WholeFile) Write() error {
 	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // another user may have left it
 		return err
 	}
-	f, err := os.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_EXCL, cmp.Or(w.Mode, 0o600))
+	f, err := createRemovable(temp, cmp.Or(w.Mode, 0o600))
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (w WholeFile) Write() error {
 	if err = w.Fill(f); err == nil {
 		err = f.Sync()
 	}
-	if err = cmp.Or(err, f.Close()); err == nil && w.Check != nil { // Windows cannot rename an open file
+	if err = cmp.Or(err, f.Close()); err == nil && w.Check != nil {
 		err = w.Check(temp)
 	}
 	if err != nil {

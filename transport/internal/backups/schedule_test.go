@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -157,7 +158,8 @@ func TestTheScheduleHoldsForAWeekAndKeepsTheNewestFiles(t *testing.T) {
 		check(t, err)
 		dir, err := os.Stat(m.dir)
 		check(t, err)
-		if file.Mode() != 0o600 || dir.Mode().Perm() != 0o700 {
+		hasModes := runtime.GOOS != "windows"
+		if hasModes && (file.Mode() != 0o600 || dir.Mode().Perm() != 0o700) {
 			t.Errorf("the file has the mode %v, and the directory %v", file.Mode(), dir.Mode())
 		}
 		if state.Files != 3 || state.NewestBytes != uint64(file.Size()) || state.NewestWallMs != time.Now().UnixMilli() || m.schedule.Failures() != 0 {
