@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"raftboard/internal/testing/needs"
 )
 
 // A zombie still takes a signal, so this ends only once its orphan is reaped.
@@ -36,9 +38,7 @@ func TestEveryCommandThatStartsProgramsReapsOrphansInAContainer(t *testing.T) {
 			UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}, GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}}
 		out, err := cmd.CombinedOutput()
 		cancel()
-		if cmd.Process == nil {
-			t.Skipf("needs user namespaces: %v", err)
-		}
+		needs.That(t, cmd.Process != nil, "user namespaces")
 		hasFailed := err != nil && c.last == script // the hook may stop its node halfway through the start
 		if hasFailed || !strings.Contains(string(out), "reaped") {
 			t.Errorf("%s: %v: %s", c.line, err, out)

@@ -323,7 +323,7 @@ func TestTheTraceFileOfAKilledNodeShowsWhatItAcknowledged(t *testing.T) {
 }
 
 func TestATraceThatCannotBeWrittenIsSaidAtOnce(t *testing.T) {
-	needs.Unix(t, "it runs serve with /dev/full")
+	needs.Linux(t, "it runs serve with /dev/full")
 	t.Parallel()
 	_, stderr, status := raftboard(t, t.TempDir(), nil, "serve", "--auth", "off", "--data-dir", t.TempDir(), "--node-name", "n1",
 		"--trace-file", "/dev/full")

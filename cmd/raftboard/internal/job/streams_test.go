@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"raftboard/fsm/state"
+	"raftboard/internal/testing/needs"
 )
 
 func TestAnItemArrivesAsTextOrAsOneLineOfJSON(t *testing.T) {
@@ -92,6 +93,7 @@ func TestNeitherStreamCrowdsTheOtherOutOfAReason(t *testing.T) {
 }
 
 func TestOutputThatIsStillInThePipeAtTheDeadlineIsKept(t *testing.T) {
+	needs.Unix(t, "a pipe of Windows has no deadline, and is read to its end")
 	var got bytes.Buffer
 	p, err := pipeTo(&got)
 	if err != nil {

@@ -82,9 +82,7 @@ func TestACommandThatNpmInstalledGetsEveryArgument(t *testing.T) {
 	needs.Programs(t, "node")
 	node, _ := Find("node")
 	shimWriter := filepath.Join(filepath.Dir(node), `node_modules\npm\node_modules\cmd-shim`)
-	if _, err := os.Stat(shimWriter); err != nil {
-		t.Skipf("needs npm beside Node: %v", err)
-	}
+	needs.File(t, shimWriter)
 	t.Chdir(t.TempDir())
 	binary, err := os.ReadFile(self(t))
 	if err != nil {
@@ -119,9 +117,7 @@ func TestAFileInThisFolderDoesNotReplaceAProgramOnPath(t *testing.T) {
 
 func TestPythonReadsAndWritesTheSameTextAsOnLinux(t *testing.T) {
 	needs.Programs(t, "python")
-	if err := (Starter{}).Run(t.Context(), Command("python", "--version")); err != nil {
-		t.Skipf("needs Python, and not the link to the Microsoft Store: %v", err)
-	}
+	needs.That(t, Starter{}.Run(t.Context(), Command("python", "--version")) == nil, "Python, and not the link to the Microsoft Store")
 	t.Setenv("PYTHONIOENCODING", "")
 	file := write(t, filepath.Join(t.TempDir(), "name"), "田中")
 	const script = `import sys; print(input().upper(), len(open(sys.argv[1]).read()), 'it’s', 'a\r\nb', sep='\n')`
@@ -158,9 +154,7 @@ func TestExitCodesAreThoseOfLinux(t *testing.T) {
 
 func TestTheConsoleUsesUTF8UntilTheStarterIsClosed(t *testing.T) {
 	before := currentConsole()
-	if before == (console{}) {
-		t.Skip("needs a console")
-	}
+	needs.That(t, before != console{}, "a console")
 	if got := outputOf(t, "", Shell("chcp")...); !strings.Contains(got, "65001") || currentConsole() != before {
 		t.Errorf("chcp printed %q, and the code pages went from %v to %v", got, before, currentConsole())
 	}

@@ -4,10 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 // The test's context stands for a command's context whose goroutine has not seen the signal yet.
 func TestAWorkerHasStoppedClaimingWhenItSaysThatItDrains(t *testing.T) {
+	needs.Unix(t, "it sends itself a signal")
 	said := make(chan string)
 	claiming, aborted, stop := watchWorkerSignals(t.Context(), func(line string) { said <- line })
 	defer stop()
