@@ -101,6 +101,12 @@ windows_program() {
   fi
 }
 
+# cache_windows_bytecode keeps Python under Wine from compiling its library at each start, and the checkout clean.
+cache_windows_bytecode() {
+  unset PYTHONDONTWRITEBYTECODE
+  export PYTHONPYCACHEPREFIX='C:\bytecode'
+}
+
 # start_node runs $RAFTBOARD_BIN, or a fresh build, as a node until the script ends. It sets $binary, $endpoint,
 # and $work, a temporary directory with the node's log.
 start_node() {

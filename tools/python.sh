@@ -30,6 +30,7 @@ windows)
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   windows_program "$work"
+  cache_windows_bytecode
   cd client/python
   # Without a terminal, Python uses the code page of Windows for its streams, as it does in a service.
   RAFTBOARD_BIN=Z:$work/raftboard.exe ../../tools/wine.sh run \

@@ -36,8 +36,8 @@ windows_pip() { "$wine" run python -m pip "$@" </dev/null 2>&1 | cat; }
 
 install_for_windows() {
   windows_pip wheel "Z:$root/client/python"
-  windows_pip install --target from-wheel raftboard-*.whl
-  windows_pip install --target from-source "Z:$root/client/python"
+  windows_pip install --no-compile --target from-wheel raftboard-*.whl
+  windows_pip install --no-compile --target from-source "Z:$root/client/python"
   if ! "$wine" run node C:/tools/node_modules/npm/bin/npm-cli.js "${npm_install[@]}" </dev/null &>npm.log; then
     cat npm.log >&2
     exit 1
@@ -52,6 +52,7 @@ if [ "${1:-}" = windows ]; then
   system=windows
   runner=("$wine" env)
   windows_program "$work/windows"
+  cache_windows_bytecode
   export WINEPATH=Z:$work/windows
 fi
 
