@@ -4,11 +4,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"raftboard/internal/testing/needs"
 )
 
 // The client of a library's users must not drag the server in: gRPC, protobuf, the error
 // details and our messages are all it may need (DESIGN 14).
 func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
+	needs.Programs(t, "go")
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", "raftboard/client").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)

@@ -9,9 +9,11 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/needs"
 )
 
 func TestALockFollowsLinksAndComposesAccents(t *testing.T) {
+	needs.Symlinks(t)
 	t.Chdir(t.TempDir())
 	if err := errors.Join(os.Mkdir(".git", 0o700), os.Symlink("cafe\u0301", "link")); err != nil {
 		t.Fatal(err)

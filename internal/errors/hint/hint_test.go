@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/needs"
 )
 
 var awkward = []string{"", "plain", "two words", "it's", `"quoted"`, "$HOME", "$key", "$1", "`echo x`", "a;b", "*", "#1", "a#1", "~", "a\nb", `a\b`,
 	"{key}", "{status}", "[x]", "raftboard purge", "--as", "a?b&c=d+e%41", "é", "a with b"}
 
 func TestAShellReadsAnArgumentAsItWas(t *testing.T) {
+	needs.Unix(t, "it passes a script to sh")
 	board := func(_ string, wanted Flags) string {
 		if wanted != Actions["claim"].Flags {
 			t.Errorf("an argument changed the wanted flags to %b", wanted)

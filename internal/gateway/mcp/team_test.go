@@ -1,6 +1,8 @@
 package mcp_test
 
 import (
+	"errors"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -13,7 +15,11 @@ import (
 )
 
 func TestALeadOverHTTPSteersAWorkerOnABridge(t *testing.T) {
-	t.Parallel()
+	t.Chdir(t.TempDir()) // a downloaded archive of this code is no repository
+	if err := errors.Join(os.Mkdir(".git", 0o700), os.Mkdir("src", 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir("src")
 	gatewaytest.Run(t, clustertest.Options{}, func(t *testing.T, c *gatewaytest.Cluster) {
 		lead := connect(t, &sdk.StreamableClientTransport{Endpoint: c.URL(c.Follower()) + "/mcp", HTTPClient: c.HTTP})
 		worker, _ := startBridge(t, c, "")
@@ -22,7 +28,7 @@ func TestALeadOverHTTPSteersAWorkerOnABridge(t *testing.T) {
 		worker.call("bb_claim", args{"next": "claims/*"}, granted)
 		worker.call("bb_lock", args{"paths": []string{"doc.go"}}, "locked 1 path until your claim of claims/a ends")
 		time.Sleep(3 * time.Minute)
-		lead.call("bb_claims", nil, `.*working, holds claims/a.*"internal/gateway/mcp/doc.go" held by \S+ for claims/a.*"internal/gateway/mcp/go.mod" held`)
+		lead.call("bb_claims", nil, `.*working, holds claims/a.*"src/doc.go" held by \S+ for claims/a.*"src/go.mod" held`)
 
 		var waits sync.WaitGroup
 		waits.Go(func() { lead.call("bb_claims", args{"pattern": "claims/*", "wait": 45}, `.*2 cancelled`) })

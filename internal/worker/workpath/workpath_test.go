@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"raftboard/internal/worker/workpath"
 	"raftboard/internal/testing/needs"
+	"raftboard/internal/worker/workpath"
 )
 
 // tree makes directories (names that end in a slash) and empty files, and returns a function that names a path in it.
@@ -98,6 +98,7 @@ func TestARepositoryInsideAnotherCountsByItsKind(t *testing.T) {
 }
 
 func TestLinksToDirectoriesAreFollowed(t *testing.T) {
+	needs.Symlinks(t)
 	at := tree(t, "repo/.git/", "repo/src/a.go", "plain/sub/")
 	for _, link := range []string{"short>repo/src", "repo/alias>repo/src", "repo/a.link>repo/src/a.go", "repo/loop>repo/loop", "other>plain"} {
 		name, target, _ := strings.Cut(link, ">")
@@ -124,6 +125,7 @@ func TestWithoutADirectoryAPathCountsFromTheWorkingDirectory(t *testing.T) {
 }
 
 func TestAFileIsLockedUnderItsNameAndThatOfItsTarget(t *testing.T) {
+	needs.Symlinks(t)
 	at := tree(t, "repo/.git/", "repo/AGENTS.md", "repo/pkg/a.txt", "repo/twice/twice/", "plain/")
 	for _, link := range []string{"repo/CLAUDE.md>AGENTS.md", "repo/pkg/chain>../CLAUDE.md", "repo/early>pkg/later", "repo/loop>loop",
 		"repo/alias>pkg", "plain/in>../repo/AGENTS.md", "repo/out>../plain"} {
