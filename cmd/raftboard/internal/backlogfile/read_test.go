@@ -19,6 +19,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 )
 
 func template(t testing.TB, text string) Template {
@@ -106,7 +107,7 @@ func goodFiles() []example {
 		{text: "id,t\na,\"Dear Bo\nwell, yes\"\n", want: `2 c/a {"id":"a","t":"Dear Bo\nwell, yes"}` + spans},
 		{text: "by\nA, B\nC; D\n", key: "c/{@row}", opts: Options{Delimiter: "\n"}, want: `2 c/1 {"by":"A, B"} | 3 c/2 {"by":"C; D"} | line 1 names the columns: "by"`},
 		{text: `{"n":2,"my data":[{"id":1},{"id":2}]}`, key: "c/{@row}",
-			want: `1 c/1 {"n":2,"my data":[{"id":1},{"id":2}]} | the whole file is one row; --rows-from 'my data' posts the elements of that array instead (2)`},
+			want: `1 c/1 {"n":2,"my data":[{"id":1},{"id":2}]} | the whole file is one row; --rows-from ` + hint.Quote("my data") + ` posts the elements of that array instead (2)`},
 		{text: "{\"a\": {\"b\": [\n{\"id\": 1},\n{\"id\": 2}]}}\n{\"a\":{\"b\":[]}}", opts: Options{RowsFrom: "a.b"}, want: `2 c/1 {"id":1} | 3 c/2 {"id":2}`},
 		{text: "{}\n{ }\n", key: "c/{@hash}",
 			want: `1 c/44136fa355b3678a1146ad16 {} | rows that equal an earlier one get its key, so they are posted once (1, the first in line 2); {@row} in --key keeps them apart`},
