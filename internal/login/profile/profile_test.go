@@ -43,6 +43,12 @@ func TestTheDirectoryFollowsTheVariables(t *testing.T) {
 		for i, name := range []string{"RAFTBOARD_CONFIG_DIR", "XDG_CONFIG_HOME", "HOME"} {
 			t.Setenv(name, env[i])
 		}
+		t.Setenv("USERPROFILE", env[2])
+		if want != "" { // Windows adds a drive
+			whole, err := filepath.Abs(string(want))
+			must(t, err)
+			want = profile.Store(whole)
+		}
 		if got := profile.UserStore(); got != want {
 			t.Errorf("%q: got %q, want %q", env, got, want)
 		}

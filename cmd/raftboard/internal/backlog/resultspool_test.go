@@ -14,6 +14,7 @@ func TestASpoolReturnsItsResultsInTheOrderOfPostingWhereverItKeptThem(t *testing
 	dir := t.TempDir()
 	for _, folder := range []string{dir, filepath.Join(dir, "missing")} {
 		t.Setenv("TMPDIR", folder)
+		t.Setenv("TMP", folder)
 		spool := &resultSpool{memory: 100}
 		var want, got []string
 		for i := range 50 {

@@ -85,6 +85,7 @@ func TestTooManyRowsAreRefusedBeforeAnyKeyIsMade(t *testing.T) {
 func TestAStoppedReadEndsSoonAndLeavesNoFile(t *testing.T) {
 	dir, lim := t.TempDir(), usualLimits()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir)
 	lim.memoryBytes = 1
 	for _, text := range []string{strings.Repeat("a\n", 100), edited(t, "x", withLink)} {
 		for stopAt := 1; ; stopAt += 10 {
@@ -115,6 +116,7 @@ func memoryNow() (stats runtime.MemStats) {
 func TestTheValuesOfALargeFileStayOutOfMemory(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir)
 	long := strings.Repeat("long", 5000)
 	for _, text := range []string{gzipped(t, "x\n"+strings.Repeat(long+"\n", 400)),
 		workbook(t, "", headerX+strings.Repeat(`<row><c t="s"><v>2</v></c></row>`+strings.Repeat(" ", 200), 400))} {

@@ -16,6 +16,7 @@ func TestASpoolReturnsItsBytesWhereverItKeptThem(t *testing.T) {
 	random := rand.New(source)
 	for folder, wantWarnings := range map[string]int{dir: 0, filepath.Join(dir, "missing"): 1} {
 		t.Setenv("TMPDIR", folder)
+		t.Setenv("TMP", folder)
 		warnings := 0
 		s := &Spool{Memory: 3 * pageBytes, NoDisk: func(error) { warnings++ }}
 		for size := 0; size < len(data); {
