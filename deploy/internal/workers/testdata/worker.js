@@ -1,4 +1,6 @@
 import { execFileSync } from "node:child_process";
+import { get } from "node:http";
+import { text as readText } from "node:stream/consumers";
 import { connect } from "raftboard";
 
 class Answer {
@@ -11,13 +13,15 @@ class Answer {
   }
 }
 
+// fetch fails under Wine 8.
 async function ask(job, url) {
-  const text = await (await fetch(url, { signal: job.signal })).text();
+  const answer = await new Promise((resolve, reject) => get(url, { agent: false, signal: job.signal }, resolve).on("error", reject));
+  const text = await readText(answer);
   return text === "\ufffd" ? Number.NaN : text;
 }
 
 function askBlocking(url) {
-  const program = "fetch(process.argv[1]).then(async (answer) => process.stdout.write(await answer.text()))";
+  const program = "http.get(process.argv[1], { agent: false }, (answer) => answer.pipe(process.stdout))";
   return execFileSync(process.execPath, ["-e", program, url], { encoding: "utf8" });
 }
 
