@@ -103,6 +103,7 @@ func (c *cluster) windowsMachine(dir string) *machine {
 	return &machine{t: c.t, dir: dir, program: []string{"wine", program}, env: []string{
 		"RAFTBOARD_CONFIG_DIR=" + windowsPath(c.t.TempDir()),
 		"WINEPATH=" + windowsPath(filepath.Dir(program)) + ";" + os.Getenv("WINEPATH"),
+		"PYTHONDONTWRITEBYTECODE=", `PYTHONPYCACHEPREFIX=C:\bytecode`, // or each job would compile Python's library
 	}}
 }
 
