@@ -76,7 +76,7 @@ func TestDevKeepsItsDataAndAttachmentsThroughSnapshotsAndAKill(t *testing.T) {
 }
 
 func TestDevDeletesItsTemporaryDataWhenItIsAskedToEnd(t *testing.T) {
-	needs.RealWindows(t, "it does not deliver Ctrl-Break")
+	needs.RealWindows(t, "the test cannot send Ctrl-Break there, so the node would be killed")
 	t.Parallel()
 	temp, addr := t.TempDir(), unusedAddr()
 	node := launchWith(t, []string{"TMPDIR=" + temp, "TMP=" + temp}, "dev", "--grpc-addr", addr)
