@@ -15,8 +15,11 @@ import (
 // finishDespiteReaders takes the outcome of closing a snapshot on Windows. The library renames the new folder and
 // removes the oldest, and gives up if a virus scanner or a slow download has a file open. That would end the node.
 func (s steadySnapshots) finishDespiteReaders(id string, err error) error {
-	if rename, is := errors.AsType[*os.LinkError](err); is && platform.IsInUse(err) {
-		err = platform.Rename(rename.Old, rename.New)
+	if rename, is := errors.AsType[*os.LinkError](err); is {
+		const rounds = 30 // each waits for two seconds, and the scan of a large snapshot takes longer
+		for round := 0; round < rounds && platform.IsInUse(err); round++ {
+			err = platform.Rename(rename.Old, rename.New)
+		}
 	}
 	_, missing := os.Stat(filepath.Join(s.dir, id))
 	onlyRemovalFailed := missing == nil && platform.IsInUse(err)

@@ -98,7 +98,8 @@ raftboard get city --raw`)
 
 func TestAQuotedWordArrivesAsItWas(t *testing.T) {
 	texts := []string{"two words", "it's", "it’s “so”", "$HOME", "`n", "a;b", "#1", "a#1", "007,1kb", "1.10", "{}", "-a.b", "%OS%", "R&D", "'a/*'",
-		"é 田", `C:\a\`, `["1","2"]`, `{"a": "b c"}`, `{"a":"\"b\" c"}`}
+		"é 田", `C:\a\`, `["1","2"]`, `{"a": "b c"}`, `{"a":"\"b\" c"}`,
+		"田中\u3000太郎", "5$&dir `n “a” :)", `{"a":"R&D"}`, "two\nlines"}
 	inBothVersions(t, func(t *testing.T, w *window) {
 		w.useDev(os.Getenv("RAFTBOARD_BIN"), "dev")
 		script := stopAtFailure

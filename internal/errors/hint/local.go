@@ -46,8 +46,22 @@ func (s Syntax) Quote(text string) string {
 		return text
 	case s == Windows && !unsafeInDoubleQuotes.MatchString(text):
 		return `"` + text + `"`
+	case s == Windows && isDangerousInCmd(text):
+		return asExpression(text)
 	}
 	return s.SingleQuote(text)
+}
+
+// isDangerousInCmd tells whether cmd could run a part of a line that has this text in single quotes.
+func isDangerousInCmd(text string) bool {
+	leavesQuoteOpen := strings.Count(text, `"`)%2 == 1
+	return leavesQuoteOpen || strings.ContainsAny(text, "&|<>\r\n")
+}
+
+// asExpression writes a text for PowerShell. To cmd, all of it is between double quotes, and raftboard then refuses it.
+func asExpression(text string) string {
+	escapes := strings.NewReplacer(`"`, `""`, "`", "``", "$", "`$", "\r", "`r", "\n", "`n", "“", "`“", "”", "`”", "„", "`„")
+	return `$("` + escapes.Replace(text) + `")`
 }
 
 // SingleQuote puts any text into single quotes, which cmd does not know.

@@ -7,6 +7,7 @@ func TestAWordForWindowsSuitsCmdTooWhereItCan(t *testing.T) {
 		`facts/a@1`: `facts/a@1`, `C:\ANN~1\a.txt`: `C:\ANN~1\a.txt`, `--as`: `--as`, `-`: `-`, `--`: `--`,
 		`fruit/*`: `"fruit/*"`, `it's`: `"it's"`, `@a`: `"@a"`, `007,1kb`: `"007,1kb"`, `-a.b`: `"-a.b"`, `{}`: `"{}"`, `R&D`: `"R&D"`,
 		`it’s $5`: `'it’’s $5'`, `%OS%`: `'%OS%'`, `{"a":"it's"}`: `'{"a":"it''s"}'`, `C:\a b\`: `'C:\a b\'`,
+		`5$&dir`: "$(\"5`$&dir\")", `5" disk`: `$("5"" disk")`, "a\ndir": "$(\"a`ndir\")",
 	} {
 		if got := Windows.Quote(text); got != want {
 			t.Errorf("%s became %s, want %s", text, got, want)

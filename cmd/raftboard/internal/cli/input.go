@@ -42,7 +42,7 @@ func (v *ValueFlags) source(args []string) (string, error) {
 	switch {
 	case len(args) == 0 && v.File == "":
 		advice := hint.Local.Choose(`add a JSON value such as '"text"', or - to read it from standard input, or @FILE`,
-			`add a value, or - to read it from standard input, or "@FILE"; PowerShell drops an @FILE without quotes, and 5.1 an empty text`)
+			`add a value, or - to read it from standard input, or "@FILE"; PowerShell drops an @FILE without quotes, and PowerShell 5.1 also drops an empty argument`)
 		return "", exitcode.Usagef(advice, "a value is missing")
 	case len(args) == 0:
 		return v.File, nil

@@ -1,7 +1,6 @@
 package data
 
 import (
-	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/program"
+	"raftboard/cmd/raftboard/internal/winshell"
 	"raftboard/internal/errors/hint"
 )
 
@@ -109,7 +109,8 @@ func (m *mutation) misplacedCommand(c *cobra.Command) error {
 		m.argv = args[dash:]
 	} else if len(args) > 1 {
 		// The parser has dropped or refused the flags of the command, so they come from the line as it was typed.
-		afterKey := os.Args[slices.Index(os.Args, m.key)+1:]
+		typed := winshell.Typed()
+		afterKey := typed[slices.Index(typed, m.key)+1:]
 		if start := slices.Index(afterKey, args[1]); start >= 0 {
 			m.argv = takeOwnFlags(c, afterKey[start:])
 		}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -37,6 +38,8 @@ type Runner struct {
 	Instruction   string // the user's words for that prompt
 
 	KeepFailed bool // the worker stores the outputs of a command that fails
+
+	ChangedLineEnds func() // if set, it hears that a result of several lines got the line ends of Linux
 
 	// Ended, if set, hears how the command has ended, while its background processes still run.
 	Ended func(ctx context.Context, ending error)
@@ -95,7 +98,12 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	case err != nil:
 		return nil, err
 	}
-	return resultOf(program.Text(stdout.data), r.Text)
+	text := program.Text(stdout.data)
+	changedInside := len(text) < len(stdout.data) && bytes.Contains(bytes.TrimSpace(stdout.data), []byte("\r\n"))
+	if changedInside && r.ChangedLineEnds != nil {
+		r.ChangedLineEnds()
+	}
+	return resultOf(text, r.Text)
 }
 
 // RunBatch is Run for a command that reads JSON Lines, and prints a line for each of the keys. The answers that it

@@ -58,7 +58,7 @@ func CorrectName(argv []string) Advice {
 	}
 	const partsOfCmd = "call cd copy date del dir echo erase exit for if md mkdir mklink move rd ren rename rmdir set start time type ver"
 	if onWindows && slices.Contains(strings.Fields(partsOfCmd), strings.ToLower(name)) {
-		return Advice{name + " is a part of cmd", slices.Concat([]string{"cmd", "/c"}, argv)}
+		return Advice{name + " is built into cmd", slices.Concat([]string{"cmd", "/c"}, argv)}
 	}
 	return Advice{}
 }

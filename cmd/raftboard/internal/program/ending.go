@@ -7,7 +7,7 @@ import (
 )
 
 // Text returns a program's output with the line ends that it would have on Linux. On Windows, Python, cmd and PowerShell
-// write each "\n" as "\r\n". Node and Go do not, so their "\r\n" is data. The last line break tells the two kinds apart.
+// write each "\n" as "\r\n". Node and Go do not, so an output whose last line break is a bare "\n" stays as it is.
 func Text(output []byte) []byte {
 	lines := output[:bytes.LastIndexByte(output, '\n')+1]
 	if onWindows && bytes.HasSuffix(lines, []byte("\r\n")) {

@@ -107,6 +107,15 @@ func TestALineForCmdKeepsItsQuotes(t *testing.T) {
 	}
 }
 
+func TestSeveralWordsForCmdStayArguments(t *testing.T) {
+	if got := outputOf(t, "", "cmd", "/c", self(t), "print", "a|b", "c d", "x^y", "2>nul"); got != `["a|b","c d","x^y"]`+"\n" {
+		t.Errorf("it printed %q", got)
+	}
+	if _, err := Find("cmd", "/c", "echo", `5"`, "R&D"); err == nil {
+		t.Error("cmd would run D")
+	}
+}
+
 func TestAFileInThisFolderDoesNotReplaceAProgramOnPath(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "cmd.bat", "@echo replaced\r\n")

@@ -68,14 +68,15 @@ func lookPath(name string) (string, error) {
 func commandLine(path string, argv []string) (executable, line string, err error) {
 	switch {
 	case strings.EqualFold(filepath.Base(path), "cmd.exe"):
-		return path, shellLine(path, argv[1:]), nil
+		line, err = shellLine(path, argv[1:])
+		return path, line, err
 	case hasExtension(path, ".exe", ".com"):
 		return path, windows.ComposeCommandLine(argv), nil
 	}
 	head := headOf(path)
 	if !isBatchFile(path) {
 		if !strings.HasPrefix(head, "MZ") { // every executable file begins so
-			return "", "", fmt.Errorf("%s is no program that Windows can start by itself", argv[0])
+			return "", "", fmt.Errorf("%s is not a program that Windows can start by itself", argv[0])
 		}
 		return path, windows.ComposeCommandLine(argv), nil
 	}
@@ -88,15 +89,6 @@ func commandLine(path string, argv []string) (executable, line string, err error
 	}
 	line, err = batchLine(path, head, argv[1:])
 	return filepath.Join(system, "cmd.exe"), line, err
-}
-
-// shellLine passes on the LINE of "cmd /c LINE" as it is, because cmd does not read \" as a quote.
-func shellLine(path string, args []string) string {
-	argv, last := append([]string{path}, args...), len(args)
-	if last < 2 || !strings.EqualFold(argv[last-1], "/c") {
-		return windows.ComposeCommandLine(argv)
-	}
-	return windows.ComposeCommandLine(argv[:last]) + ` "` + argv[last] + `"`
 }
 
 func isBatchFile(path string) bool { return hasExtension(path, ".bat", ".cmd") }

@@ -109,7 +109,7 @@ func (v Value) Check(data []byte) error {
 
 // proseHint is a constant: the advice for a value that is plain text.
 var proseHint = hint.Local.Choose(`write a JSON string such as '"text"', or set RAFTBOARD_TEXT=1, or send plain text with --text`,
-	"cmd and Windows PowerShell 5.1 remove the quotes of a JSON string, so send plain text with --text")
+	"send plain text with --text, which also helps where cmd and PowerShell 5.1 remove the quotes of a JSON string")
 
 // RefusesValue tells whether an error refuses the value of a write, and whether --text is the cure.
 func RefusesValue(err error) (invalid, prose bool) {

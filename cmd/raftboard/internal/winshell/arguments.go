@@ -36,6 +36,12 @@ func Arguments() ([]string, error) {
 	return os.Args[1:], nil
 }
 
+// Typed is Arguments for a program that has already checked them.
+func Typed() []string {
+	args, _ := Arguments()
+	return args
+}
+
 func (s shell) arguments(line string) ([]string, error) {
 	words := s.split(line[len(usualWord(line).typed):])
 	if s == cmd {
@@ -51,7 +57,9 @@ var (
 	// A word whose only unescaped quotes stand around all of it, or around the value of a flag.
 	wellQuoted     = regexp.MustCompile(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
 	escapedEnd     = regexp.MustCompile(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
-	needlessQuotes = regexp.MustCompile(`^(?:--[\w-]+=)?"([^\s"]+)"$`)
+	needlessQuotes = regexp.MustCompile(`^(?:--[\w-]+=)?"([^\s\v\x{85}\pZ"]+)"$`) // PowerShell quotes for any space of Unicode
+	// A hint writes a word so if cmd would run a part of its usual form.
+	powerShellExpression = regexp.MustCompile(`^(--[\w-]+=)?\$\("`)
 )
 
 // The errors name an argument by its number, because it may be a secret.
@@ -59,16 +67,21 @@ var (
 func fromCmd(words []word) ([]string, error) {
 	args := values(words)
 	closesSingleQuote := func(w word) bool { return strings.HasSuffix(w.typed, "'") }
+	dash := slices.Index(args, "--")
 	for i, w := range words {
+		isForProgram := dash >= 0 && i > dash+1 // such as ssh, whose remote shell needs its single quotes
 		switch {
 		case w.isJSON:
+		case escapedEnd.MatchString(w.typed):
+			return nil, endsInBackslash(i + 1)
+		case powerShellExpression.MatchString(w.typed):
+			return nil, exitcode.Usagef("run this line in PowerShell", "argument %d is written for PowerShell, and not for cmd", i+1)
+		case isForProgram:
 		case quotedPattern.MatchString(w.typed): // the manual, the dashboard and the libraries write patterns so
 			args[i] = strings.ReplaceAll(w.value, "'", "")
 		case opensSingleQuote.MatchString(w.typed) && slices.ContainsFunc(words[i:], closesSingleQuote):
 			return nil, exitcode.Usagef(`use double quotes, as in "two words" --text; if the single quotes belong to the text, write "'text'"`,
 				"argument %d is in single quotes, which cmd does not remove", i+1)
-		case escapedEnd.MatchString(w.typed):
-			return nil, endsInBackslash(i + 1)
 		}
 	}
 	return args, nil
@@ -80,17 +93,20 @@ func fromPowerShell(words []word) ([]string, error) {
 		return nil, exitcode.Usagef(`put that argument in quotes, as in "{}" or "claims/{id}"`, "PowerShell took the braces of an argument for a script block")
 	}
 	takesText := slices.Contains(args, "--text")
+	// Users of Start-Process often quote paths, or every word. So quotes count only where they may belong to a value.
+	quotesEveryWord := len(words) > 0 && needlessQuotes.MatchString(words[0].typed)
 	for i, w := range words {
-		// Start-Process users often quote each word, so such quotes count only where they may belong to a value.
 		inside := needlessQuotes.FindStringSubmatch(w.typed)
-		changesValue := inside != nil && (takesText || json.Valid([]byte(inside[1])))
+		mayBeValue := inside != nil && (takesText || json.Valid([]byte(inside[1])))
+		changesValue := mayBeValue && !quotesEveryWord
+		hasTripledQuotes := strings.Contains(w.typed, `"""`) && json.Valid([]byte(w.value)) // a common escape in 5.1
 		switch {
-		case w.isJSON && !changesValue:
+		case w.isJSON && !changesValue, hasTripledQuotes:
 		case escapedEnd.MatchString(w.typed):
 			return nil, endsInBackslash(i + 1)
 		case changesValue, !wellQuoted.MatchString(w.typed):
 			return nil, exitcode.Usagef(`write \" for each of them, or read the text from a file, or use PowerShell 7.3 or later`,
-				"argument %d would lose its double quotes, because this PowerShell does not escape them", i+1)
+				"an argument would lose its double quotes, because this PowerShell does not escape them; it is number %d or an earlier one", i+1)
 		}
 	}
 	return args, nil

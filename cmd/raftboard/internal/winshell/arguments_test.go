@@ -18,6 +18,10 @@ func TestArgumentsArriveAsTheyWereTyped(t *testing.T) {
 		{powerShell7, `"say \"hi\" now" "\"42\"" "" "C:\a b\\" --text`, `say "hi" now|"42"||C:\a b\|--text`},
 		{powerShell7, `'a/*' '[1]' "'a b'" "[1, 2]" "5\" disk"`, `'a/*'|'[1]'|'a b'|[1, 2]|5" disk`},
 		{cmd, `'a/*' --on='b/**' '*' '{"a": "it's"}' ["1"] "["1"]"`, `a/*|--on=b/**|*|{"a": "it's"}|["1"]|["1"]`},
+		{powerShell7, "set a \"田中\u3000太郎\" \"10\u00a0km\" --text", "set|a|田中\u3000太郎|10\u00a0km|--text"},
+		{powerShell7, `"list" "--limit" "4"`, `list|--limit|4`},
+		{powerShell5, `set a {"""a""":1}`, `set|a|{"a":1}`},
+		{cmd, `work 'a/*' -- ssh host find -name '*.tmp' 'x'`, `work|a/*|--|ssh|host|find|-name|'*.tmp'|'x'`},
 		{cmd, `"'a/*'" 'tis "42" "C:\a b"\c "[" "]" "a"""b"`, `'a/*'|'tis|42|C:\a b\c|[|]|a"b`},
 	} {
 		got, err := test.from.arguments(program + test.line)
@@ -32,7 +36,7 @@ func TestADamagedArgumentIsRefusedWithItsCause(t *testing.T) {
 		from       shell
 		line, want string
 	}{
-		{powerShell5, `set a "say "hi" now" --text`, "argument 3 would lose its double quotes"},
+		{powerShell5, `set a "say "hi" now" --text`, "it is number 3 or"},
 		{powerShell5, `set a "42"`, "double quotes"},
 		{powerShell5, `set a "[1]"`, "double quotes"},
 		{powerShell5, `set a "hi" --text`, "double quotes"},
@@ -42,6 +46,7 @@ func TestADamagedArgumentIsRefusedWithItsCause(t *testing.T) {
 		{cmd, `get a --download "C:\out\"`, "backslash"},
 		{cmd, `set a 'hello' --text`, "argument 3 is in single quotes"},
 		{cmd, `fail a --reason='two words'`, "single quotes"},
+		{cmd, `set a $("""R&D""") --text`, "written for PowerShell"},
 		{cmd, `set a '"42"'`, "single quotes"},
 	} {
 		if got, err := test.from.arguments(program + test.line); err == nil || !strings.Contains(err.Error(), test.want) {

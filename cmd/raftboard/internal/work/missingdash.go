@@ -2,7 +2,6 @@ package work
 
 import (
 	"cmp"
-	"os"
 	"slices"
 	"strings"
 
@@ -11,11 +10,12 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/itemarg"
 	"raftboard/cmd/raftboard/internal/program"
+	"raftboard/cmd/raftboard/internal/winshell"
 )
 
 // refuseShape refuses a call of work that lacks its pattern, its -- or its command.
 func (a *app) refuseShape(c *cobra.Command) error {
-	line, found := a.withDash(c, os.Args[1:])
+	line, found := a.withDash(c, winshell.Typed())
 	if !found {
 		line = a.console.Hint("{work 'claims/*' -- ./worker.sh}")
 	}
@@ -24,7 +24,7 @@ func (a *app) refuseShape(c *cobra.Command) error {
 
 // explainFlagError sees that the unknown flag in "work PATTERN sh -c …" belongs to the command.
 func (a *app) explainFlagError(c *cobra.Command, err error) error {
-	if line, found := a.withDash(c, os.Args[1:]); found {
+	if line, found := a.withDash(c, winshell.Typed()); found {
 		return exitcode.Usagef("put -- before the command: "+line, "%v", err)
 	}
 	return c.Root().FlagErrorFunc()(c, err)

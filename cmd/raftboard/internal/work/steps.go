@@ -169,7 +169,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	if errors.Is(err, exec.ErrWaitDelay) {
 		a.console.WarnOfLoss("warning: the step %s ended without waiting for its background processes; their later output is ignored", name)
 	}
-	value := jsonform.AppendString(nil, string(program.Text(out)))
+	value := jsonform.AppendString(nil, string(out))
 	if hadInput && !a.hasInputLeft() {
 		value = append(value, usedInputMark...)
 	}

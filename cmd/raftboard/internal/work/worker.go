@@ -250,6 +250,9 @@ func (a *app) work(ctx context.Context, b *client.Board, opts client.WorkOptions
 	runner.Guard = guard
 	display := &workDisplay{a: a, untilEmpty: opts.UntilEmpty, retriesFor: opts.RetryFor > 0, postponed: rate.NewLimiter(rate.Every(time.Minute), 10)}
 	display.foldRepeats()
+	runner.ChangedLineEnds = sync.OnceFunc(func() {
+		display.say("note: in results, CRLF is stored as LF; to keep exact line ends, print a JSON string or write a file")
+	})
 	ctx, interrupted, stopSignals := watchWorkerSignals(ctx, display.say)
 	defer stopSignals()
 	aborted, stopLimit := limitDrain(ctx, interrupted, opts.DrainTimeout, display.sayLost)

@@ -20,7 +20,7 @@ def work(argument: str) -> None:
     step = ["raftboard", "step", "ask", "--", sys.executable, __file__, "ask", item["text"]]
     answer = subprocess.check_output(step, text=True).strip()
     if item["fails_once"] and os.environ["RAFTBOARD_ATTEMPT"] == "1":
-        sys.exit("it’s a planned failure")
+        sys.exit("planned failure: 失敗")
     subprocess.check_call(["raftboard", "progress", "payé", "--add", "usd=0.013"], stdout=subprocess.DEVNULL)
 
     inputs = Path(os.environ["RAFTBOARD_IN"])

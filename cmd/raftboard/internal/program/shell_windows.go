@@ -1,0 +1,39 @@
+package program
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/windows"
+)
+
+var cmdOperator = regexp.MustCompile(`^(&&?|\|\|?)$|^\d?[<>]`) // constant: a word such as && or 2>nul, which is meant for cmd
+
+// shellLine returns the command line for cmd itself. One word after /c is a line of shell, which is passed on as it is.
+// Several words are a command with its arguments, so R&D among them gets back the quotes that the user's shell has removed.
+func shellLine(path string, args []string) (string, error) {
+	start := 1 + slices.IndexFunc(args, func(arg string) bool { return strings.EqualFold(arg, "/c") })
+	if start == 0 || start == len(args) {
+		return windows.ComposeCommandLine(append([]string{path}, args...)), nil
+	}
+	// /d keeps the output of an AutoRun command out of results, and /s has cmd remove exactly the outer quotes.
+	options := windows.ComposeCommandLine(append([]string{path, "/d", "/s"}, args[:start]...))
+	words := slices.Clone(args[start:])
+	if len(words) == 1 {
+		return options + ` "` + words[0] + `"`, nil
+	}
+	hasQuote := strings.Contains(strings.Join(words, ""), `"`)
+	for i, word := range words {
+		switch {
+		case !strings.ContainsAny(word, "&|<>^") || cmdOperator.MatchString(word):
+			words[i] = windows.EscapeArg(word)
+		case hasQuote || strings.HasSuffix(word, `\`):
+			return "", errors.New("cmd would run a part of these arguments as a command; give it the whole line as one argument")
+		default:
+			words[i] = `"` + word + `"`
+		}
+	}
+	return options + ` "` + strings.Join(words, " ") + `"`, nil
+}
