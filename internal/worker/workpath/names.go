@@ -88,7 +88,7 @@ func absolute(dir, path string) string {
 	if err != nil || filepath.IsAbs(path) {
 		return filepath.Clean(path)
 	}
-	return filepath.Join(followLinks(base), path)
+	return join(followLinks(base), path)
 }
 
 // targetOf follows all links of an absolute path, also to a file that does not exist yet. A circle leads nowhere.

@@ -25,11 +25,7 @@ func resolve(dir, path string) (top, name string) {
 		return "", path
 	}
 	base = followLinks(base) // first, because ".." leaves the real directory and not the link to it
-	full := path
-	if !filepath.IsAbs(path) {
-		full = filepath.Join(base, path)
-	}
-	full = followLinks(filepath.Clean(full))
+	full := followLinks(join(base, path))
 
 	top, found := topOf(full)
 	if found {
@@ -41,6 +37,17 @@ func resolve(dir, path string) (top, name string) {
 		return top, rel
 	}
 	return "", filepath.ToSlash(path)
+}
+
+// join makes a path absolute. Windows does not call /deploy absolute, but that too begins at a root, and not at base.
+func join(base, path string) string {
+	switch {
+	case filepath.IsAbs(path):
+		return filepath.Clean(path)
+	case path != "" && os.IsPathSeparator(path[0]):
+		return filepath.Clean(filepath.VolumeName(base) + path)
+	}
+	return filepath.Join(base, path)
 }
 
 // Top returns the top of the nearest Git work tree at or above the working directory.

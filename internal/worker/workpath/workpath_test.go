@@ -58,6 +58,7 @@ func TestAPathCountsFromTheTopOfItsWorkTree(t *testing.T) {
 		{"plain", "sub/../x", "x"},
 		{"plain", at("plain/sub/x"), "sub/x"},
 		{"plain/sub", "../x", "../x"},
+		{"repo/src", "/deploy", "/deploy"},
 		{"repo", at("plain/x"), filepath.ToSlash(at("plain/x"))},
 	})
 }
