@@ -105,7 +105,7 @@ func mayImport() map[string][]string {
 		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts"},
+		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo"},
 		"node":                     {"fsm", "internal/system/platform", "internal/errors/notready"},
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
