@@ -76,14 +76,14 @@ func Files(l *wirepb.Landing, most int) string {
 }
 
 // ShowSaved is the command that shows an attempt's saved work in a clone, or "" if it has none.
-func ShowSaved(l *wirepb.Landing) string {
+func ShowSaved(l *wirepb.Landing, shell hint.Syntax) string {
 	switch {
 	case l.GetRef() == "":
 		return ""
 	case l.OnlyOn != "":
-		return "git show " + hint.Quote(l.Ref)
+		return "git show " + shell.Quote(l.Ref)
 	}
-	return hint.Local.AndThen("git fetch origin "+hint.Quote(l.Ref), "git show FETCH_HEAD")
+	return shell.AndThen("git fetch origin "+shell.Quote(l.Ref), "git show FETCH_HEAD")
 }
 
 // Superseded tells whether an attempt has landed with a result that its item no longer has.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
@@ -94,7 +95,7 @@ func landing(l *wirepb.Landing) Object {
 	o.AddSet("problem", l.Problem)
 	o.AddSet("ref", l.Ref)
 	o.AddSet("only_on", l.OnlyOn)
-	o.AddSet("command", attempttext.ShowSaved(l))
+	o.AddSet("command", attempttext.ShowSaved(l, hint.POSIX))
 	return o
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"raftboard/client"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/worker/landnote"
@@ -18,7 +19,7 @@ func landingLines(l *wirepb.Landing, room int) string {
 	}
 	const bytesPerFile = 50
 	text := startWithin(attempttext.Landing(l, room/bytesPerFile), max(room, attemptBytes))
-	if command := attempttext.ShowSaved(l); command != "" {
+	if command := attempttext.ShowSaved(l, hint.POSIX); command != "" {
 		text += "\nto see the work: " + command
 	}
 	return "\n" + indent(text)

@@ -20,6 +20,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
@@ -277,7 +278,7 @@ func (a *app) readRows(ctx context.Context, f fromFlags) (file *backlogfile.File
 	var once sync.Once
 	f.read.NoDisk = func(cause error) {
 		once.Do(func() {
-			a.console.Warn("note: the rows stay in memory (%v); set TMPDIR to a folder with room for them", cause)
+			a.console.Warn("note: the rows stay in memory (%v); set %s to a folder with room for them", cause, spool.DirVariable())
 		})
 	}
 	f.read.Stopped = ctx.Err // a second Ctrl-C would leave the temporary copy of a workbook behind

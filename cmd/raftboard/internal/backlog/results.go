@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/internal/transfer"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/marktext"
@@ -165,7 +166,7 @@ func (a *app) printResults(ctx context.Context, b *client.Board, pattern string,
 	notDone, _ := jsonform.Unfinished(queue.GetCounts())
 	rows, spool := a.newResultRows(f), &resultSpool{memory: spoolMemory}
 	spool.records.NoDisk = func(cause error) {
-		a.console.Warn("note: the results stay in memory (%v); set TMPDIR to a folder with room for them", cause)
+		a.console.Warn("note: the results stay in memory (%v); set %s to a folder with room for them", cause, hint.Local.Choose("TMPDIR", "TMP"))
 	}
 	defer spool.close()
 	take := spool.add

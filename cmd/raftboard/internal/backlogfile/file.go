@@ -60,7 +60,7 @@ func (f *File) row(n int) (*boardpb.Item, error) {
 }
 
 func diskError(cause error) error {
-	return fmt.Errorf("reading the rows back from a temporary file: %w; set TMPDIR to another folder", cause)
+	return fmt.Errorf("reading the rows back from a temporary file: %w; set %s to another folder", cause, spool.DirVariable())
 }
 
 // store appends the record of the next row.

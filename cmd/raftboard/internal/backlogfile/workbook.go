@@ -91,7 +91,7 @@ func (r *reader) unpackSheet(raw *spool.Spool) (_ *scanner, err error) {
 	}
 	rows, err := r.sheetRows(book, sheet)
 	if options.TmpDir != "" && checkRoom(options.TmpDir, 1<<20) != nil {
-		return nil, errorAt(0, "set TMPDIR to a folder with more room", "%s filled up while the workbook was read", spool.Dir())
+		return nil, errorAt(0, "set "+spool.DirVariable()+" to a folder with more room", "%s filled up while the workbook was read", spool.Dir())
 	}
 	return rows, err
 }

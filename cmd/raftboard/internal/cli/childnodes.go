@@ -13,6 +13,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/login/nodesfile"
 	"raftboard/internal/login/profile"
 )
@@ -144,7 +145,7 @@ func (s *sharedNodes) update(change func()) {
 	if err == nil {
 		s.written = s.file
 	} else if !s.warned {
-		s.rem.console.Warn("warning: running commands will not hear of new nodes; set TMPDIR to a directory that you can write: %v", err)
+		s.rem.console.Warn("warning: running commands will not hear of new nodes; set %s to a directory that you can write: %v", hint.Local.Choose("TMPDIR", "TMP"), err)
 	}
 	s.warned = err != nil
 }

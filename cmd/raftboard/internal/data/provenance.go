@@ -11,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
 	wirepb "raftboard/transport/pb"
@@ -228,6 +229,6 @@ func (a *app) addReported(t *render.Table, key string, answer *wirepb.WhyAnswer)
 	}
 	for _, l := range answer.GetLandings() {
 		about := attempttext.AttemptOf(l, answer) + " " + attempttext.Landing(l, attempttext.FewFiles)
-		t.Row("changes", "", about, render.Time(l.SinceWallMs), "", attempttext.ShowSaved(l))
+		t.Row("changes", "", about, render.Time(l.SinceWallMs), "", attempttext.ShowSaved(l, hint.Local))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/system/platform"
 )
 
@@ -33,6 +34,9 @@ func Dir() string {
 	}
 	return os.TempDir()
 }
+
+// DirVariable names the variable with which a user chooses Dir.
+func DirVariable() string { return hint.Local.Choose("TMPDIR", "TMP") }
 
 // Size counts the bytes that were added.
 func (s *Spool) Size() int64 { return s.size }
