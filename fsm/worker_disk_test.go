@@ -55,7 +55,12 @@ func TestAThousandItemsThatADiskCannotHoldDelayNeitherOtherItemsNorOtherWorkers(
 	}
 	linux := pc.slot("linux", "2", "")
 	linux.wantStranded(0)
-	linux.ends("fail", linux.gets("claims/odd-0"))
+	linux.ends("complete", linux.gets("claims/odd-0"))
+	indexed := 0
+	linux.board().ItemsLeftToOtherDisks("", func(string, *boardpb.Lease) bool { indexed++; return true })
+	if indexed != n-1 {
+		t.Errorf("a count would read %d items", indexed)
+	}
 	if l := linux.board().Lease("claims/odd-0"); l.Attempts != 1 {
 		t.Fatal(l)
 	}
@@ -110,4 +115,17 @@ func TestADiskLimitOfAHolderThatIsNoWorkerPostponesTheItem(t *testing.T) {
 	if l := r.board().Lease("claims/odd-0"); l.Status() != boardpb.ItemStatus_ITEM_STATUS_DELAYED || l.Attempts+l.DiskLimits != 0 {
 		t.Fatal(l)
 	}
+}
+
+func TestAnItemStaysStrandedBesideAWorkerThatTakesNoFiles(t *testing.T) {
+	pc := queueForFiles(t).slot("pc", "1", "")
+	pc.storeFile(1)
+	pc.must(`op edit_items {items {keys: "claims/0"} attachments {attachments FILE(1)}}`)
+	claim := pc.command("claim_next claims/*")
+	claim.TakesAttachments = true
+	pc.must(`op release {key: "claims/0" generation: %d disk_limit: DISK_LIMIT_CASE}`, pc.apply(claim).Generation)
+	pc.slot("old", "2", "").run("claim_next claims/* wait=10m key=old")
+	pc.wantStranded(1)
+	pc.must("op loop_close {}") // a worker makes its last count after this
+	pc.wantStranded(1)
 }

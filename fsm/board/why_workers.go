@@ -25,7 +25,8 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return nil
 	}
 	crew := attempts.Crew{Board: b}
-	if !crew.Serves(l.Key) && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
+	unserved := !crew.Serves(l.Key) || strandedTest(b)(l)
+	if unserved && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
 		about := "no worker serves it"
 		if l.DiskLimits != 0 {
 			about = "no worker with such a disk serves it"

@@ -1,6 +1,9 @@
 package board
 
 import (
+	"slices"
+	"strings"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
@@ -48,32 +51,73 @@ func whyDisk(l *boardpb.Lease) []WhyRow {
 	return []WhyRow{{What: "disk", About: "it is left to workers with " + leaseinfo.NeededDisk(l) + ", as on Linux"}}
 }
 
+// strandedTest returns a function that tells a ready item whose files no running worker can hold.
+func strandedTest(b *state.Board) func(*boardpb.Lease) bool {
+	crew := attempts.Crew{Board: b}
+	var withoutFiles map[string]bool
+	return func(l *boardpb.Lease) bool {
+		if l.DiskLimits == 0 || l.Status() != boardpb.ItemStatus_ITEM_STATUS_READY {
+			return false
+		}
+		if !l.HasAttachments {
+			return !crew.Serves(l.Key)
+		}
+		if withoutFiles == nil {
+			withoutFiles = workersWithoutFiles(b)
+		}
+		return !crew.ServesWithout(l.Key, withoutFiles)
+	}
+}
+
+// workersWithoutFiles finds those that take no attachments. Only a waiting claim shows that.
+func workersWithoutFiles(b *state.Board) map[string]bool {
+	workers := map[string]bool{}
+	b.Waits(func(w *boardpb.Wait) bool {
+		if w.Next != nil && !w.TakesAttachments {
+			workers[state.WorkerOf(b.Loop(w.Loop))] = true
+		}
+		return true
+	})
+	return workers
+}
+
 // Stranded counts the ready items of a valid pattern whose files no running worker can hold, and the items that wait
 // for such an item. It leaves out what Progress counts as stuck or for others, and returns one of the ready items.
-// While a worker with a disk limit runs, it reads all pending items.
+// It reads only the items with disk limits, and the blocked ones if any of those is stranded.
 func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boardpb.Lease) {
-	crew := attempts.Crew{Board: b}
-	if !b.HasAttachments() || !crew.HasDiskLimits() {
+	if !b.HasAttachments() {
 		return 0, nil
 	}
-	isStranded := func(l *boardpb.Lease) bool {
-		return l.DiskLimits != 0 && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY && !crew.Serves(l.Key)
+	p, spaces, _ := itemPattern(b, pattern)
+	isStranded := strandedTest(b)
+	count := func(l, cause *boardpb.Lease) {
+		if cause != nil && l.MayGoTo(principal) {
+			if n++; example == nil {
+				example = state.CloneLease(cause)
+			}
+		}
 	}
-	p, _ := state.ParsePattern(pattern)
+	b.ItemsLeftToOtherDisks(p.Prefix(), func(key string, l *boardpb.Lease) bool {
+		if p.Match(key) && isStranded(l) {
+			count(l, l)
+		}
+		return strings.HasPrefix(key, p.Prefix())
+	})
+	mayBlock := false
+	if slices.ContainsFunc(spaces, func(s *state.Space) bool { return b.Counts()[s.Number].Blocked > 0 }) {
+		b.ItemsLeftToOtherDisks("", func(_ string, l *boardpb.Lease) bool { // a prerequisite may lie outside the pattern
+			mayBlock = isStranded(l)
+			return !mayBlock
+		})
+	}
+	if !mayBlock {
+		return n, example
+	}
 	stuck, behind := newStuckFinder(b), newStuckFinder(b)
 	behind.also = isStranded
-	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
-		if !l.Pending() || !l.MayGoTo(principal) || stuck.cause(l) != nil {
-			return true
-		}
-		cause := l
-		if !isStranded(l) {
-			cause = behind.cause(l)
-		}
-		if cause != nil {
-			if n++; example == nil {
-				example = b.Lease(cause.Key)
-			}
+	b.ItemsUnder(p, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED }, func(l *boardpb.Lease) bool {
+		if stuck.cause(l) == nil {
+			count(l, behind.cause(l))
 		}
 		return true
 	})

@@ -31,3 +31,12 @@ func forgetDiskLimits(old, l *boardpb.Lease) {
 		l.DiskLimits = 0
 	}
 }
+
+func isLeftToOtherDisks(l *boardpb.Lease) bool { return l.DiskLimits != 0 && isReady(l) }
+
+// ItemsLeftToOtherDisks is PeekLeases for the ready items with disk limits, and looks at no others. It always shows the present.
+func (b *Board) ItemsLeftToOtherDisks(from string, each func(key string, l *boardpb.Lease) bool) {
+	if left := treesOf(b).statuses[diskSlot]; left != nil {
+		left.Ascend(from, peeking(each, false))
+	}
+}

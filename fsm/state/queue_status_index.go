@@ -8,15 +8,16 @@ import (
 )
 
 // statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
-// few among many ready and done ones. The slot triedSlot holds the items that are parked, being retried or often sent back.
-type statusIndex [4]struct {
+// few among many ready and done ones. The slot triedSlot holds the items that are parked, being retried or often sent back,
+// and diskSlot the ready ones that some disks cannot hold.
+type statusIndex [5]struct {
 	items     packedMap
 	published *packedMap // the copy that Views hold; nil after a change
 }
 
-type publishedStatuses [4]*packedMap
+type publishedStatuses [5]*packedMap
 
-const triedSlot = 3
+const triedSlot, diskSlot = 3, 4
 
 // Retrying tells whether an item is unfinished after an earlier attempt.
 func Retrying(l *boardpb.Lease) bool {
@@ -44,6 +45,10 @@ func (x *statusIndex) add(l *boardpb.Lease, stored *packed) {
 		x[i].items.Set(stored.key(), stored)
 		x[i].published = nil
 	}
+	if isLeftToOtherDisks(l) {
+		x[diskSlot].items.Set(stored.key(), stored)
+		x[diskSlot].published = nil
+	}
 	if isTried(l) {
 		x[triedSlot].items.Set(stored.key(), stored)
 		x[triedSlot].published = nil
@@ -54,6 +59,10 @@ func (x *statusIndex) remove(l *boardpb.Lease) {
 	if i, indexed := statusSlot(l.Status()); indexed {
 		x[i].items.Delete(l.Key)
 		x[i].published = nil
+	}
+	if isLeftToOtherDisks(l) {
+		x[diskSlot].items.Delete(l.Key)
+		x[diskSlot].published = nil
 	}
 	if isTried(l) {
 		x[triedSlot].items.Delete(l.Key)

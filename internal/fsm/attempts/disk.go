@@ -1,8 +1,6 @@
 package attempts
 
 import (
-	"slices"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
@@ -18,7 +16,7 @@ func NoteDiskLimit(x *state.Txn, loop *boardpb.Loop, limit boardpb.DiskLimit) bo
 	return true
 }
 
-// HasDiskLimits tells whether any worker has named a limit of its disk.
-func (c *Crew) HasDiskLimits() bool {
-	return slices.ContainsFunc(c.list(), func(m member) bool { return m.record.GetHistory().GetDiskLimits() != 0 })
+// ServesWithout is Serves without some workers, which are named as by state.WorkerOf.
+func (c *Crew) ServesWithout(key string, workers map[string]bool) bool {
+	return c.find(key, func(m member) bool { return len(workers) == 0 || !workers[state.WorkerOf(m.loop)] }) != nil
 }
