@@ -66,6 +66,9 @@ func checkNames(names *diskname.Set, below string, files []*boardpb.Attachment) 
 			if unfit.Limit == boardpb.DiskLimit_DISK_LIMIT_NAMES {
 				refused = refuseFile(boardpb.Code_CODE_BAD_PATH, underAnotherName, "%v", unfit)
 			}
+			if unfit.InTheWay() {
+				refused.Result.Hint = "rename " + unfit.Other + ", or use another directory"
+			}
 			refused.cause = unfit
 			return refused
 		} else if err != nil {

@@ -31,7 +31,7 @@ func (e otherDiskError) Unwrap() error { return e.refusal }
 
 // forOtherDisks marks such a refusal, and returns any other error as it is.
 func forOtherDisks(err error) error {
-	if cause, is := errors.AsType[*diskname.Error](err); is {
+	if cause, is := errors.AsType[*diskname.Error](err); is && !cause.InTheWay() {
 		return otherDiskError{err, cause}
 	}
 	return err

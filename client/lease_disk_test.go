@@ -93,7 +93,7 @@ func TestABatchFinishesTheItemsThatItsDiskCanHold(t *testing.T) {
 			b.wantItem("jobs/odd", status, 1, 0)
 			b.wantItem("jobs/plain", boardpb.ItemStatus_ITEM_STATUS_DONE, 1, 1)
 			_, stuck := errors.AsType[*client.StuckError](err)
-			if says := stuck && strings.Contains(err.Error(), "2 items wait for another worker"); says != (level == 6) {
+			if says := stuck && strings.HasPrefix(err.Error(), "2 items wait for another worker"); says != (level == 6) {
 				t.Errorf("level %d: %v", level, err)
 			}
 		})
@@ -112,7 +112,10 @@ func TestADownloadDoesNotMixTheFoldersOfKeysThatDifferInCase(t *testing.T) {
 		if needs.OneName(t, "a", "A") {
 			want = client.ErrExists
 		}
-		b.wantError(download("jobs/a", "two"), want)
+		err := download("jobs/a", "two")
+		if b.wantError(err, want); err != nil && !strings.Contains(client.ForOtherDisks(err).Error(), "rename jobs/A") {
+			t.Errorf("a folder that is in the way counts as a limit of the disk: %v", err)
+		}
 	})
 }
 

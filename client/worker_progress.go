@@ -163,7 +163,11 @@ func (e *StuckError) Error() string {
 	}
 	text := fmt.Sprintf("the remaining items of %s cannot succeed: %d parked, %d stuck", e.Pattern, e.Parked, e.Stuck)
 	if e.Stranded != nil {
-		text += "; " + diskname.StrandedText(e.Stranded) + "; start one on Linux, or attach the files under other names"
+		stranded := diskname.StrandedText(e.Stranded) + "; start one on Linux, or attach the files under other names"
+		if e.Parked+e.Stuck == 0 {
+			return stranded
+		}
+		text += "; " + stranded
 	}
 	step := func(status boardpb.ItemStatus, format string) {
 		if len(keys[status]) > 0 {

@@ -35,7 +35,7 @@ def work(board, in_batches):
 
 
 def assert_left_to_others(board, in_batches):
-    with pytest.raises(raftboard.Stuck, match="1 left to other workers, because the files of claims/odd") as stuck:
+    with pytest.raises(raftboard.Stuck, match="has 1 left to other workers, because the files of claims/odd") as stuck:
         work(board, in_batches)
     assert stuck.value.summary == raftboard.WorkSummary(done=1, postponed=1)
     odd, _ = board.results("claims/*", unfinished=True)
@@ -70,3 +70,21 @@ def test_a_lock_names_a_file_as_other_systems_do(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     on_disk = ["src/Parser"] if one_name(tmp_path, "a", "A") else []
     assert _paths.path_list(os.path.join("src", "parser")) == ["src/parser", *on_disk]
+
+
+def test_a_directory_is_listed_once_and_what_is_in_the_way_is_no_limit_of_the_disk(tmp_path, monkeypatch):
+    for name in ("a", "b", "Reports"):
+        (tmp_path / name).mkdir()
+    listed, listdir, names = [], os.listdir, _disk_names.NameSet(tmp_path)
+    monkeypatch.setattr(os.path, "lexists", lambda _: True)
+    monkeypatch.setattr(os, "listdir", lambda path: listed.append(path) or listdir(path))
+    names.add(["a"])
+    names.add(["b"])
+    with pytest.raises(FileExistsError, match="rename that") as refusal:
+        names.add(["reports"])
+    assert (listed, refusal.type) == ([tmp_path], FileExistsError)
+
+
+def test_only_a_missing_path_on_windows_counts_as_too_long():
+    assert not _disk_names.is_too_long(OSError(9, "bad descriptor", 7))
+    assert _disk_names.is_too_long(FileNotFoundError(2, "missing", "x" * 300)) == ON_WINDOWS

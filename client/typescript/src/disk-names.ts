@@ -36,18 +36,18 @@ function clash(name: string, other: string): RaftboardError {
   return failure("exists", message, "attach one under another name", { disk_limit: onlyCase ? "case" : "unicode" });
 }
 
-/** The entry that a name reaches. Unicode forms are ignored, because some disks change those themselves. */
-async function spelling(directory: string, name: string): Promise<string> {
-  const cases = [name, name.toUpperCase(), name.toLowerCase()];
-  if (!cases.every((spelled) => existsSync(join(directory, spelled)))) return name;
+/** The entries of a directory, by their folded names. */
+async function list(directory: string): Promise<Map<string, string[]>> {
+  const listing = new Map<string, string[]>();
   const entries = await readdir(directory).catch(() => []); // A directory may allow its use but no listing.
-  const alike = entries.filter((entry) => fold(entry) === fold(name)).map((entry) => entry.normalize());
-  return alike.includes(name.normalize()) ? name : (alike[0] ?? name);
+  for (const entry of entries) listing.set(fold(entry), [...(listing.get(fold(entry)) ?? []), entry.normalize()]);
+  return listing;
 }
 
 /** The paths that are to be written below a directory. */
 export class NameSet {
   readonly #spellings = new Map<string, string[]>();
+  readonly #listings = new Map<string, Map<string, string[]>>();
 
   constructor(private readonly directory: string) {}
 
@@ -68,11 +68,23 @@ export class NameSet {
       const message = `Windows allows no file or folder named "${parent}${name}"`;
       throw failure("bad_path", message, "attach it under another name", { disk_limit: "names" });
     }
-    const existing = await spelling(join(this.directory, parent), name);
-    if (existing !== name) throw clash(parent + name, parent + existing);
     for (const other of alike.slice(0, COMPARED_SPELLINGS)) {
       if (await this.#takesForOne(name, other)) throw clash(parent + name, parent + other);
     }
+    const existing = await this.#spelling(join(this.directory, parent), name);
+    if (existing === name) return;
+    const problem = `this disk takes "${parent}${name}" for the existing "${parent}${existing}"`;
+    throw failure("exists", problem, "rename that, or use another directory");
+  }
+
+  /** The entry that a name reaches. Unicode forms are ignored, because some disks change those themselves. */
+  async #spelling(directory: string, name: string): Promise<string> {
+    const cases = [...new Set([name, name.toUpperCase(), name.toLowerCase()])];
+    if (cases.length === 1 || !cases.every((spelled) => existsSync(join(directory, spelled)))) return name;
+    const listing = this.#listings.get(directory) ?? (await list(directory));
+    this.#listings.set(directory, listing);
+    const alike = listing.get(fold(name)) ?? [];
+    return alike.includes(name.normalize()) ? name : (alike[0] ?? name);
   }
 
   async #takesForOne(name: string, other: string): Promise<boolean> {

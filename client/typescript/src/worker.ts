@@ -308,7 +308,8 @@ export class Worker {
     const message = `${this.pattern} has items that wait until you act: ${queue.counts.parked} parked and ${queue.stuck} blocked`;
     if (queue.stranded) {
       const { items, key = "a prerequisite", needs } = queue.stranded;
-      const whole = `${message}; ${items} left to other workers, because the files of ${key} need ${needs}`;
+      const left = `${items} left to other workers, because the files of ${key} need ${needs}`;
+      const whole = queue.counts.parked || queue.stuck ? `${message}; ${left}` : `${this.pattern} has ${left}`;
       const hint = "start a worker on Linux, or attach the files under other names";
       return this.#stop(failure("stuck", whole, hint, { ...queue, summary: this.#summary }));
     }

@@ -222,7 +222,7 @@ type (
 		PauseHeader jsonform.Raw `json:"pause_worker" doc:"Instead of pause_worker_ms: the seconds or the date of Retry-After, where 0 means a second."`
 		KeepsOutput bool         `json:"keeps_output" doc:"With a delay: this host has the output of the job, so the item waits for its workers for up to an hour."`
 		NeedsJob    bool         `json:"needs_job" doc:"After a claim with finish_only: the kept output is of no use, so the item waits for its budget."`
-		DiskLimit   string       `json:"disk_limit" enum:"names case unicode" doc:"Why your disk cannot hold the item's files: it forbids a name, or takes two letter cases or Unicode forms for one. The item goes to workers without that limit, and uses no attempt. Without a worker, it waits for retry_after_ms instead."`
+		DiskLimit   string       `json:"disk_limit" enum:"names case unicode" doc:"Why your disk cannot hold the item's files: it forbids a name, or takes two letter cases or Unicode forms for one. The item goes to workers without that limit, and uses no attempt. Without a worker, it waits for retry_after_ms instead, by default a minute."`
 		Reason      string       `json:"reason" doc:"Why the item goes back. The first 512 bytes are kept."`
 		lastReport
 	}
@@ -247,6 +247,9 @@ func (in release) op() (*boardpb.Release, error) {
 		return nil, badRequest("disk_limit", "use names, case or unicode, or leave it out", "%q is no limit of a disk", in.DiskLimit)
 	}
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 1)
+	if in.DiskLimit != "" { // a holder that is no worker would get the item again at once
+		ms = cmp.Or(ms, 60_000)
+	}
 	pauseMs, pauseErr := delayMs("pause_worker", in.PauseHeader, in.Pause, 1000)
 	return &boardpb.Release{Refund: in.Refund && ms == 0 && pauseMs == 0, RetryAfterMs: ms, PauseWorkerMs: pauseMs, Reason: in.Reason,
 		KeepsOutput: in.KeepsOutput, NeedsJob: in.NeedsJob, DiskLimit: limit}, cmp.Or(err, pauseErr)

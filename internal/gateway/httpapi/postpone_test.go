@@ -18,3 +18,14 @@ func TestADelayMayBeAProvidersHeader(t *testing.T) {
 		c.call(200, route("c", "release"), `{"retry_after":"Fri, 31 Dec 1999 23:59:59 GMT"}`).want(`{"retry_after_ms":1}`)
 	})
 }
+
+func TestADiskLimitWithoutAWorkerDelaysTheItemForAMinute(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", threeItems)
+		release := c.call(200, "POST /claims", `{"key":"claims/a"}`).leaseRoute("release")
+		c.call(400, release, `{"disk_limit":"size"}`).want(`{"field":"disk_limit"}`)
+		c.call(200, release, `{"disk_limit":"names"}`)
+		c.call(200, "GET /claims?status=delayed", "").want(`{"claims":[{"key":"claims/a"}]}`)
+	})
+}

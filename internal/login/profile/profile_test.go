@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"raftboard/internal/login/profile"
+	"raftboard/internal/testing/needs"
 	"raftboard/transport/certs"
 )
 
@@ -148,5 +149,13 @@ func TestALoginOrLogoutUnderASimilarNameLeavesAProfileAlone(t *testing.T) {
 		if p, err := store.Open("prod"); err != nil || p.ClusterID != "one" {
 			t.Fatal(name, p, err, saving, removing)
 		}
+	}
+}
+
+func TestAProfileCanBeUsedInAnyCaseThatTheDiskAccepts(t *testing.T) {
+	store, _, _ := saved(t)
+	err := store.Use("Prod")
+	if current, _ := store.Current(); (current == "prod") != needs.OneName(t, "a", "A") {
+		t.Fatal(current, err)
 	}
 }

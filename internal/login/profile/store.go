@@ -54,8 +54,17 @@ func (s Store) locate(name string) (Profile, error) {
 	if err := CheckName(name); err != nil {
 		return Profile{}, err
 	}
-	p := Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}
-	if err := diskname.In(s.profilesDir()).Add(name); err != nil { // a login or logout would reach the files of another profile
+	name = diskname.AsOnDisk(s.profilesDir(), name)
+	return Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}, nil
+}
+
+// locateExactly keeps a login or logout from the files of a profile whose name the disk takes for the same.
+func (s Store) locateExactly(name string) (Profile, error) {
+	p, err := s.locate(name)
+	if err != nil {
+		return p, err
+	}
+	if err := diskname.In(s.profilesDir()).Add(name); err != nil {
 		return p, fmt.Errorf("%q cannot name a profile here, because %w", name, err)
 	}
 	return p, nil
@@ -77,7 +86,7 @@ func (s Store) Current() (string, error) {
 	if err := CheckName(name); err != nil {
 		return "", fmt.Errorf("%s: %w", s.currentFile(), err)
 	}
-	return name, nil
+	return diskname.AsOnDisk(s.profilesDir(), name), nil
 }
 
 // Selected is the profile that a user gets who has named this one, or none with "". It returns "" for no profile.
@@ -128,7 +137,7 @@ func (s Store) Names() (names []string, err error) {
 
 // Save creates or replaces the profile p.Name, and returns it with its directory.
 func (s Store) Save(p Profile, authorities []byte, token string) (Profile, error) {
-	at, err := s.locate(p.Name)
+	at, err := s.locateExactly(p.Name)
 	if err != nil {
 		return p, err
 	}
@@ -172,7 +181,7 @@ func (s Store) Use(name string) error {
 // Remove deletes a profile, even a damaged one. If it was current, no profile is: the next command must not go to a
 // cluster that the user did not choose.
 func (s Store) Remove(name string) error {
-	p, err := s.locate(name)
+	p, err := s.locateExactly(name)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,9 @@ type Error struct {
 	Name, Other string // the disk takes Name for Other, unless it forbids it
 }
 
+// InTheWay tells that Other was in the directory before. There is then no Limit, because another directory would do.
+func (e *Error) InTheWay() bool { return e.Limit == boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED }
+
 func (e *Error) Error() string {
 	switch e.Limit {
 	case boardpb.DiskLimit_DISK_LIMIT_NAMES:
@@ -65,15 +68,15 @@ func (s *Set) addEntry(parent, name string) error {
 	if runtime.GOOS == "windows" && Forbidden(name) {
 		return &Error{Limit: boardpb.DiskLimit_DISK_LIMIT_NAMES, Name: parent + name}
 	}
-	if other := s.onDisk.spelling(filepath.Join(s.dir, parent), name); other != name {
-		return clash(parent+name, parent+other)
-	}
 	for _, other := range alike[:min(len(alike), comparedSpellings)] {
 		if same, err := s.takesForOne(name, other); err != nil {
 			return err
 		} else if same {
 			return clash(parent+name, parent+other)
 		}
+	}
+	if other := s.onDisk.spelling(filepath.Join(s.dir, parent), name); other != name {
+		return &Error{Name: parent + name, Other: parent + other}
 	}
 	s.spellings[id] = append(alike, name)
 	return nil

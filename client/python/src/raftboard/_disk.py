@@ -151,9 +151,8 @@ def _segments(name: str) -> list[str]:
     return segments
 
 
-def check_names(directory: Path, names: Sequence[str]) -> None:
+def check_names(planned: NameSet, names: Sequence[str]) -> None:
     """Refuse files that the disk cannot hold side by side, before any of them is fetched."""
-    planned = NameSet(directory)
     for name in names:
         planned.add(_segments(name))
 

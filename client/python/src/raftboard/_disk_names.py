@@ -5,7 +5,9 @@ import re
 import sys
 import tempfile
 import unicodedata
+from collections.abc import Callable
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 COMPARED_SPELLINGS = 8  # A disk that tells so many spellings of one name apart is not asked about every further pair.
@@ -23,15 +25,22 @@ def _fold(name: str) -> str:
     return unicodedata.normalize("NFKD", name).upper().casefold()
 
 
-def _spelling(directory: Path, name: str) -> str:
+def _listing(directory: Path) -> dict[str, list[str]]:
+    """The entries of a directory, by their folded names."""
+    entries: dict[str, list[str]] = {}
+    with suppress(OSError):  # A directory may allow its use but no listing.
+        for entry in os.listdir(directory):
+            entries.setdefault(_fold(entry), []).append(unicodedata.normalize("NFC", entry))
+    return entries
+
+
+def _spelling(directory: Path, name: str, listing: Callable[[Path], dict[str, list[str]]] = _listing) -> str:
     """Return the entry that a name reaches. Unicode forms are ignored, because some disks change those themselves."""
     spellings = {name, name.swapcase()}
     if len(spellings) > 1 and all(os.path.lexists(directory / spelling) for spelling in spellings):
-        with suppress(OSError):  # A directory may allow its use but no listing.
-            folded = _fold(name)
-            alike = [unicodedata.normalize("NFC", entry) for entry in os.listdir(directory) if _fold(entry) == folded]
-            if alike and unicodedata.normalize("NFC", name) not in alike:
-                return alike[0]
+        alike = listing(directory).get(_fold(name))
+        if alike and unicodedata.normalize("NFC", name) not in alike:
+            return alike[0]
     return name
 
 
@@ -55,7 +64,7 @@ class NameSet:
     """The paths that are to be written below a directory."""
 
     def __init__(self, directory: Path) -> None:
-        self._directory = directory
+        self._directory, self._listing = directory, cache(_listing)
         self._spellings: dict[str, list[str]] = {}
 
     def add(self, segments: list[str]) -> None:
@@ -70,11 +79,12 @@ class NameSet:
     def _check(self, parent: str, name: str, alike: list[str]) -> None:
         if sys.platform == "win32" and _NOT_ON_WINDOWS.search(name):
             raise UnfitName(f"Windows allows no file with the name {parent + name!r}: attach it under another")
-        if (other := _spelling(self._directory / parent, name)) != name:
-            raise _clash(parent + name, parent + other)
         for other in alike[:COMPARED_SPELLINGS]:
             if self._takes_for_one(name, other):
                 raise _clash(parent + name, parent + other)
+        if (other := _spelling(self._directory / parent, name, self._listing)) != name:
+            problem = f"this disk takes {parent + name!r} for the existing {parent + other!r}"
+            raise FileExistsError(f"{problem}: rename that, or use another directory")
 
     def _takes_for_one(self, name: str, other: str) -> bool:
         self._directory.mkdir(parents=True, exist_ok=True)
@@ -85,5 +95,5 @@ class NameSet:
 
 def is_too_long(error: OSError) -> bool:
     """Unless long paths are switched on, Windows reports one as missing."""
-    longest = max(len(os.path.abspath(path or ".")) for path in (error.filename, error.filename2))
-    return sys.platform == "win32" and isinstance(error, FileNotFoundError) and longest >= 248
+    lengths = (len(os.path.abspath(path)) for path in (error.filename, error.filename2) if path)
+    return sys.platform == "win32" and isinstance(error, FileNotFoundError) and max(lengths, default=0) >= 248

@@ -69,6 +69,7 @@ def stuck_error(pattern: str, queue: Queue) -> Stuck:
     message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
     if stranded := queue.json.get("stranded"):
         key = stranded.get("key", "a prerequisite")
-        message += f"; {stranded['items']} left to other workers, because the files of {key} need {stranded['needs']}"
+        left = f"{stranded['items']} left to other workers, because the files of {key} need {stranded['needs']}"
+        message = f"{message}; {left}" if queue.counts["parked"] or queue.stuck else f"{pattern} has {left}"
         hint = "; ".join(filter(None, [hint, "start a worker on Linux, or attach the files under other names"]))
     return Stuck.make("stuck", message, hint, **queue.json)

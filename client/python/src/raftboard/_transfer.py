@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from ._disk import Attach, Found, LocalFile, check_names, find, has_content, make_room
+from ._disk_names import NameSet
 from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound, needs_new_node
 from ._records import Attachment, Object, given
@@ -46,6 +47,7 @@ class Transfer:
         self._progress = progress or (lambda name, done, size: None)
         self._uploaded: dict[LocalFile, Attachment] = {}  # Many items may have the same file.
         self._described: dict[LocalFile, Attachment] = {}
+        self._planned: dict[Path, NameSet] = {}  # The inputs of a job may come in several pages.
 
     async def send(self, request: Request) -> Object:
         return await self._run(self._send(request))
@@ -148,7 +150,8 @@ class Transfer:
     async def download(self, files: Iterable[tuple[str, Attachment]], directory: Path) -> list[Path]:
         """Save each file under the name that stands beside it."""
         files = list(files)
-        await self._run.compute(check_names, directory, [name for name, _ in files])
+        planned = self._planned.setdefault(directory, NameSet(directory))
+        await self._run.compute(check_names, planned, [name for name, _ in files])
         paths: list[Path] = []
         for name, file in files:
             path = await self._run.compute(make_room, directory, name)

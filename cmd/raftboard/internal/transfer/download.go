@@ -97,6 +97,9 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (below string, want
 		}
 		if err := d.names.Add(below + "/" + f.Name); err != nil {
 			why, failure = err.Error(), err.Error()+"; save it from the dashboard, or download it on Linux"
+			if unfit, is := errors.AsType[*diskname.Error](err); is && unfit.InTheWay() {
+				failure = fmt.Sprintf("%v; rename %s, or name another directory", err, filepath.Join(d.dir, unfit.Other))
+			}
 			continue
 		}
 		if below != v.Key {

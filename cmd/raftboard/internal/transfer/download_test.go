@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"raftboard/cmd/raftboard/internal/cli"
@@ -19,6 +20,10 @@ func TestAKeyWhoseFolderTheDiskCannotHoldGetsThatOfItsVersion(t *testing.T) {
 	d, err := NewDownloader(cli.NewConsole(&cli.Globals{Quiet: true}), nil, dir)
 	if err != nil {
 		t.Fatal(err)
+	}
+	d.place(Version{Key: "claims/YESTERDAY/a", Ref: "claims/YESTERDAY/a@1"}, &boardpb.Attachment{Name: "one"})
+	if got := strings.Join(d.failures, ""); strings.Contains(got, "Yesterday, or name another directory") != mixesCase {
+		t.Errorf("the failures are %q", got)
 	}
 	for _, c := range []struct {
 		key, name string
