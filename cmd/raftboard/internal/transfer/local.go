@@ -128,7 +128,7 @@ func Walk(local, name string) ([]File, error) {
 	if e, is := errors.AsType[*fs.PathError](err); is {
 		advice := "a relative path starts at the current directory"
 		if strings.ContainsAny(local, "*?") { // the shells of Windows pass them on
-			advice += ", and raftboard expands no wildcards: name each file, or attach their directory"
+			advice += ", and wildcards are not expanded: name each file, or attach their directory"
 		}
 		return nil, exitcode.Usagef(advice, "%q cannot be attached: %v", e.Path, e.Err)
 	}

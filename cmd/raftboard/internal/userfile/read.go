@@ -62,7 +62,7 @@ func (r *Reader) Open(name string) (io.ReadCloser, error) {
 	}
 	f, err := os.Open(name)
 	if err != nil && strings.ContainsAny(name, "*?") { // the shells of Windows pass them on
-		return nil, exitcode.Usagef(readHint+"; raftboard expands no wildcards", "%v", err)
+		return nil, exitcode.Usagef(readHint+"; wildcards are not expanded", "%v", err)
 	}
 	if err != nil {
 		return nil, exitcode.Usagef(readHint, "%v", err)
