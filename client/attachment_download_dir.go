@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -27,7 +28,7 @@ import (
 // in a file's place is ErrExists. That includes the file of another key, and a file or folder whose name the disk takes
 // for the same, as a Mac does with Makefile and makefile. A name that Windows forbids is ErrBadPath there.
 func (b *Board) DownloadAll(ctx context.Context, ref string, files []*boardpb.Attachment, dir, below string, opts TransferOptions) error {
-	if !diskname.IsChecked(ctx) {
+	if diskname.Place(ctx) == "" {
 		if err := checkNames(diskname.In(dir), below, files); err != nil {
 			return err
 		}
@@ -83,12 +84,13 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	if err != nil {
 		return err
 	}
+	name = cmp.Or(diskname.Place(ctx), name)
 	parent, err := openBelow(dir, path.Dir(name))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = parent.Close() }()
-	if there, err := hasFile(parent, file); err != nil {
+	if there, err := hasFile(parent, path.Base(name), file); err != nil {
 		return err
 	} else if there {
 		opts.progress(file.Name, int64(file.Size), int64(file.Size))
@@ -123,7 +125,7 @@ func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attach
 	}
 	b.c.naming.Lock()
 	defer b.c.naming.Unlock()
-	if there, err := hasFile(parent, file); there || err != nil {
+	if there, err := hasFile(parent, path.Base(name), file); there || err != nil {
 		return err
 	}
 	return platform.WhenNotInUse(func() error { return parent.Rename(partial, path.Base(name)) })
@@ -157,8 +159,7 @@ func openChild(parent *os.Root, name string) (*os.Root, error) {
 }
 
 // hasFile tells whether the file is in its directory already. It is an error if something else has its name.
-func hasFile(parent *os.Root, file *boardpb.Attachment) (bool, error) {
-	name := path.Base(file.Name)
+func hasFile(parent *os.Root, name string, file *boardpb.Attachment) (bool, error) {
 	info, err := parent.Lstat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

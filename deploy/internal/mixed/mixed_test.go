@@ -81,6 +81,11 @@ func TestLinuxAndWindowsWorkersFinishOneQueueOnAClusterWithAnArmNode(t *testing.
 	checkResults(t, linux, "on-linux", items)
 	checkResults(t, windows, "on-windows", items)
 	c.compareDigests()
+
+	windows.run("get", "claims/11@1", "--download", "inputs")
+	if got, err := os.ReadFile(filepath.Join(dir, "inputs/claims/11/run-10_30.log")); string(got) != "run-10:30.log" {
+		t.Errorf("a file whose name Windows forbids was saved as %q: %v", got, err)
+	}
 }
 
 type item struct {

@@ -102,12 +102,36 @@ func (s *Set) takesForOne(name, other string) (bool, error) {
 	return exists(trial, name), err
 }
 
-type checkedKey struct{}
+type placeKey struct{}
 
-// WithChecked is for a caller that keeps one Set for many downloads, so that not each of them lists the same large directory.
-func WithChecked(ctx context.Context) context.Context {
-	return context.WithValue(ctx, checkedKey{}, true)
+// WithPlace gives the download of one file a path that the caller has chosen and checked. Such a caller keeps
+// one Set for many downloads, so that not each of them lists the same large directory.
+func WithPlace(ctx context.Context, path string) context.Context {
+	return context.WithValue(ctx, placeKey{}, path)
 }
 
-// IsChecked tells a context of WithChecked.
-func IsChecked(ctx context.Context) bool { return ctx.Value(checkedKey{}) != nil }
+// Place returns the path of WithPlace, or "".
+func Place(ctx context.Context) string {
+	path, _ := ctx.Value(placeKey{}).(string)
+	return path
+}
+
+// Allowed returns a similar path that this system allows. It differs only on Windows, and only by underscores.
+func Allowed(path string) string {
+	if runtime.GOOS != "windows" {
+		return path
+	}
+	segments := strings.Split(path, "/")
+	for i, segment := range segments {
+		for Forbidden(segment) {
+			segment = notOnWindows.ReplaceAllStringFunc(segment, func(part string) string {
+				if isDevice := len(part) > 1; isDevice {
+					return "_" + part
+				}
+				return "_"
+			})
+		}
+		segments[i] = segment
+	}
+	return strings.Join(segments, "/")
+}

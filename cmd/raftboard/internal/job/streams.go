@@ -14,13 +14,16 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
 )
 
 var (
 	// ErrTooLarge says that a command printed more than a value can hold.
 	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)
 	// ErrNotText says that JSON cannot hold what a command printed.
-	ErrNotText = errors.New("the output is not UTF-8, or contains a NUL; write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64")
+	ErrNotText = errors.New("the output is not UTF-8, or contains a NUL; " + hint.Local.Choose(
+		"write it to a file in $RAFTBOARD_OUT, or encode it, for example with base64",
+		"have the program print UTF-8, as with chcp 65001 in a batch file, or write a file into the folder that RAFTBOARD_OUT names"))
 )
 
 // TextOf is an item's value as a command gets it: a JSON string as plain text, and any other value as one line of JSON.

@@ -21,6 +21,7 @@ var windowsPhrases = []string{
 	`sh -c 'raftboard step plan -- echo a; false' || true`, `cmd /c "raftboard step plan -- hostname & exit 1"`,
 	`-I {} -- sh -c 'convert "$1" "$1.png"' sh {}`, `-I "{}" -- python convert.py "{}"`,
 	`use a shell, and keep {} out of its script:`, `pass {} to a script of your own:`,
+	`files, in TMPDIR`, `files, in TMP`,
 	`date | `, `Get-Date -Format s | `,
 	`date > 'day 1.log'; ls day*.log`, `Get-Date > "day 1.log"; dir -Name day*.log`,
 	`$(date +%F)`, `$(Get-Date -Format yyyy-MM-dd)`,

@@ -56,6 +56,9 @@ func CorrectName(argv []string) Advice {
 	if _, err := os.Stat(name); err == nil && interpreterOf(name) != nil {
 		return Advice{"this script needs its interpreter", slices.Concat(interpreterOf(name), argv)}
 	}
+	if onWindows && name == "python3" {
+		return Advice{"Python has another name on Windows", slices.Concat(interpreterOf(".py"), argv[1:])}
+	}
 	const partsOfCmd = "call cd copy date del dir echo erase exit for if md mkdir mklink move rd ren rename rmdir set start time type ver"
 	if onWindows && slices.Contains(strings.Fields(partsOfCmd), strings.ToLower(name)) {
 		return Advice{name + " is built into cmd", slices.Concat([]string{"cmd", "/c"}, argv)}

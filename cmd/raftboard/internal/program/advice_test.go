@@ -20,6 +20,7 @@ func TestTheAdviceForACommandThatCannotStartFitsTheSystem(t *testing.T) {
 		{"job.py", "python3,job.py,x", "python,job.py,x"},
 		{"./job.py", "python3,./job.py,x", "python,./job.py,x"},
 		{"job.ps1", "pwsh,-NoProfile,-File,job.ps1,x", "powershell,-NoProfile,-File,job.ps1,x"},
+		{"python3", "", "python,x"},
 		{"echo", "", "cmd,/c,echo,x"},
 		{"a | b", "sh,-c,a | b x", "cmd,/c,a | b x"},
 		{"missing.py", "", ""},

@@ -31,7 +31,8 @@ func batchLine(path, text string, args []string) (string, error) {
 		words = append(words, arg)
 	}
 	// The options override what the registry may say: no AutoRun command, the usual syntax, and no meaning for "!".
-	line := `cmd.exe /d /e:on /v:off /s /c "` + strings.Join(words, " ") + `"`
+	// Without /q, a file that lacks "@echo off" would print its commands into its result.
+	line := `cmd.exe /d /q /e:on /v:off /s /c "` + strings.Join(words, " ") + `"`
 	if length := len(utf16.Encode([]rune(line))); length > longestBatchLine {
 		return "", fmt.Errorf("%w: the command has %d characters, and only %d fit", errBatch, length, longestBatchLine)
 	}

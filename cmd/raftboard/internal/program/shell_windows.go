@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-var cmdOperator = regexp.MustCompile(`^(&&?|\|\|?)$|^\d?[<>]`) // constant: a word such as && or 2>nul, which is meant for cmd
+var cmdOperator = regexp.MustCompile(`(?i)^(&&?|\|\|?|<|\d?>>?(&\d|nul)?)$`) // constant: a word such as && or 2>nul, which is meant for cmd
 
 // shellLine returns the command line for cmd itself. One word after /c is a line of shell, which is passed on as it is.
 // Several words are a command with its arguments, so R&D among them gets back the quotes that the user's shell has removed.
@@ -18,8 +18,8 @@ func shellLine(path string, args []string) (string, error) {
 	if start == 0 || start == len(args) {
 		return windows.ComposeCommandLine(append([]string{path}, args...)), nil
 	}
-	// /d keeps the output of an AutoRun command out of results, and /s has cmd remove exactly the outer quotes.
-	options := windows.ComposeCommandLine(append([]string{path, "/d", "/s"}, args[:start]...))
+	// /d and /q keep an AutoRun command and the echo of batch files out of results, and /s has cmd remove exactly the outer quotes.
+	options := windows.ComposeCommandLine(append([]string{path, "/d", "/q", "/s"}, args[:start]...))
 	words := slices.Clone(args[start:])
 	if len(words) == 1 {
 		return options + ` "` + words[0] + `"`, nil

@@ -107,8 +107,14 @@ func TestALineForCmdKeepsItsQuotes(t *testing.T) {
 	}
 }
 
+func TestABatchFileDoesNotEchoItsCommands(t *testing.T) {
+	if got := outputOf(t, "", write(t, filepath.Join(t.TempDir(), "job.bat"), "echo hi\r\n")); got != "hi\n" {
+		t.Errorf("it printed %q", got)
+	}
+}
+
 func TestSeveralWordsForCmdStayArguments(t *testing.T) {
-	if got := outputOf(t, "", "cmd", "/c", self(t), "print", "a|b", "c d", "x^y", "2>nul"); got != `["a|b","c d","x^y"]`+"\n" {
+	if got := outputOf(t, "", "cmd", "/c", self(t), "print", "a|b", "c d", "x^y", ">5", "2>nul"); got != `["a|b","c d","x^y","\u003e5"]`+"\n" {
 		t.Errorf("it printed %q", got)
 	}
 	if _, err := Find("cmd", "/c", "echo", `5"`, "R&D"); err == nil {

@@ -65,14 +65,14 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 		return nil
 	}
 	defer d.erase()
-	group, ctx := errgroup.WithContext(diskname.WithChecked(ctx))
+	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(AtOnce)
 	var steps []func() error
 	for _, v := range versions {
 		for _, f := range v.Files {
-			if below, wanted := d.place(v, f); wanted {
+			if place, wanted := d.place(v, f); wanted {
 				d.expect(f.Size)
-				steps = append(steps, func() error { return d.fetch(ctx, v.Ref, f, below) })
+				steps = append(steps, func() error { return d.fetch(ctx, v, f, place) })
 			}
 		}
 	}
@@ -82,49 +82,56 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	return cli.Refused(group.Wait())
 }
 
-// place chooses the directory of a file, because another that this command fetches may have its usual place,
-// or the disk may take that for the place of another.
-func (d *Downloader) place(v Version, f *boardpb.Attachment) (below string, wanted bool) {
+// place chooses the path of a file, because another that this command fetches may have its usual place,
+// or the disk may take that for the place of another, or forbid it.
+func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, wanted bool) {
 	own := occupant{v.Key, f.Name, f.Sha256}
 	why, failure := "another file has its place", "other names differ from it only in letter case"
-	for _, below := range []string{v.Key, v.Ref} {
-		path := strings.ToLower(below + "/" + f.Name)
+	name := diskname.Allowed(f.Name)
+	if name != f.Name {
+		why = "Windows forbids its name"
+	}
+	for _, below := range []string{v.Key, diskname.Allowed(v.Ref)} {
+		place := below + "/" + name
+		path := strings.ToLower(place)
 		switch other, taken := d.taken[path]; {
 		case other == own:
 			return "", false
 		case taken:
 			continue
 		}
-		if err := d.names.Add(below + "/" + f.Name); err != nil {
-			why, failure = err.Error(), err.Error()+"; save it from the dashboard, or download it on Linux"
+		if err := d.names.Add(place); err != nil {
+			why, failure = err.Error(), err.Error()+"; download this key to another directory, or save the file from the dashboard"
 			if unfit, is := errors.AsType[*diskname.Error](err); is && unfit.InTheWay() {
 				failure = fmt.Sprintf("%v; rename %s, or name another directory", err, filepath.Join(d.dir, unfit.Other))
 			}
 			continue
 		}
-		if below != v.Key {
+		if name != f.Name {
+			d.console.Warn("note: %q of %s is saved as %s, because %s", f.Name, v.Ref, filepath.Join(d.dir, place), why)
+		} else if below != v.Key {
 			d.console.Warn("note: %q of %s goes to %s, because %s", f.Name, v.Ref, filepath.Join(d.dir, below), why)
 		}
 		d.taken[path] = own
-		return below, true
+		return place, true
 	}
 	d.warnOfFailure(v.Ref, f)
 	d.failures = append(d.failures, fmt.Sprintf("%s %q: %s", v.Ref, f.Name, failure))
 	return "", false
 }
 
-func (d *Downloader) fetch(ctx context.Context, ref string, f *boardpb.Attachment, below string) error {
+func (d *Downloader) fetch(ctx context.Context, v Version, f *boardpb.Attachment, place string) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err := d.board.DownloadAll(ctx, ref, []*boardpb.Attachment{f}, d.dir, below, d.options())
+	err := d.board.DownloadAll(diskname.WithPlace(ctx, place), v.Ref, []*boardpb.Attachment{f}, d.dir, v.Key, d.options())
 	if err == nil || ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable || platform.IsDiskFull(err) {
 		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.warnOfFailure(ref, f)
-	d.failures = append(d.failures, fmt.Sprintf("%s %q: %v", ref, f.Name, cli.Refused(err)))
+	d.warnOfFailure(v.Ref, f)
+	d.failures = append(d.failures, fmt.Sprintf("%s %q: %v", v.Ref, f.Name, cli.Refused(err)))
 	return nil
 }
 

@@ -12,6 +12,24 @@ import (
 	"raftboard/internal/testing/needs"
 )
 
+func TestANameThatWindowsForbidsGetsUnderscoresThere(t *testing.T) {
+	d, err := NewDownloader(cli.NewConsole(&cli.Globals{Quiet: true}), nil, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ name, onWindows string }{
+		{"10:30.log", "a/10_30.log"}, {"10?30.log", "a@2/10_30.log"}, {"aux./nul.c", "a/_aux_/_nul.c"},
+	} {
+		want := "a/" + c.name
+		if runtime.GOOS == "windows" {
+			want = c.onWindows
+		}
+		if got, _ := d.place(Version{Key: "a", Ref: "a@2"}, &boardpb.Attachment{Name: c.name}); got != want {
+			t.Errorf("%s goes to %q, want %s", c.name, got, want)
+		}
+	}
+}
+
 func TestAKeyWhoseFolderTheDiskCannotHoldGetsThatOfItsVersion(t *testing.T) {
 	dir, mixesCase := t.TempDir(), needs.OneName(t, "a", "A")
 	if err := os.MkdirAll(filepath.Join(dir, "claims", "Yesterday"), 0o700); err != nil {
@@ -39,7 +57,7 @@ func TestAKeyWhoseFolderTheDiskCannotHoldGetsThatOfItsVersion(t *testing.T) {
 		if c.moves {
 			want = v.Ref
 		}
-		if got, _ := d.place(v, &boardpb.Attachment{Name: c.name}); got != want {
+		if got, _ := d.place(v, &boardpb.Attachment{Name: c.name}); got != want+"/"+c.name {
 			t.Errorf("the file of %s goes to %q, want %s", c.key, got, want)
 		}
 	}

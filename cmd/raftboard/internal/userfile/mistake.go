@@ -26,6 +26,7 @@ func Mistake(text string, at int) (what, fix string, line int) {
 	switch {
 	case MarkedEncoding(text) != nil:
 		what, fix = "a byte order mark", "a value is stored byte for byte, so save it as UTF-8 without a byte order mark (BOM)"
+		fix += hint.Local.Choose("", "; PowerShell 5.1 does that with [IO.File]::WriteAllText(PATH, TEXT), and not with > or Out-File")
 	case fence >= at && lineAt(text, fence) <= 3 && text[0] != '#': // a model's sentence before its JSON
 		what, fix, at = "a Markdown code fence", "keep only the JSON between the fence lines", fence+1
 	case !looksLikeJSON(text) && !starts(`(NaN|Infinity)\s*$`):

@@ -44,6 +44,9 @@ func Typed() []string {
 
 func (s shell) arguments(line string) ([]string, error) {
 	words := s.split(line[len(usualWord(line).typed):])
+	if last := len(words) - 1; last >= 0 && last < 2 && words[last].typed == "/?" {
+		words[last].value = "--help"
+	}
 	if s == cmd {
 		return fromCmd(words)
 	}
@@ -53,6 +56,7 @@ func (s shell) arguments(line string) ([]string, error) {
 // Each pattern is a constant: a way in which a word is quoted.
 var (
 	opensSingleQuote = regexp.MustCompile(`^(--[\w-]+=)?'`)
+	opensJSON        = regexp.MustCompile(`^(--[\w-]+=)?'[{[]"`)
 	quotedPattern    = regexp.MustCompile(`^(--[\w-]+=)?'([\w./:=,-]*\*[\w./:=,*-]*)'$`)
 	// A word whose only unescaped quotes stand around all of it, or around the value of a flag.
 	wellQuoted     = regexp.MustCompile(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
@@ -62,6 +66,9 @@ var (
 	powerShellExpression = regexp.MustCompile(`^(--[\w-]+=)?\$\("`)
 )
 
+// readsSingleQuotes is a constant: the programs that remove single quotes themselves, or pass them to a shell that does.
+var readsSingleQuotes = regexp.MustCompile(`(?i)(^|[/\\])(ssh|plink|wsl|sh|bash|powershell|pwsh)(\.exe)?$`)
+
 // The errors name an argument by its number, because it may be a secret.
 
 func fromCmd(words []word) ([]string, error) {
@@ -69,16 +76,19 @@ func fromCmd(words []word) ([]string, error) {
 	closesSingleQuote := func(w word) bool { return strings.HasSuffix(w.typed, "'") }
 	dash := slices.Index(args, "--")
 	for i, w := range words {
-		isForProgram := dash >= 0 && i > dash+1 // such as ssh, whose remote shell needs its single quotes
+		isForProgram := dash >= 0 && i > dash+1
 		switch {
 		case w.isJSON:
 		case escapedEnd.MatchString(w.typed):
 			return nil, endsInBackslash(i + 1)
 		case powerShellExpression.MatchString(w.typed):
 			return nil, exitcode.Usagef("run this line in PowerShell", "argument %d is written for PowerShell, and not for cmd", i+1)
-		case isForProgram:
+		case isForProgram && readsSingleQuotes.MatchString(args[dash+1]):
 		case quotedPattern.MatchString(w.typed): // the manual, the dashboard and the libraries write patterns so
 			args[i] = strings.ReplaceAll(w.value, "'", "")
+		case opensJSON.MatchString(w.typed):
+			return nil, exitcode.Usagef(`in JSON, write \\ for each backslash, and true, false and null in lower case; put other text in double quotes`,
+				"argument %d is not valid JSON, and cmd does not remove its single quotes", i+1)
 		case opensSingleQuote.MatchString(w.typed) && slices.ContainsFunc(words[i:], closesSingleQuote):
 			return nil, exitcode.Usagef(`use double quotes, as in "two words" --text; if the single quotes belong to the text, write "'text'"`,
 				"argument %d is in single quotes, which cmd does not remove", i+1)

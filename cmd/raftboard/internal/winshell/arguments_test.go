@@ -21,6 +21,7 @@ func TestArgumentsArriveAsTheyWereTyped(t *testing.T) {
 		{powerShell7, "set a \"田中\u3000太郎\" \"10\u00a0km\" --text", "set|a|田中\u3000太郎|10\u00a0km|--text"},
 		{powerShell7, `"list" "--limit" "4"`, `list|--limit|4`},
 		{powerShell5, `set a {"""a""":1}`, `set|a|{"a":1}`},
+		{cmd, `post /?`, `post|--help`},
 		{cmd, `work 'a/*' -- ssh host find -name '*.tmp' 'x'`, `work|a/*|--|ssh|host|find|-name|'*.tmp'|'x'`},
 		{cmd, `"'a/*'" 'tis "42" "C:\a b"\c "[" "]" "a"""b"`, `'a/*'|'tis|42|C:\a b\c|[|]|a"b`},
 	} {
@@ -47,6 +48,8 @@ func TestADamagedArgumentIsRefusedWithItsCause(t *testing.T) {
 		{cmd, `set a 'hello' --text`, "argument 3 is in single quotes"},
 		{cmd, `fail a --reason='two words'`, "single quotes"},
 		{cmd, `set a $("""R&D""") --text`, "written for PowerShell"},
+		{cmd, `work a -- python -c 'print(1)'`, "single quotes"},
+		{cmd, `set a '{"p": "C:\Users"}'`, "not valid JSON"},
 		{cmd, `set a '"42"'`, "single quotes"},
 	} {
 		if got, err := test.from.arguments(program + test.line); err == nil || !strings.Contains(err.Error(), test.want) {
