@@ -26,7 +26,7 @@ go tool objdump -s '^raftboard/fsm' "$binary" | awk -v explicit="$explicit" '
   }'
 
 echo "-- the stored logs of each release, and the golden scripts of this tree"
-GOARCH=arm64 go test -exec qemu-aarch64-static -vet=off -count 1 -timeout 40m -tags compat -skip '^TestReleasedLogs' \
+GOARCH=arm64 go test -exec qemu-aarch64-static -vet=off -count 1 -timeout 40m -tags compat -run 'StoredLogs|GoldenAnswers' \
   ./deploy/internal/compat/logs ./fsm
 
 echo "-- the data directories and backups of each release"
