@@ -92,4 +92,5 @@ env)
 *) usage ;;
 esac
 cd "$caller"
-exec "${command[@]}"
+# Linux may put a random heap on a page that Windows programs need at a fixed address. Wine then exits with 1 and no message.
+exec setarch --addr-no-randomize "${command[@]}"
