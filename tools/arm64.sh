@@ -30,7 +30,13 @@ GOARCH=arm64 go test -exec qemu-aarch64-static -vet=off -count 1 -timeout 40m -t
   ./deploy/internal/compat/logs ./fsm
 
 echo "-- the data directories and backups of each release"
-printf '#!/usr/bin/env bash\nexec qemu-aarch64-static %q "$@"\n' "$binary" >"$work/raftboard"
+# Only the node is emulated, because the test runs many hundreds of commands, and each would take seconds to start.
+go build -o "$work/raftboard-native" ./cmd/raftboard
+cat >"$work/raftboard" <<SCRIPT
+#!/usr/bin/env bash
+if [ "\$1" = demo-node ]; then exec qemu-aarch64-static ${binary@Q} "\$@"; fi
+exec ${work@Q}/raftboard-native "\$@"
+SCRIPT
 chmod +x "$work/raftboard"
 python_tools
 COMPAT_NEW_BINARY=$work/raftboard go test -vet=off -count 1 -timeout 40m -tags compat -parallel 2 ./deploy/internal/compat/stored

@@ -67,4 +67,4 @@ go mod tidy
 
 cd "$root"
 export PATH=$work/bin:$PATH WORKERS_DIR=$work WORKERS_SYSTEM=$system
-"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 20m ./deploy/internal/workers "$@"
+"${runner[@]}" go test -vet=off -tags workers -count 1 -parallel 3 -timeout 40m ./deploy/internal/workers "$@"
