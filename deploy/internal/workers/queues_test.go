@@ -141,6 +141,9 @@ func TestEveryWorkerParksOnlyBadItemsAndCountsEachCall(t *testing.T) {
 				}
 			})
 		})
+		if workersSystem().wine { // its one server takes minutes to start the workers of all scenarios at once
+			all.Wait()
+		}
 	}
 	all.Wait()
 }
