@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from systems import send_signal
+from systems import IS_WINE, send_signal
 
 CASES = json.loads((Path(__file__).parents[2] / "testdata/waiting_claims.json").read_text())["cases"]
 
@@ -38,7 +38,7 @@ def eventually(step, want, look):
 
 @pytest.mark.parametrize("name", CASES)
 def test_a_waiting_claim(name, bob, node, options, start_script):
-    held, caller = {}, None
+    held, caller, awaited = {}, None, None
 
     def record(key):
         return bob.get(key).json["lease"]
@@ -81,9 +81,12 @@ def test_a_waiting_claim(name, bob, node, options, start_script):
                 case ["kill"]:
                     caller.kill()
                     caller.wait(60)
+                    if IS_WINE:  # It reports the end before it closes the process's sockets.
+                        eventually(step, 0, lambda key=awaited: line(key))
                 case ["answer", word]:
                     assert caller.stdout.readline().strip() == word, step
                 case ["line", key, count]:
+                    awaited = key
                     eventually(step, int(count), lambda key=key: line(key))
                 case ["item", key, status, attempts]:
                     want = [status, int(attempts)]
