@@ -93,4 +93,9 @@ env)
 esac
 cd "$caller"
 # Linux may put a random heap on a page that Windows programs need at a fixed address. Wine then exits with 1 and no message.
-exec setarch --addr-no-randomize "${command[@]}"
+if setarch --addr-no-randomize true; then
+  command=(setarch --addr-no-randomize "${command[@]}")
+else
+  echo "this container keeps addresses random, so a program under Wine may rarely fail to start" >&2
+fi
+exec "${command[@]}"

@@ -9,7 +9,11 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-var cmdOperator = regexp.MustCompile(`(?i)^(&&?|\|\|?|<|\d?>>?(&\d|nul)?)$`) // constant: a word such as && or 2>nul, which is meant for cmd
+// Each pattern is a constant: a word such as && or 2>nul is meant for cmd, and one such as >50 may or may not be.
+var (
+	cmdOperator = regexp.MustCompile(`(?i)^(&&?|\|\|?|\d?(<|>>?)(&\d|nul)?)$`)
+	mayRedirect = regexp.MustCompile(`^\d?[<>]`)
+)
 
 // shellLine returns the command line for cmd itself. One word after /c is a line of shell, which is passed on as it is.
 // Several words are a command with its arguments, so R&D among them gets back the quotes that the user's shell has removed.
@@ -29,8 +33,8 @@ func shellLine(path string, args []string) (string, error) {
 		switch {
 		case !strings.ContainsAny(word, "&|<>^") || cmdOperator.MatchString(word):
 			words[i] = windows.EscapeArg(word)
-		case hasQuote || strings.HasSuffix(word, `\`):
-			return "", errors.New("cmd would run a part of these arguments as a command; give it the whole line as one argument")
+		case hasQuote, mayRedirect.MatchString(word), strings.HasSuffix(word, `\`):
+			return "", errors.New("cmd could take a part of these arguments for a command or a redirection; give it the whole line as one argument")
 		default:
 			words[i] = `"` + word + `"`
 		}

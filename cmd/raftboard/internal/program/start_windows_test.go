@@ -114,11 +114,14 @@ func TestABatchFileDoesNotEchoItsCommands(t *testing.T) {
 }
 
 func TestSeveralWordsForCmdStayArguments(t *testing.T) {
-	if got := outputOf(t, "", "cmd", "/c", self(t), "print", "a|b", "c d", "x^y", ">5", "2>nul"); got != `["a|b","c d","x^y","\u003e5"]`+"\n" {
+	if got := outputOf(t, "", "cmd", "/c", self(t), "print", "a|b", "c d", "x^y", "2>nul"); got != `["a|b","c d","x^y"]`+"\n" {
 		t.Errorf("it printed %q", got)
 	}
 	if _, err := Find("cmd", "/c", "echo", `5"`, "R&D"); err == nil {
 		t.Error("cmd would run D")
+	}
+	if _, err := Find("cmd", "/c", "echo", ">50"); err == nil {
+		t.Error("nobody can tell whether 50 is a file")
 	}
 }
 

@@ -69,7 +69,7 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	group.SetLimit(AtOnce)
 	var steps []func() error
 	for _, v := range versions {
-		for _, f := range v.Files {
+		for _, f := range renamedLast(v.Files) {
 			if place, wanted := d.place(v, f); wanted {
 				d.expect(f.Size)
 				steps = append(steps, func() error { return d.fetch(ctx, v, f, place) })
@@ -82,6 +82,19 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	return cli.Refused(group.Wait())
 }
 
+// renamedLast keeps a file that needs another name from taking the place of one that really has that name.
+func renamedLast(files []*boardpb.Attachment) []*boardpb.Attachment {
+	var unchanged, renamed []*boardpb.Attachment
+	for _, f := range files {
+		if diskname.Allowed(f.Name) == f.Name {
+			unchanged = append(unchanged, f)
+		} else {
+			renamed = append(renamed, f)
+		}
+	}
+	return append(unchanged, renamed...)
+}
+
 // place chooses the path of a file, because another that this command fetches may have its usual place,
 // or the disk may take that for the place of another, or forbid it.
 func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, wanted bool) {
@@ -89,7 +102,7 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, want
 	why, failure := "another file has its place", "other names differ from it only in letter case"
 	name := diskname.Allowed(f.Name)
 	if name != f.Name {
-		why = "Windows forbids its name"
+		why, failure = "Windows forbids its name", "Windows forbids its name, and other files have the name with underscores"
 	}
 	for _, below := range []string{v.Key, diskname.Allowed(v.Ref)} {
 		place := below + "/" + name
@@ -101,7 +114,7 @@ func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, want
 			continue
 		}
 		if err := d.names.Add(place); err != nil {
-			why, failure = err.Error(), err.Error()+"; download this key to another directory, or save the file from the dashboard"
+			why, failure = err.Error(), err.Error()+"; download this key alone or on Linux, or save the file from the dashboard"
 			if unfit, is := errors.AsType[*diskname.Error](err); is && unfit.InTheWay() {
 				failure = fmt.Sprintf("%v; rename %s, or name another directory", err, filepath.Join(d.dir, unfit.Other))
 			}

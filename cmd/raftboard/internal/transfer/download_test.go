@@ -30,6 +30,13 @@ func TestANameThatWindowsForbidsGetsUnderscoresThere(t *testing.T) {
 	}
 }
 
+func TestARenamedFileComesAfterOneThatHasItsNewName(t *testing.T) {
+	first := renamedLast([]*boardpb.Attachment{{Name: "10:30.log"}, {Name: "10_30.log"}})[0].Name
+	if moved := first == "10_30.log"; moved != (runtime.GOOS == "windows") {
+		t.Errorf("%s comes first", first)
+	}
+}
+
 func TestAKeyWhoseFolderTheDiskCannotHoldGetsThatOfItsVersion(t *testing.T) {
 	dir, mixesCase := t.TempDir(), needs.OneName(t, "a", "A")
 	if err := os.MkdirAll(filepath.Join(dir, "claims", "Yesterday"), 0o700); err != nil {

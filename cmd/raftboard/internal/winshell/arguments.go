@@ -83,7 +83,7 @@ func fromCmd(words []word) ([]string, error) {
 			return nil, endsInBackslash(i + 1)
 		case powerShellExpression.MatchString(w.typed):
 			return nil, exitcode.Usagef("run this line in PowerShell", "argument %d is written for PowerShell, and not for cmd", i+1)
-		case isForProgram && readsSingleQuotes.MatchString(args[dash+1]):
+		case isForProgram && slices.ContainsFunc(args[dash+1:i], readsSingleQuotes.MatchString):
 		case quotedPattern.MatchString(w.typed): // the manual, the dashboard and the libraries write patterns so
 			args[i] = strings.ReplaceAll(w.value, "'", "")
 		case opensJSON.MatchString(w.typed):

@@ -22,7 +22,7 @@ func TestArgumentsArriveAsTheyWereTyped(t *testing.T) {
 		{powerShell7, `"list" "--limit" "4"`, `list|--limit|4`},
 		{powerShell5, `set a {"""a""":1}`, `set|a|{"a":1}`},
 		{cmd, `post /?`, `post|--help`},
-		{cmd, `work 'a/*' -- ssh host find -name '*.tmp' 'x'`, `work|a/*|--|ssh|host|find|-name|'*.tmp'|'x'`},
+		{cmd, `work 'a/*' -- gcloud ssh host find -name '*.tmp' 'x'`, `work|a/*|--|gcloud|ssh|host|find|-name|'*.tmp'|'x'`},
 		{cmd, `"'a/*'" 'tis "42" "C:\a b"\c "[" "]" "a"""b"`, `'a/*'|'tis|42|C:\a b\c|[|]|a"b`},
 	} {
 		got, err := test.from.arguments(program + test.line)
