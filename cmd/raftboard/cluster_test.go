@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"regexp"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"raftboard/cmd/raftboard/internal/work"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/needs"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -159,7 +159,7 @@ func (c *trio) loseNodes(leader string) {
 			c.t.Errorf("%v without a majority: exit status %d, %s%s", args, status, stdout, stderr)
 		}
 	}
-	startsSlowly := runtime.GOOS == "windows" // beside other tests, a process can take seconds to start under Wine
+	startsSlowly := needs.UnderWine() // beside other tests, it takes seconds to start a process
 	if took := time.Since(began); took > 20*time.Second && !startsSlowly {
 		c.t.Errorf("two answers took %v", took)
 	}

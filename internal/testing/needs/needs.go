@@ -27,7 +27,7 @@ func Unix(t testing.TB, reason string) {
 // RealWindows skips the test under Wine, and nowhere else.
 func RealWindows(t testing.TB, reason string) {
 	t.Helper()
-	if underWine() {
+	if UnderWine() {
 		t.Skip("cannot run under Wine: " + reason)
 	}
 }

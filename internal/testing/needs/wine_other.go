@@ -2,4 +2,5 @@
 
 package needs
 
-func underWine() bool { return false }
+// UnderWine tells whether Wine stands in for Windows.
+func UnderWine() bool { return false }

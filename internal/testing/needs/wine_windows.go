@@ -2,6 +2,7 @@ package needs
 
 import "golang.org/x/sys/windows"
 
-func underWine() bool {
+// UnderWine tells whether Wine stands in for Windows.
+func UnderWine() bool {
 	return windows.NewLazySystemDLL("ntdll.dll").NewProc("wine_get_version").Find() == nil
 }

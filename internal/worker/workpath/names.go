@@ -59,7 +59,9 @@ func WithTargets(paths []string) []string {
 func RepeatsDir(dir, path string) (file string, is bool) {
 	top, found := topFor(dir)
 	here, _ := below(top, absolute(dir, "."))
-	if !found || here == "." || !strings.HasPrefix(composed(path)+"/", composed(here)+"/") || exists(absolute(dir, here)) {
+	inSubdirectory := found && here != "."
+	beginsWithIt := strings.HasPrefix(composed(path)+"/", composed(here)+"/")
+	if !inSubdirectory || !beginsWithIt || exists(absolute(dir, here)) {
 		return "", false
 	}
 	return filepath.Join(top, path), true

@@ -138,7 +138,11 @@ func (d *Downloader) fetch(ctx context.Context, v Version, f *boardpb.Attachment
 		return ctx.Err()
 	}
 	err := d.board.DownloadAll(diskname.WithPlace(ctx, place), v.Ref, []*boardpb.Attachment{f}, d.dir, v.Key, d.options())
-	if err == nil || ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable || platform.IsDiskFull(err) {
+	if err == nil {
+		return nil
+	}
+	othersWouldFail := exitcode.From(cli.Refused(err)) == exitcode.Unavailable || platform.IsDiskFull(err)
+	if ctx.Err() != nil || othersWouldFail {
 		return err
 	}
 	d.mu.Lock()

@@ -38,7 +38,8 @@ func sweepDirs() (wait func()) {
 // stopWithoutRoom ends --until-empty, as a full board does, when the board or this machine has no room for an item's
 // files. The first time, the item is only postponed, so that the items behind it get their turn.
 func (w *workRun) stopWithoutRoom(lease *client.Lease, err error) error {
-	if w.display.untilEmpty && (errors.Is(err, client.ErrLimitAttachments) || errors.Is(err, job.ErrNoDirs) || platform.IsDiskFull(err)) {
+	lacksRoom := errors.Is(err, client.ErrLimitAttachments) || errors.Is(err, job.ErrNoDirs) || platform.IsDiskFull(err)
+	if w.display.untilEmpty && lacksRoom {
 		if _, again := w.lackedRoom.LoadOrStore(lease.Key(), true); again {
 			return fmt.Errorf("%w: %w", client.ErrStopWork, err)
 		}
