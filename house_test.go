@@ -97,7 +97,7 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":             {},
 		"fsm/pb":                   {},
-		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage", "internal/fsm/stall", "internal/fsm/journal"},
+		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage", "internal/fsm/stall", "internal/fsm/journal", "internal/fsm/values"},
 		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/retryfor", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/fsm/stall", "internal/format/marktext", "internal/fsm/triggercause", "internal/format/budgettext"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
@@ -105,8 +105,9 @@ func mayImport() map[string][]string {
 		"fsm/insight":              {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/attempts", "internal/fsm/leaseinfo", "internal/fsm/dayhistory"},
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
-		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo"},
-		"node":                     {"fsm", "internal/system/platform", "internal/errors/notready"},
+		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo", "internal/fsm/values"},
+		"node":                     {"fsm", "internal/system/platform", "internal/errors/notready", "internal/fsm/values", "internal/system/valuefile"},
+		"node/nodetest":            {"fsm", "node", "internal/testing/memfile"},
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
 		"transport":                {"fsm", "node", "transport/pb"},
@@ -153,6 +154,7 @@ func mayImport() map[string][]string {
 		"fsm/internal/stored":          {"fsm/pb", "fsm/state"},
 		"internal/fsm/attachname":      {},
 		"internal/fsm/journal":         {},
+		"internal/fsm/values":          {},
 		"internal/fsm/triggerinput":    {},
 		"fsm/internal/filelist":        {"fsm/pb", "internal/fsm/attachname"},
 		"internal/fsm/lineage":         {"fsm/pb"},
@@ -195,7 +197,8 @@ func ofStateMachine(dir string) bool {
 
 // sharedWithClients names the rules of the state machine that need no state, so that any package may apply them.
 func sharedWithClients(dir string) bool {
-	return within(dir, "internal/fsm/counts", "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo")
+	return within(dir, "internal/fsm/counts", "internal/fsm/logtail", "internal/fsm/attachname", "internal/fsm/triggerinput", "internal/fsm/leaseinfo",
+		"internal/fsm/values")
 }
 
 func TestImportsGoOneWay(t *testing.T) {
@@ -268,7 +271,7 @@ func TestNodeKnowsNoWire(t *testing.T) {
 func TestProductionImportsNoTestSupport(t *testing.T) {
 	support := []string{module + "/node/nodetest", module + "/node/wal/waltest", module + "/transport/clustertest",
 		module + "/internal/gateway/gatewaytest", module + "/internal/testing/testgc", module + "/internal/testing/needs",
-		module + "/client/typed/boardtest", "testing"}
+		module + "/internal/testing/memfile", module + "/client/typed/boardtest", "testing"}
 	for _, s := range sources(t) {
 		if s.test || within(s.dir, "node/nodetest", "transport/clustertest", "internal/gateway/gatewaytest", "internal/testing/needs", "client/typed/boardtest", "jepsen") {
 			continue

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/testing/memfile"
 
 	"github.com/hashicorp/raft"
 )
@@ -105,7 +106,7 @@ func TestAnyCommandThatDecodesIsAnswered(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModelRun(t)
 		m.index, m.log = 0, nil
-		f, g := New(Options{}), New(Options{Unheard: nobodyWaits})
+		f, g := New(Options{Values: memfile.NewStore()}), New(Options{Unheard: nobodyWaits})
 		machineOf(g).commitsEachStep = true
 		now := int64(0)
 		apply := func(c *boardpb.Command) {

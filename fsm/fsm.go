@@ -12,6 +12,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 
@@ -41,6 +42,8 @@ type Options struct {
 	// Unheard tells that nobody here waits for the answer to any entry: on a follower, and while a log
 	// is replayed. Then none is made. Nil is that somebody may.
 	Unheard func() bool
+	// Values keeps large values outside the memory. With nil, they stay there.
+	Values values.Store
 }
 
 // TraceRecord is one applied command, for the fault harness; or, when one of the last two is
@@ -76,6 +79,8 @@ type FSM struct {
 	changed atomic.Pointer[chan struct{}]
 	pins    *pins // apart, and without a way to a View: the cleanup of each View holds them
 	broken  atomic.Bool
+
+	applying sync.Mutex // keeps ForgetReplaced away from Raft's calls
 }
 
 var (
@@ -89,7 +94,7 @@ func machineOf(f *FSM) *machine { return f.machine.(*machine) }
 
 // New returns an FSM before its first entry.
 func New(opts Options) *FSM {
-	f := &FSM{opts: opts, machine: newMachine(state.New()), pins: new(pins)}
+	f := &FSM{opts: opts, machine: newMachine(state.NewWith(opts.Values)), pins: new(pins)}
 	ch := make(chan struct{})
 	f.changed.Store(&ch)
 	f.publish(nil)
@@ -113,6 +118,8 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // ApplyBatch applies entries in order and publishes one View for all of them. It gets
 // configuration entries too, which only move the index (RAFT P6).
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
+	f.applying.Lock()
+	defer f.applying.Unlock()
 	m := machineOf(f)
 	answers := make([]any, len(logs))
 	last := f.view.Load()
@@ -204,9 +211,10 @@ func (f *FSM) forget() {
 	f.decoder.release()
 }
 
-func (f *FSM) run(l *raft.Log, batch *boardpb.Batch, ahead *preparedEntry) *Applied {
+func (f *FSM) run(l *raft.Log, batch *boardpb.Batch, ahead *preparedEntry) (applied *Applied) {
+	defer f.stopIfValuesFailed(l.Index, &applied)
 	m := machineOf(f)
-	applied := &Applied{Results: make([]*boardpb.Result, len(batch.Commands))}
+	applied = &Applied{Results: make([]*boardpb.Result, len(batch.Commands))}
 	if planted.Error("state-alter") != nil { // as a broken memory would, for D1
 		x := m.state.BeginTxn(state.ClusterBoard, nil)
 		x.Counters().Refusals++
@@ -220,6 +228,9 @@ func (f *FSM) run(l *raft.Log, batch *boardpb.Batch, ahead *preparedEntry) *Appl
 		m.ahead = ahead.command(i)
 		r, err := m.step(batch.Stamp, c)
 		m.ahead = prepared{}
+		if err == nil {
+			err = f.valuesErr() // the step may have turned it into a refusal, which the other nodes do not give
+		}
 		if err != nil {
 			return f.fatal(fmt.Errorf("entry %d, command %d: %w", l.Index, i, err))
 		}
@@ -260,6 +271,8 @@ func (f *FSM) fatal(err error) *Applied {
 // StoreConfiguration moves the index for a configuration entry, should batching ever be
 // switched off.
 func (f *FSM) StoreConfiguration(index uint64, _ raft.Configuration) {
+	f.applying.Lock()
+	defer f.applying.Unlock()
 	s := machineOf(f).state
 	if f.broken.Load() || index <= s.Applied() {
 		return
@@ -284,10 +297,12 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 // Restore replaces the whole state. On an error the old state stays.
 func (f *FSM) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
-	s, err := readState(rc)
+	s, err := loadState(rc, f.opts.Values)
 	if err != nil {
 		return err
 	}
+	f.applying.Lock()
+	defer f.applying.Unlock()
 	if planted.Bug("M23") && f.Applied() > 0 { // the bug: what is there stays
 		s = machineOf(f).state
 	}

@@ -13,6 +13,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/testing/memfile"
 )
 
 // naive is the board as SPEC §2 describes it, as plainly as it can be said: maps, and
@@ -288,7 +289,7 @@ type modelRun struct {
 func newModelRun(t *rapid.T) *modelRun {
 	m := &modelRun{naive: &naive{entries: map[string][]naiveEntry{}, leases: map[string]*naiveLease{},
 		renewed: map[string][2]int64{}, floors: map[string]uint64{}},
-		fsm: New(Options{}), loops: map[string]string{}, seqs: map[string]uint64{}}
+		fsm: New(Options{Values: memfile.NewStore()}), loops: map[string]string{}, seqs: map[string]uint64{}}
 	m.send(t, "system", "", &boardpb.Command{Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
 	m.now = 60_000
 	settings := state.DefaultSettings()
@@ -685,7 +686,7 @@ func TestRandomCommandsAgreeWithANaiveModel(t *testing.T) {
 		t.Repeat(m.actions())
 		checkPages(t, m.fsm.View().Board("default"))
 		everyBoardReplays(t, m.fsm.View())
-		again, restoredAll := New(Options{Unheard: nobodyWaits}), New(Options{})
+		again, restoredAll := New(Options{Unheard: nobodyWaits}), New(Options{Values: memfile.NewStore()})
 		for i, l := range m.log {
 			again.Apply(l)
 			if i%5 == 0 {

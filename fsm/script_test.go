@@ -20,6 +20,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/testing/memfile"
 )
 
 const (
@@ -54,7 +55,7 @@ type script struct {
 func newScript(seed uint64) *script {
 	s := &script{seed: seed, board: state.DefaultBoard, term: 1, actors: map[string]*boardpb.Actor{},
 		known: map[string]string{}, loops: map[string]string{}, seqs: map[string]uint64{}, saved: map[string]*savedBoard{}}
-	s.main = New(Options{Served: func(served []state.Served) { s.served = append(s.served, served...) }})
+	s.main = New(Options{Values: memfile.NewStore(), Served: func(served []state.Served) { s.served = append(s.served, served...) }})
 	s.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
 	s.now = scriptZero
 	s.actors["system"] = systemActor()
@@ -544,7 +545,7 @@ func (s *script) compare(t *testing.T, what string, f *FSM, i int, answer any) {
 // to the end.
 func (s *script) sameAfterARestoreAtEveryStep(t *testing.T) {
 	t.Helper()
-	chained := New(Options{})
+	chained := New(Options{Values: memfile.NewStore()})
 	for i, l := range s.log {
 		if len(s.log) < longScript || i%(len(s.log)/16) == 0 {
 			chained = restored(chained)

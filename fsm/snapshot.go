@@ -17,6 +17,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 
@@ -109,6 +110,7 @@ func Level1Snapshot(v *state.View) (write func(io.Writer) error, err error) { re
 // SnapshotAt prepares a snapshot that a binary of a lower feature level can restore. The error names data
 // that the level cannot hold.
 func SnapshotAt(v *state.View, level uint32) (write func(io.Writer) error, err error) {
+	defer values.Recover(&err)
 	backup, cluster, err := v.BackupAt(level)
 	if err != nil {
 		return nil, err
@@ -116,7 +118,8 @@ func SnapshotAt(v *state.View, level uint32) (write func(io.Writer) error, err e
 	return func(w io.Writer) error { return writeSnapshot(w, v, backup, cluster) }, nil
 }
 
-func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boardpb.ClusterRecord) error {
+func writeSnapshot(w io.Writer, v *state.View, backup state.Backup, cluster *boardpb.ClusterRecord) (err error) {
+	defer values.Recover(&err)
 	f := &frameWriter{w: bufio.NewWriterSize(w, 256<<10), sum: sha256.New()}
 	digest := backup.Digest()
 	header := &boardpb.SnapshotHeader{Format: Format, Applied: v.Applied(), Term: v.Term(), Digest: digest[:], Cluster: cluster}

@@ -7,6 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/values"
 )
 
 const (
@@ -42,6 +43,7 @@ func (g *frameGroup) decode() error {
 
 // load makes the records a part of the state, and the group empty.
 func (g *frameGroup) load(loader *state.Loader) (err error) {
+	defer values.Recover(&err)
 	for _, record := range g.records {
 		if err := loader.Load(record); err != nil {
 			return err
@@ -57,11 +59,11 @@ func (g *frameGroup) load(loader *state.Loader) (err error) {
 // errStopped ends the reading of a snapshot that was refused.
 var errStopped = errors.New("the reader was stopped")
 
-// readState builds a state from a snapshot. It is complete and proved, or there is none. Others read
+// loadState builds a state from a snapshot. It is complete and proved, or there is none. Others read
 // and decode records while this goroutine makes a state of those before: a node that restores
 // answers nobody.
-func readState(r io.Reader) (*state.State, error) {
-	loader := state.NewLoader()
+func loadState(r io.Reader, store values.Store) (*state.State, error) {
+	loader := state.NewLoaderWith(store)
 	groups, empty := make(chan *frameGroup, groupsAhead), make(chan *frameGroup, groupsAhead)
 	for range groupsAhead {
 		empty <- &frameGroup{decoded: make(chan error, 1)}
@@ -98,7 +100,7 @@ func readState(r io.Reader) (*state.State, error) {
 func readGroups(r io.Reader, groups chan<- *frameGroup, empty <-chan *frameGroup) (*boardpb.SnapshotHeader, error) {
 	g := <-empty
 	handOn := func() {
-		go func(g *frameGroup) { g.decoded <- g.decode() }(g) // readState waits for it
+		go func(g *frameGroup) { g.decoded <- g.decode() }(g) // loadState waits for it
 		groups <- g
 	}
 	header, err := readFrames(r, func(body []byte) error {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"io"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -9,6 +10,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // bench is one FSM fed with commands, one entry each.
@@ -53,6 +55,9 @@ func (r *rig) do(c *boardpb.Command) *boardpb.Result {
 	r.t.Helper()
 	return r.fsm.Apply(r.entry(c)).(*Applied).Results[0]
 }
+
+// readState loads a snapshot into memory.
+func readState(r io.Reader) (*state.State, error) { return loadState(r, nil) }
 
 func (r *rig) restored() *FSM {
 	r.t.Helper()

@@ -177,7 +177,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.transport.raftLog, n.transport.offerWait = raftlog.New(n.log.Named("raft"), n.nameOf), n.offerWait
 	n.transport.askAgain, n.transport.fill = n.awaitNextPreVote, n.fillAppend
 	n.fence, n.asks = newRounds(n, n.fenceRound), newRounds(n, n.askLeader)
-	n.fsm = fsm.New(fsm.Options{Trace: cfg.Trace, Served: cfg.Served, Fatal: n.fail,
+	n.fsm = fsm.New(fsm.Options{Trace: cfg.Trace, Served: cfg.Served, Fatal: n.fail, Values: n.watchValues(s),
 		Unheard:  func() bool { return n.restores.replaying || n.proposer.awaited.Load() == 0 },
 		Diverged: func(index uint64, _, _ [16]byte) { n.suspect(index) }})
 	n.restores, n.transfer.n = &watchedFSM{FSM: n.fsm, n: n, took: -1}, n
@@ -207,6 +207,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.pingLoop)
 	n.loops.Go(n.catchUpLoop)
 	n.loops.Go(n.snapshotLoop)
+	n.loops.Go(n.trimValuesLoop)
 	n.loops.Go(n.marker.syncLoop)
 	n.loops.Go(n.fence.run)
 	n.loops.Go(n.asks.run)
@@ -265,7 +266,7 @@ func (n *Node) prepare(s Stores) error {
 		Log:       n.cuts,
 		Stable:    &guardedStable{inner: s.Stable, s: n.sentinel, opened: n.opened.Load},
 		Snapshots: snapshots,
-		Close:     s.Close, Free: s.Free, Where: s.Where,
+		Close:     s.Close, Free: s.Free, Where: s.Where, Values: s.Values,
 	}
 	if planted.Bug("M24") { // the bug: a vote is two records
 		n.stores.Stable = s.Stable

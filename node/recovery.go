@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/fsm"
+	"raftboard/internal/fsm/values"
 )
 
 // checkSnapshots restores the newest readable snapshot before raft starts, and makes sure that it
@@ -28,6 +29,8 @@ func checkSnapshots(s Stores, restore func(id string) error, nodeID string,
 		if err := restore(m.ID); errors.Is(err, fsm.ErrNewer) {
 			return nil, nil, &DirError{Dir: s.Where, What: fmt.Sprintf("snapshot %s: %v", m.ID, err), Cause: err,
 				Hint: "start it with the binary that wrote it, or a newer one; nothing is lost"}
+		} else if values.IsFailure(err) {
+			return nil, nil, storeError(s.Where, err)
 		} else if err != nil {
 			warn("a snapshot is unreadable", "snapshot", m.ID, "error", err)
 			bad = errors.Join(bad, fmt.Errorf("snapshot %s: %w", m.ID, err))

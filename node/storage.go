@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"raftboard/internal/system/platform"
+	"raftboard/internal/system/valuefile"
 	"raftboard/internal/testing/planted"
 )
 
@@ -35,6 +36,8 @@ type Stores struct {
 	// Free answers the bytes that are free on the volume; nil: space is not watched.
 	Free  func() (uint64, error)
 	Where string // the directory, for messages
+	// Values is an empty store for the large values of the state; nil: they stay in memory.
+	Values *valuefile.Store
 }
 
 // boltOptions are the tuned options of both bolt files. NoSync is not among them and never
@@ -96,10 +99,15 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	if err := errors.Join(syncDir(base), syncDir(d.path), d.markState()); err != nil {
 		return Stores{}, errors.Join(err, closeAll())
 	}
+	largeValues, err := openValues(base)
+	if err != nil {
+		return Stores{}, errors.Join(storeError(d.path, err), closeAll())
+	}
 	mark := &markFile{path: filepath.Join(base, markFileName)}
 	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Mark: mark,
-		Close: func() error { return errors.Join(closeAll(), mark.Close()) },
-		Free:  func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
+		Values: largeValues,
+		Close:  func() error { return errors.Join(closeAll(), mark.Close(), largeValues.Close()) },
+		Free:   func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
 }
 
 func openSnapshots(base string, logger hclog.Logger) (*aheadSnapshots, error) {

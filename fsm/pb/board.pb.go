@@ -3631,6 +3631,7 @@ type ClusterSet struct {
 	GraceMs           *int64                 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3,oneof" json:"grace_ms,omitempty"`
 	MemoryBudgetBytes *uint64                `protobuf:"varint,2,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3,oneof" json:"memory_budget_bytes,omitempty"` // 0: it follows the smallest member's memory (feature level 3)
 	AttachmentGraceMs *int64                 `protobuf:"varint,3,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3,oneof" json:"attachment_grace_ms,omitempty"` // feature level 4
+	DiskBudgetBytes   *uint64                `protobuf:"varint,4,opt,name=disk_budget_bytes,json=diskBudgetBytes,proto3,oneof" json:"disk_budget_bytes,omitempty"`       // 0: it follows the smallest member's volume (feature level 6)
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3682,6 +3683,13 @@ func (x *ClusterSet) GetMemoryBudgetBytes() uint64 {
 func (x *ClusterSet) GetAttachmentGraceMs() int64 {
 	if x != nil && x.AttachmentGraceMs != nil {
 		return *x.AttachmentGraceMs
+	}
+	return 0
+}
+
+func (x *ClusterSet) GetDiskBudgetBytes() uint64 {
+	if x != nil && x.DiskBudgetBytes != nil {
+		return *x.DiskBudgetBytes
 	}
 	return 0
 }
@@ -13632,12 +13640,14 @@ type Node struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	RaftAddr      string                 `protobuf:"bytes,3,opt,name=raft_addr,json=raftAddr,proto3" json:"raft_addr,omitempty"`
 	GrpcAddr      string                 `protobuf:"bytes,4,opt,name=grpc_addr,json=grpcAddr,proto3" json:"grpc_addr,omitempty"`
-	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`                             // of the binary
-	MaxLevel      uint32                 `protobuf:"varint,6,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`          // the highest feature level it knows
-	Removed       bool                   `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                            // kept, so that the name and id are refused
-	Nonvoter      bool                   `protobuf:"varint,8,opt,name=nonvoter,proto3" json:"nonvoter,omitempty"`                          // wanted as a non-voter: it is not promoted when it has caught up
-	MemoryBytes   uint64                 `protobuf:"varint,9,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // what its process may use; 0: not known (feature level 3)
-	HttpUrl       string                 `protobuf:"bytes,10,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"`             // where clients reach its HTTP port; empty: none, or not known (feature level 6)
+	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`                                 // of the binary
+	MaxLevel      uint32                 `protobuf:"varint,6,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`              // the highest feature level it knows
+	Removed       bool                   `protobuf:"varint,7,opt,name=removed,proto3" json:"removed,omitempty"`                                // kept, so that the name and id are refused
+	Nonvoter      bool                   `protobuf:"varint,8,opt,name=nonvoter,proto3" json:"nonvoter,omitempty"`                              // wanted as a non-voter: it is not promoted when it has caught up
+	MemoryBytes   uint64                 `protobuf:"varint,9,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`     // what its process may use; 0: not known (feature level 3)
+	HttpUrl       string                 `protobuf:"bytes,10,opt,name=http_url,json=httpUrl,proto3" json:"http_url,omitempty"`                 // where clients reach its HTTP port; empty: none, or not known (feature level 6)
+	VolumeBytes   uint64                 `protobuf:"varint,11,opt,name=volume_bytes,json=volumeBytes,proto3" json:"volume_bytes,omitempty"`    // what its data may take on disk; 0: its data is in memory, or not known (feature level 6)
+	VolumeCopies  uint32                 `protobuf:"varint,12,opt,name=volume_copies,json=volumeCopies,proto3" json:"volume_copies,omitempty"` // how many copies of the boards that volume must hold (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13742,6 +13752,20 @@ func (x *Node) GetHttpUrl() string {
 	return ""
 }
 
+func (x *Node) GetVolumeBytes() uint64 {
+	if x != nil {
+		return x.VolumeBytes
+	}
+	return 0
+}
+
+func (x *Node) GetVolumeCopies() uint32 {
+	if x != nil {
+		return x.VolumeCopies
+	}
+	return 0
+}
+
 type Leadership struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
@@ -13835,6 +13859,7 @@ type ClusterRecord struct {
 	MemoryBudgetBytes uint64                 `protobuf:"varint,12,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3" json:"memory_budget_bytes,omitempty"` // as an operator set it; 0: it follows the smallest member's memory (feature level 3)
 	MemoryFloorBytes  uint64                 `protobuf:"varint,13,opt,name=memory_floor_bytes,json=memoryFloorBytes,proto3" json:"memory_floor_bytes,omitempty"`    // the least that it then is: room for what the cluster held when it rose to level 3
 	AttachmentGraceMs int64                  `protobuf:"varint,14,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3" json:"attachment_grace_ms,omitempty"` // how long a file outlives its last reference; 0: 30 days (feature level 4)
+	DiskBudgetBytes   uint64                 `protobuf:"varint,15,opt,name=disk_budget_bytes,json=diskBudgetBytes,proto3" json:"disk_budget_bytes,omitempty"`       // as an operator set it; 0: it follows the smallest member's volume (feature level 6)
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -13963,6 +13988,13 @@ func (x *ClusterRecord) GetMemoryFloorBytes() uint64 {
 func (x *ClusterRecord) GetAttachmentGraceMs() int64 {
 	if x != nil {
 		return x.AttachmentGraceMs
+	}
+	return 0
+}
+
+func (x *ClusterRecord) GetDiskBudgetBytes() uint64 {
+	if x != nil {
+		return x.DiskBudgetBytes
 	}
 	return 0
 }
@@ -14975,9 +15007,13 @@ type Result struct {
 	ForgetLane bool        `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"` // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File       *FileAnswer `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
 	// The item was granted past a budget, so that its finished work is stored or landed. Its job must not run (feature level 6).
-	FinishOnly    bool `protobuf:"varint,160,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	FinishOnly bool `protobuf:"varint,160,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`
+	NoSteps    bool `protobuf:"varint,161,opt,name=no_steps,json=noSteps,proto3" json:"no_steps,omitempty"` // claim: the item had no stored steps when it was granted (feature level 6)
+	// A refusal by the memory or the disk budget names the board that takes most of it, if the caller may see that board.
+	LargestBoard      string `protobuf:"bytes,162,opt,name=largest_board,json=largestBoard,proto3" json:"largest_board,omitempty"`
+	LargestBoardBytes uint64 `protobuf:"varint,163,opt,name=largest_board_bytes,json=largestBoardBytes,proto3" json:"largest_board_bytes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
@@ -15533,6 +15569,27 @@ func (x *Result) GetFinishOnly() bool {
 		return x.FinishOnly
 	}
 	return false
+}
+
+func (x *Result) GetNoSteps() bool {
+	if x != nil {
+		return x.NoSteps
+	}
+	return false
+}
+
+func (x *Result) GetLargestBoard() string {
+	if x != nil {
+		return x.LargestBoard
+	}
+	return ""
+}
+
+func (x *Result) GetLargestBoardBytes() uint64 {
+	if x != nil {
+		return x.LargestBoardBytes
+	}
+	return 0
 }
 
 // Tally counts what an Enqueue, a Purge or a steering command did.
@@ -18007,15 +18064,17 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\aNodePut\x12,\n" +
 	"\x04node\x18\x01 \x01(\v2\x18.raftboard.board.v1.NodeR\x04node\"\x1a\n" +
 	"\bNodeDrop\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xd3\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x9a\x02\n" +
 	"\n" +
 	"ClusterSet\x12\x1e\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01\x123\n" +
 	"\x13memory_budget_bytes\x18\x02 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01\x123\n" +
-	"\x13attachment_grace_ms\x18\x03 \x01(\x03H\x02R\x11attachmentGraceMs\x88\x01\x01B\v\n" +
+	"\x13attachment_grace_ms\x18\x03 \x01(\x03H\x02R\x11attachmentGraceMs\x88\x01\x01\x12/\n" +
+	"\x11disk_budget_bytes\x18\x04 \x01(\x04H\x03R\x0fdiskBudgetBytes\x88\x01\x01B\v\n" +
 	"\t_grace_msB\x16\n" +
 	"\x14_memory_budget_bytesB\x16\n" +
-	"\x14_attachment_grace_ms\"f\n" +
+	"\x14_attachment_grace_msB\x14\n" +
+	"\x12_disk_budget_bytes\"f\n" +
 	"\rCredentialPut\x12>\n" +
 	"\n" +
 	"credential\x18\x01 \x01(\v2\x1e.raftboard.board.v1.CredentialR\n" +
@@ -19043,7 +19102,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"oldest_rev\x18\x17 \x01(\x04R\toldestRev\x12,\n" +
 	"\x04code\x18\x18 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x1c\n" +
 	"\texecution\x18\x19 \x01(\tR\texecution\x12\x16\n" +
-	"\x06nested\x18< \x01(\bR\x06nested\"\x8f\x02\n" +
+	"\x06nested\x18< \x01(\bR\x06nested\"\xd7\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -19055,14 +19114,16 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bnonvoter\x18\b \x01(\bR\bnonvoter\x12!\n" +
 	"\fmemory_bytes\x18\t \x01(\x04R\vmemoryBytes\x12\x19\n" +
 	"\bhttp_url\x18\n" +
-	" \x01(\tR\ahttpUrl\"\x7f\n" +
+	" \x01(\tR\ahttpUrl\x12!\n" +
+	"\fvolume_bytes\x18\v \x01(\x04R\vvolumeBytes\x12#\n" +
+	"\rvolume_copies\x18\f \x01(\rR\fvolumeCopies\"\x7f\n" +
 	"\n" +
 	"Leadership\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x17\n" +
 	"\anode_id\x18\x02 \x01(\tR\x06nodeId\x12\x11\n" +
 	"\x04t_ms\x18\x03 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x04 \x01(\x03R\x06wallMs\x12\x18\n" +
-	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xae\x04\n" +
+	"\aresumed\x18\x05 \x01(\bR\aresumed\"\xda\x04\n" +
 	"\rClusterRecord\x12\x11\n" +
 	"\x04t_ms\x18\x01 \x01(\x03R\x03tMs\x12\x17\n" +
 	"\awall_ms\x18\x02 \x01(\x03R\x06wallMs\x12$\n" +
@@ -19079,7 +19140,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vcredentials\x18\v \x03(\v2\x1e.raftboard.board.v1.CredentialR\vcredentials\x12.\n" +
 	"\x13memory_budget_bytes\x18\f \x01(\x04R\x11memoryBudgetBytes\x12,\n" +
 	"\x12memory_floor_bytes\x18\r \x01(\x04R\x10memoryFloorBytes\x12.\n" +
-	"\x13attachment_grace_ms\x18\x0e \x01(\x03R\x11attachmentGraceMs\"\xab\x04\n" +
+	"\x13attachment_grace_ms\x18\x0e \x01(\x03R\x11attachmentGraceMs\x12*\n" +
+	"\x11disk_budget_bytes\x18\x0f \x01(\x04R\x0fdiskBudgetBytes\"\xab\x04\n" +
 	"\bCounters\x12\x12\n" +
 	"\x04sets\x18\x01 \x01(\x04R\x04sets\x12\x18\n" +
 	"\aappends\x18\x02 \x01(\x04R\aappends\x12\x18\n" +
@@ -19190,7 +19252,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xfb\x14\n" +
+	" \x01(\x04R\bassigned\"\xee\x15\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -19281,7 +19343,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"forgetLane\x123\n" +
 	"\x04file\x18\x96\x01 \x01(\v2\x1e.raftboard.board.v1.FileAnswerR\x04file\x12 \n" +
 	"\vfinish_only\x18\xa0\x01 \x01(\bR\n" +
-	"finishOnlyB\x0f\n" +
+	"finishOnly\x12\x1a\n" +
+	"\bno_steps\x18\xa1\x01 \x01(\bR\anoSteps\x12$\n" +
+	"\rlargest_board\x18\xa2\x01 \x01(\tR\flargestBoard\x12/\n" +
+	"\x13largest_board_bytes\x18\xa3\x01 \x01(\x04R\x11largestBoardBytesB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
 	"_failed_op\"\x91\x04\n" +

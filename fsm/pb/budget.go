@@ -10,10 +10,19 @@ const (
 // and not the cap of the board. Its got and limit are bytes of memory.
 const FieldMemoryBudget = "memory_budget"
 
+// FieldDiskBudget marks such a refusal that the disk budget decided. Its got and limit are live bytes.
+const FieldDiskBudget = "disk_budget"
+
 // Where a memory budget comes from.
 const (
 	BudgetFromMemory     = "memory"   // it follows the member with the least memory
 	BudgetFromOperator   = "operator" // an operator has set it
 	BudgetFromUpgrade    = "upgrade"  // the cluster held more than that when it rose to feature level 3
 	BudgetFromAssumption = "assumed"  // no member has told its memory yet
+)
+
+// Where a disk budget comes from, besides BudgetFromOperator. BudgetFromMemory says that it was raised to the memory budget.
+const (
+	BudgetFromVolume = "volume" // it follows the member whose volume holds the least
+	BudgetFromNone   = "none"   // a member has no volume, so large values count against the memory budget
 )

@@ -67,10 +67,10 @@ func (b *board) refersTo(sha string) (refers bool) {
 }
 
 func (p *packed) attachments() []*boardpb.Attachment {
-	if p.lists&listsFiles == 0 {
+	if p == nil || p.lists&listsFiles == 0 {
 		return nil
 	}
-	return p.entry().Attachments
+	return p.header().Attachments
 }
 
 func offeredFiles(v *boardpb.ItemReview) []*boardpb.Attachment { return v.GetOffer().GetAttachments() }
@@ -99,7 +99,7 @@ func referAll[V any](b *board, t *plainTable[V], files func(V) []*boardpb.Attach
 // recountReferences leaves the histories of keys to recountCites, which walks them anyway.
 func (b *board) recountReferences() {
 	b.references, b.referredBytes = totals{}, 0
-	referAll(b, sparedTable, (*boardpb.Entry).GetAttachments)
+	referAll(b, sparedTable, (*packed).attachments)
 	referAll(b, firingTable, (*boardpb.Firing).GetAttachments)
 	referAll(b, reviewTable, reviewFiles)
 	referAll(b, followUpTable, editedFiles)
@@ -136,9 +136,9 @@ func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 				return !yield(strings.TrimPrefix(ref, "kv:"), &boardpb.Attachment{Name: a.Name, Size: a.Size, Sha256: a.Sha256})
 			})
 		}
-		version := func(e *boardpb.Entry) bool { return len(e.Attachments) == 0 || all(EntryRef(e), e.Attachments) }
+		version := func(p *packed) bool { return p.lists&listsFiles == 0 || all(EntryRef(p.header()), p.attachments()) }
 		history := func(k *Key) bool {
-			return !slices.ContainsFunc(k.versions, func(p *packed) bool { return p.lists&listsFiles != 0 && !version(p.entry()) })
+			return !slices.ContainsFunc(k.versions, func(p *packed) bool { return !version(p) })
 		}
 		_ = b.HasAttachments() && entryTable.all(b.published, history) && sparedTable.all(b.published, version) &&
 			firingTable.all(b.published, func(f *boardpb.Firing) bool { return all(f.Ref, f.Attachments) }) &&

@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/journal"
+	"raftboard/internal/fsm/values"
 )
 
 // board is one board as the apply goroutine holds it: its records, and beside them the
@@ -110,6 +111,7 @@ type head struct {
 	incarnation         string
 	settingsVersion     uint64
 	liveBytes           uint64
+	large               values.Totals // of versions and steps; derived, so no digest or snapshot has it
 	versionFloor        uint64
 	generationFloor     uint64
 	nextQueuePos        uint64

@@ -111,7 +111,7 @@ func (b *Board) within(k *Key) *Key {
 	n := &Key{}
 	var e boardpb.Entry
 	for _, p := range k.versions {
-		if p.readEntry(&e); e.Execution == b.execution {
+		if p.readHeader(&e); e.Execution == b.execution {
 			n.add(p)
 		}
 	}

@@ -82,14 +82,12 @@ func (f *forking) carry(field protoreflect.Name, v proto.Message, bytes uint64) 
 
 func (f *forking) keys() {
 	b := f.b
-	var e boardpb.Entry
 	f.then.Keys("", func(key string, k *Key) bool {
-		copies := make([]*packed, len(k.versions)) // a digest covers the name of the board
+		copies := make([]*packed, len(k.versions))
 		for i, p := range k.versions {
 			b.meter.spend(1)
-			p.readEntry(&e)
-			copies[i] = f.s.enc.packEntry(b.name, &e)
-			b.head.liveBytes += EntryBytes(&e)
+			copies[i] = f.s.enc.forked(b.name, p)
+			b.head.liveBytes += p.entryBytes()
 		}
 		b.sum = b.sum.plus(b.loadKey(key, copies))
 		if !k.newest().Deleted {

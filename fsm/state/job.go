@@ -128,7 +128,7 @@ func (s *State) AbandonPreparation() {
 
 // newScratch holds the job's input and nothing that changes, so it is the same whenever a node makes it.
 func (s *State) newScratch() *State {
-	j, scratch := s.Job(), newState(s.garbage, s.meter)
+	j, scratch := s.Job(), newState(s.garbage, s.meter, s.values)
 	scratch.isScratch, scratch.cluster, scratch.forkSource = true, j.Cluster, s.forkSource
 	from, to := s.boards[ClusterBoard], scratch.boards[ClusterBoard]
 	to.head.generationFloor, to.tables[partTable.position] = from.head.generationFloor, partTable.on(from)
@@ -209,7 +209,7 @@ func (l *Loader) loadForkSource(data []byte) error {
 		return errors.Join(errors.New("a damaged record of the source of a fork"), err)
 	}
 	if l.forkSource == nil {
-		l.forkSource = NewLoader()
+		l.forkSource = newLoader(NewWith(l.s.values))
 		l.forkSource.shared = l.shared
 	}
 	return l.forkSource.Load(r)

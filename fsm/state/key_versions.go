@@ -81,6 +81,6 @@ func (s Entries) Any(test func(*boardpb.Entry) bool) bool {
 // writtenFor is the key of the item whose claim a version was written for, or "".
 func (p *packed) writtenFor() string {
 	var e boardpb.Entry
-	p.readEntry(&e)
+	p.readHeader(&e)
 	return e.ForClaim.GetKey()
 }

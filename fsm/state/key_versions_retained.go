@@ -16,7 +16,7 @@ import (
 // has to leave the history, it moves to the table of spared versions and goes on counting against the cap.
 // Until then it stands in board.named instead of board.old, where making room does not look.
 
-var sparedTable = new(plainTable[*boardpb.Entry]) // constant: by key and version
+var sparedTable = new(plainTable[*packed]) // constant: by key and version; their digests are the table's
 
 func sparedPrefix(key string) string              { return key + "\x00" }
 func sparedKey(key string, version uint64) string { return sparedPrefix(key) + numberKey(version) }
@@ -26,6 +26,19 @@ func (e *encoder) spared(board string, v *boardpb.Entry) Sum {
 	e.start('s', board)
 	e.message(v, nil)
 	return e.sum()
+}
+
+func (e *encoder) packedSpared(board string, p *packed) Sum { return e.spared(board, p.entry()) }
+
+func loadSpared(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	return s.loadPackedSpared(b, s.moveValue(s.enc.packEntry(b.name, r.GetSpared())))
+}
+
+func (s *State) loadPackedSpared(b *board, p *packed) Sum {
+	sum := s.enc.packedSpared(b.name, p)
+	sparedTable.on(b).put(0, sparedKey(p.key(), p.Version), p, sum)
+	b.head.large.Add(p.valueLength())
+	return sum
 }
 
 // namedRefs are the refs of an item's result, or of its partial work and the result that was sent back, and of the
@@ -109,9 +122,9 @@ func (x *Txn) dropOldest(key string, k *Key) {
 		x.recordPostedVersion(key, k)
 	}
 	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease) {
-		sparedTable.put(x, sparedKey(key, oldest.Version), oldest.entry(), false)
+		sparedTable.put(x, sparedKey(key, oldest.Version), oldest, false)
 	} else {
-		x.head.liveBytes -= oldest.entryBytes()
+		x.head.removeVersion(oldest)
 	}
 	k.dropOldest()
 }
@@ -133,9 +146,8 @@ func (x *Txn) RestoreInput(e *boardpb.Entry) {
 	e.Version, e.Rev = x.Lease(e.Key).PostedVersion, k.versions[0].Rev // it goes before the history
 	e.TMs, e.WallMs, e.ActingFor = x.T(), x.Wall(), x.actingBy()
 	e.Author, e.Loop = x.author()
-	e.Value = slices.Clone(e.Value) // it is a part of the log entry
-	x.head.liveBytes += EntryBytes(e)
-	sparedTable.put(x, keyOfSpared(e), e, false)
+	x.head.addVersion(e)
+	sparedTable.put(x, keyOfSpared(e), x.s.ownValue(x.s.enc.packEntry(x.b.name, e)), false)
 }
 
 // releaseSpared gives up the spared versions that no item names after this Txn.
@@ -145,14 +157,14 @@ func (x *Txn) releaseSpared() {
 	}
 	release := func(key string, version uint64) {
 		at := sparedKey(key, version)
-		if e, found := lookup(x, sparedTable, at); found && !x.IsNamed(e) {
-			x.head.liveBytes -= EntryBytes(e)
+		if p, found := lookup(x, sparedTable, at); found && !x.IsNamed(p.header()) {
+			x.head.removeVersion(p)
 			sparedTable.put(x, at, nil, true)
 		}
 	}
 	for _, ch := range sparedTable.staged(x).list {
 		if !ch.drop {
-			release(ch.v.Key, ch.v.Version)
+			release(ch.v.key(), ch.v.Version)
 		}
 	}
 	for _, ch := range leaseTable.staged(x).list {
@@ -160,7 +172,7 @@ func (x *Txn) releaseSpared() {
 	}
 	for _, ch := range entryTable.staged(x).list {
 		if ch.drop || ch.v.deleted() > x.Before(ch.key).NewestVersion() {
-			x.Spared(ch.key, func(e *boardpb.Entry) bool { release(e.Key, e.Version); return true })
+			x.eachSpared(ch.key, func(p *packed) bool { release(ch.key, p.Version); return true })
 		}
 	}
 }
@@ -171,17 +183,17 @@ func (x *Txn) commitSpared(at uint64) {
 	var dropped []*boardpb.Entry
 	for _, ch := range list {
 		if old, found := sparedTable.on(x.b).get(ch.key); found && ch.drop {
-			dropped = append(dropped, old)
+			dropped = append(dropped, old.header())
 		}
 	}
-	referStaged(x, sparedTable, (*boardpb.Entry).GetAttachments)
-	commitPlain(x, at, sparedTable, (*encoder).spared)
+	referStaged(x, sparedTable, (*packed).attachments)
+	commitPlain(x, at, sparedTable, (*encoder).packedSpared)
 	for _, e := range dropped {
 		x.b.followSpared(e, false)
 	}
 	for _, ch := range list {
 		if !ch.drop {
-			x.b.followSpared(ch.v, true)
+			x.b.followSpared(ch.v.header(), true)
 		}
 	}
 }
@@ -200,20 +212,28 @@ func (b *board) spares(key string, version uint64) bool {
 
 // EntryAt returns one version of a key, from its history or spared, or nil.
 func (x *Txn) EntryAt(key string, version uint64) *boardpb.Entry {
+	return x.packedAt(key, version).entry()
+}
+
+func (x *Txn) packedAt(key string, version uint64) *packed {
 	if k := x.Key(key); k.Retains(version) {
-		return k.Version(version)
+		return k.version(version)
 	}
-	e, _ := lookup(x, sparedTable, sparedKey(key, version))
-	return e
+	p, _ := lookup(x, sparedTable, sparedKey(key, version))
+	return p
 }
 
 // Spared calls each for the spared versions of a key, which it must not change. What this Txn staged does not show.
 func (x *Txn) Spared(key string, each func(*boardpb.Entry) bool) {
+	x.eachSpared(key, func(p *packed) bool { return each(p.entry()) })
+}
+
+func (x *Txn) eachSpared(key string, each func(*packed) bool) {
 	if sparedTable.on(x.b).len() == 0 {
 		return
 	}
 	prefix := sparedPrefix(key)
-	sparedTable.on(x.b).index.Ascend(prefix, func(at string, r *Record[*boardpb.Entry]) bool {
+	sparedTable.on(x.b).index.Ascend(prefix, func(at string, r *Record[*packed]) bool {
 		return strings.HasPrefix(at, prefix) && each(r.newest())
 	})
 }
@@ -221,36 +241,39 @@ func (x *Txn) Spared(key string, each func(*boardpb.Entry) bool) {
 // Spared calls each for the spared versions of a key below a version, the newest first. They are all
 // older than the key's history. each must not change them.
 func (b *Board) Spared(key string, below uint64, each func(*boardpb.Entry) bool) {
-	sparedTable.in(b.published).descend(sparedKey(key, below-1), b.at, func(_ string, e *boardpb.Entry) bool {
-		return e.Key == key && (!b.showsSpared(e) || each(b.reader.Shown(e)))
+	sparedTable.in(b.published).descend(sparedKey(key, below-1), b.at, func(_ string, p *packed) bool {
+		return p.key() == key && (!b.showsSpared(p) || each(b.reader.Shown(p.entry())))
 	})
 }
 
 // OldestSpared is the number of the oldest version that Spared shows, or 0.
 func (b *Board) OldestSpared(key string) (version uint64) {
-	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, e *boardpb.Entry) bool {
-		if e.Key == key && b.showsSpared(e) {
-			version = e.Version
+	sparedTable.in(b.published).ascend(sparedPrefix(key), b.at, func(_ string, p *packed) bool {
+		if p.key() == key && b.showsSpared(p) {
+			version = p.Version
 		}
-		return e.Key == key && version == 0
+		return p.key() == key && version == 0
 	})
 	return version
 }
 
-func (b *Board) showsSpared(e *boardpb.Entry) bool {
-	return e.Rev <= b.Rev() && (b.execution == "" || e.Execution == b.execution)
+func (b *Board) showsSpared(p *packed) bool {
+	return p.Rev <= b.Rev() && (b.execution == "" || p.header().Execution == b.execution)
 }
 
-func (b *Board) sparedVersion(key string, version uint64) *boardpb.Entry {
-	e, _ := sparedTable.in(b.published).get(sparedKey(key, version), b.at)
-	return b.reader.Shown(e)
+func (b *Board) sparedVersion(key string, version uint64) *packed {
+	p, _ := sparedTable.in(b.published).get(sparedKey(key, version), b.at)
+	return p
 }
 
 // spared carries the versions that the items of the fork name.
 func (f *forking) spared() {
-	sparedTable.walk(f.then, func(e *boardpb.Entry) bool {
-		k, _ := entryTable.on(f.b).get(e.Key)
-		return !isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, f.b.lease) || f.carry("spared", e, EntryBytes(e))
+	sparedTable.walk(f.then, func(p *packed) bool {
+		if isNamed(f.b.key(p.key()), p.key(), p.Version, p.writtenFor, f.b.lease) {
+			f.b.sum = f.b.sum.plus(f.s.loadPackedSpared(f.b, p))
+			f.b.head.liveBytes += p.entryBytes()
+		}
+		return true
 	})
 }
 
@@ -272,13 +295,14 @@ func (b *Board) needNamed(l *boardpb.Lease) {
 }
 
 func (s *soundness) spared() {
-	sparedTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Entry]) bool {
-		e := r.newest()
+	sparedTable.on(s.b).scan(func(_ string, r *Record[*packed]) bool {
+		p := r.newest()
+		e := p.header()
 		k, _ := entryTable.on(s.b).get(e.Key)
-		s.bytes += EntryBytes(e)
+		s.bytes += p.entryBytes()
 		s.must(areSoundFiles(e.Attachments), "the files of %q are not valid", e.Key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", e.Key)
-		return s.must(k != nil && e.Version > 0 && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev && !e.Deleted && len(e.Value) > 0 &&
+		return s.must(k != nil && e.Version > 0 && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev && !e.Deleted && p.valueLength() > 0 &&
 			within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "a spared version of %q does not go before its history", e.Key)
 	})
 }

@@ -203,6 +203,8 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Command":         210,
 	"Count":           3,
 	"UnlistedAttempt": 4,
+	"ClusterSet":      4,
+	"ClusterRecord":   15,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

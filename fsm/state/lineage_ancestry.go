@@ -62,7 +62,7 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 			v.Refs = append(v.Refs, keyRef(splitRef(sentBack.ResultRef)))
 		}
 	}
-	if input := x.EntryAt(l.Key, l.PostedVersion); len(input.GetCites()) > 0 && !input.Triggered || input != nil && x.Invalidation(EntryRef(input)) != nil {
+	if input := x.HeaderAt(l.Key, l.PostedVersion); len(input.GetCites()) > 0 && !input.Triggered || input != nil && x.Invalidation(EntryRef(input)) != nil {
 		v.Refs = append(v.Refs, EntryRef(input))
 	}
 	room := maxListedInputs
@@ -86,7 +86,7 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 func (x *Txn) restOnInput(ref string) {
 	key, _ := splitRef(strings.TrimPrefix(ref, "kv:"))
 	l := x.Lease(key)
-	result := x.EntryAt(splitRef(l.GetResultRef()))
+	result := x.HeaderAt(splitRef(l.GetResultRef()))
 	if !x.AtLevel(Level5) || result == nil || EntryRef(result) == ref {
 		return
 	}

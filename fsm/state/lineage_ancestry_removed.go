@@ -15,7 +15,7 @@ import (
 
 // This file keeps what a version rested on when that version goes.
 
-// droppedVersions lists the versions that this Txn gives up, by ref, if anything may rest on them.
+// droppedVersions lists the headers of the versions that this Txn gives up, by ref, if anything may rest on them.
 func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
 	if x.b.citing.Len()+len(x.cited)+x.b.firingBytes+x.b.lineage.ancestry.memory == 0 || !x.AtLevel(Level5) {
 		return nil
@@ -29,13 +29,13 @@ func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
 	for _, ch := range entryTable.staged(x).list {
 		if old := x.b.key(ch.key); old != nil {
 			for _, p := range old.droppedIn(ch.v) {
-				add(p.entry())
+				add(p.header())
 			}
 		}
 	}
 	for _, ch := range sparedTable.staged(x).list {
 		if old, found := sparedTable.on(x.b).get(ch.key); found && ch.drop {
-			add(old)
+			add(old.header())
 		}
 	}
 	return dropped
@@ -143,8 +143,8 @@ func (x *Txn) keepFlags(l *boardpb.Lease, entry string) {
 func (b *board) citesOf(ref string) []string {
 	key, version := splitRef(strings.TrimPrefix(ref, "kv:"))
 	if k := b.key(key); k.Retains(version) {
-		return k.Version(version).Cites
+		return k.version(version).header().Cites
 	}
-	e, _ := sparedTable.on(b).get(sparedKey(key, version))
-	return e.GetCites()
+	p, _ := sparedTable.on(b).get(sparedKey(key, version))
+	return p.header().GetCites()
 }

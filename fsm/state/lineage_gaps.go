@@ -129,13 +129,11 @@ func (x *Txn) NoteLostResults(key string) {
 	if x.b.lineage.runs.patterns.empty() {
 		return
 	}
-	note := func(e *boardpb.Entry) bool {
+	x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		l := x.Lease(e.ForClaim.GetKey())
 		if resultKey, version := splitRef(l.GetResultRef()); resultKey == key && version == e.Version {
 			x.countGone(l)
 		}
-		return true
-	}
-	x.Key(key).SinceDelete().Any(func(e *boardpb.Entry) bool { return !note(e) })
-	x.Spared(key, note)
+		return false
+	})
 }

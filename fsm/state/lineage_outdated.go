@@ -160,7 +160,7 @@ func (x *Txn) passesOverAncestry(ref string) []userPass {
 	removed := !x.b.keeps(ref)
 	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(by string) {
 		key, version := splitRef(strings.TrimPrefix(by, "kv:"))
-		if e := x.EntryAt(key, version); e == nil && x.b.ancestryOf(by).Rev > x.b.ancestryOf(ref).GetRev() { // an imported board may have a circle
+		if e := x.HeaderAt(key, version); e == nil && x.b.ancestryOf(by).Rev > x.b.ancestryOf(ref).GetRev() { // an imported board may have a circle
 			x.outdateVersion(by, x.b.ancestryOf(by).Rev)
 		} else if user := x.Lease(cmp.Or(e.GetForClaim().GetKey(), key)); removed && by == "kv:"+user.GetResultRef() && lineage.OutdatedBy(user) == "" {
 			source, _ := splitRef(strings.TrimPrefix(ref, "kv:"))

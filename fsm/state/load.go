@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 
@@ -123,11 +124,19 @@ type Loader struct {
 	peek     leasePeek
 	shared   *sharing
 
-	forkSource *Loader
+	forkSource  *Loader
+	stopSharing func() // of values; nil if the State is the caller's
 }
 
 // NewLoader starts with nothing.
-func NewLoader() *Loader { return newLoader(New()) }
+func NewLoader() *Loader { return NewLoaderWith(nil) }
+
+// NewLoaderWith is NewLoader for a State that keeps large values in a store.
+func NewLoaderWith(store values.Store) *Loader {
+	l := newLoader(NewWith(store))
+	l.stopSharing = l.s.shareValues()
+	return l
+}
 
 func newLoader(s *State) *Loader { return &Loader{s: s, seen: map[string]bool{}, shared: newSharing()} }
 
@@ -148,7 +157,7 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 	}
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Entry:
-		l.gather(kindEntry, l.s.enc.packEntry(r.Board, v.Entry))
+		l.gather(kindEntry, l.s.moveValue(l.s.enc.packEntry(r.Board, v.Entry)))
 	case *boardpb.SnapshotRecord_Lease:
 		l.gather(kindLease, l.s.enc.packLease(r.Board, v.Lease))
 	case *boardpb.SnapshotRecord_Event:
@@ -159,7 +168,10 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 			return fmt.Errorf("a record of a kind this binary does not know (%T): upgrade this node", r.Record)
 		}
 		l.settle()
-		l.account(t.load(l.s, l.last, l.shared.record(r)))
+		if !l.s.storeTakes(len(r.GetSpared().GetValue())) { // or the Loader would hold the value
+			r = l.shared.record(r)
+		}
+		l.account(t.load(l.s, l.last, r))
 	}
 	return nil
 }
@@ -197,7 +209,7 @@ func loadLoop(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 func loadPart(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
 	p := r.GetRestorePart()
 	sum := s.enc.restorePart(b.name, p)
-	s.followParts(b, func() { partTable.on(b).put(0, numberKey(p.Part), p, sum) })
+	s.followParts(b, func() { partTable.on(b).put(0, numberKey(p.Part), s.storePart(p), sum) })
 	return sum
 }
 
@@ -304,6 +316,7 @@ func (b *board) loadKey(key string, versions []*packed) (sum Sum) {
 	for i, v := range versions {
 		b.meter.spendLittle(i)
 		k.add(v)
+		b.head.large.Add(v.valueLength())
 		sum = sum.plus(v.sum)
 	}
 	b.putKey(0, key, k)
@@ -323,6 +336,9 @@ func loaded[V any](t *Table[*V], key string) *V {
 // Finish derives the orders, and proves that the state is the one that was written.
 func (l *Loader) Finish(h *boardpb.SnapshotHeader) (*State, error) {
 	s := l.s
+	if l.stopSharing != nil {
+		l.stopSharing()
+	}
 	if h.Cluster == nil {
 		return nil, fmt.Errorf("the snapshot has no cluster record")
 	}

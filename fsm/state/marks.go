@@ -100,7 +100,7 @@ func (b *board) followCites(old, k *Key) {
 		for _, e := range old.droppedIn(k) {
 			b.citePacked(e, false)
 			if markTable.on(b).len() > 0 {
-				b.followMark(EntryRef(e.entry()))
+				b.followMark(EntryRef(e.header()))
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (b *board) citePacked(e *packed, on bool) {
 		b.refer(e.attachments(), -1)
 	}
 	if e.lists&listsCites != 0 {
-		b.cite(e.entry(), on)
+		b.cite(e.header(), on)
 	} else {
 		b.meter.spend(1)
 	}
@@ -188,5 +188,5 @@ func (b *Board) EntryByRef(text string) *boardpb.Entry {
 	if k, _ := entryTable.in(b.published).get(ref.Key, b.at); k.Retains(ref.Number) {
 		return b.reader.Shown(k.Version(ref.Number))
 	}
-	return b.sparedVersion(ref.Key, ref.Number)
+	return b.reader.Shown(b.sparedVersion(ref.Key, ref.Number).entry())
 }

@@ -192,7 +192,7 @@ func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
 		return l.GetPostedVersion()
 	}
 	i := k.Find(k.deleted() + 1)
-	if i == 0 && !k.versions[0].First && k.versions[0].entry().Generation > 0 {
+	if i == 0 && !k.versions[0].First && k.versions[0].header().Generation > 0 {
 		return k.versions[0].Version - 1 // the oldest one that is left was written by a holder
 	}
 	return k.versions[i].Version

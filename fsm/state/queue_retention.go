@@ -109,7 +109,7 @@ func (x *Txn) KeyBytes(key string) (n uint64) {
 			n += e.entryBytes()
 		}
 	}
-	x.Spared(key, func(e *boardpb.Entry) bool { n += EntryBytes(e); return true })
+	x.eachSpared(key, func(p *packed) bool { n += p.entryBytes(); return true })
 	if l := x.Lease(key); l != nil {
 		n += leaseOverhead + x.pastBytes(key) + listBytes(l)
 	}

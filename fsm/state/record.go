@@ -294,14 +294,14 @@ func (g *garbage) add(at uint64, by interface{ forget() }) {
 
 // collect frees what a bounded number of versions made obsolete, and more than were added since
 // the last time: an entry may hold thousands of commands, and the queue must not trail behind.
-// floor is the lowest index of a View that may still be read.
-func (g *garbage) collect(floor uint64) {
+// floor is the lowest index of a View that may still be read. It tells whether there may be more.
+func (g *garbage) collect(floor uint64) (more bool) {
 	limit := collectAtLeast + g.added
 	g.added = 0
 	for n := 0; n < limit && len(g.blocks) > 0; n++ {
 		first := g.blocks[0]
 		if g.head == first.n || first.items[g.head].at > floor {
-			return
+			return false
 		}
 		first.items[g.head].by.forget()
 		first.items[g.head] = obsolete{}
@@ -311,4 +311,5 @@ func (g *garbage) collect(floor uint64) {
 			g.spare, g.blocks = first, g.blocks[1:]
 		}
 	}
+	return len(g.blocks) > 0
 }

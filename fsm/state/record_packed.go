@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
 )
 
 // packed is one stored entry, lease or kept result: this header, and behind it in the same allocation
@@ -16,7 +17,7 @@ type packed struct {
 	sum     Sum
 	Rev     uint64
 	Version uint64 // of an entry; a lease has its status here, and foldedFlag
-	size    uint32 // of the bytes; 0: this is the header of a large
+	size    uint32 // of the bytes; 0: this is the header of a large or of an apart
 
 	Deleted, Appended, First bool
 	lists                    uint8 // which lists of an entry are not empty; a fifth bool would make every record larger
@@ -25,6 +26,7 @@ type packed struct {
 const (
 	listsCites = 1 << iota
 	listsFiles
+	isApart // no list, but this byte has room
 )
 
 const packedHeader = unsafe.Sizeof(packed{})
@@ -69,15 +71,61 @@ const (
 )
 
 func (p *packed) large() *large {
-	if p.size > 0 {
+	if p.size > 0 || p.lists&isApart != 0 {
 		return nil
 	}
 	return (*large)(unsafe.Pointer(p))
 }
 
+// apart is an entry whose value is in the store.
+type apart struct {
+	packed
+	rest  string // the bytes of the entry with an empty value
+	value *values.Ref
+}
+
+func (p *packed) apart() *apart {
+	if p.lists&isApart == 0 {
+		return nil
+	}
+	return (*apart)(unsafe.Pointer(p))
+}
+
+// packApart takes the header of the whole entry, and removes the value from v.
+func (e *encoder) packApart(header packed, v *boardpb.Entry, value *values.Ref) *packed {
+	v.Value = nil
+	e.writeEntry("", v)
+	header.size, header.lists = 0, header.lists|isApart
+	return &(&apart{packed: header, rest: string(e.written()), value: value}).packed
+}
+
+// writeApart writes the whole entry, and reads its value straight into place.
+func (e *encoder) writeApart(board string, a *apart) {
+	r := a.entryReader()
+	key, version, _ := r.str(), r.u64(), r.bytes()
+	e.start('E', board)
+	e.b = e.b.str(key).u64(version).u64(uint64(a.value.Length))
+	e.b = append(a.value.Store.Read(a.value, e.b), a.rest[r.at:]...)
+}
+
+// forked is an entry for another board, whose name its digest covers. The two share a large value.
+func (e *encoder) forked(board string, p *packed) *packed {
+	if a := p.apart(); a != nil {
+		e.writeApart(board, a)
+		copied := *a
+		copied.sum = e.sum()
+		return &copied.packed
+	}
+	var v boardpb.Entry
+	p.readEntry(&v)
+	return e.packEntry(board, &v)
+}
+
 // textOf is text for a record of any size. It holds until the encoder writes again.
 func (e *encoder) textOf(p *packed) []byte {
 	switch l := p.large(); {
+	case p.apart() != nil:
+		e.writeApart("", p.apart())
 	case l == nil:
 		return p.text()
 	case l.entry != nil:
@@ -89,6 +137,14 @@ func (e *encoder) textOf(p *packed) []byte {
 }
 
 func (p *packed) reader() reader { return reader{b: p.text(), share: true} }
+
+// entryReader is reader for a record that may be an apart.
+func (p *packed) entryReader() reader {
+	if a := p.apart(); a != nil {
+		return reader{b: unsafe.Slice(unsafe.StringData(a.rest), len(a.rest)), share: true}
+	}
+	return p.reader()
+}
 
 func (p *packed) digest() Sum        { return p.sum }
 func (p *packed) GetRev() uint64     { return p.Rev }
@@ -128,7 +184,7 @@ func (p *packed) key() string {
 	if l := p.large(); l != nil {
 		return cmp.Or(l.entry.GetKey(), l.lease.GetKey())
 	}
-	r := p.reader()
+	r := p.entryReader()
 	return r.str()
 }
 
@@ -137,7 +193,7 @@ func (p *packed) author() string {
 	if l := p.large(); l != nil {
 		return l.entry.Author
 	}
-	r := p.reader()
+	r := p.entryReader()
 	_, _, _, _ = r.bytes(), r.u64(), r.bytes(), r.flag()
 	return r.str()
 }
@@ -157,8 +213,23 @@ func (p *packed) leaseState() boardpb.LeaseState {
 // entryBytes is EntryBytes.
 func (p *packed) entryBytes() uint64 {
 	var e boardpb.Entry
-	p.readEntry(&e)
-	return EntryBytes(&e)
+	length := p.readHeader(&e)
+	if e.Deleted {
+		return 0
+	}
+	return EntryBytes(&e) + uint64(length)
+}
+
+func (p *packed) valueLength() int {
+	if a := p.apart(); a != nil {
+		return a.value.Len()
+	}
+	if l := p.large(); l != nil {
+		return len(l.entry.Value)
+	}
+	r := p.reader()
+	_, _ = r.bytes(), r.u64()
+	return len(r.bytes())
 }
 
 // entry, lease and kept make a new message at each call, or nil of nil.
@@ -195,8 +266,25 @@ func (p *packed) readEntry(e *boardpb.Entry) {
 		copyEntry(e, p.large().entry)
 		return
 	}
-	r := p.reader()
+	r := p.entryReader()
 	r.entry(e)
+	if a := p.apart(); a != nil {
+		e.Value = a.value.Bytes()
+	}
+}
+
+// readHeader is readEntry without the value, whose length it returns.
+func (p *packed) readHeader(e *boardpb.Entry) (length int) {
+	if a := p.apart(); a != nil {
+		r := p.entryReader()
+		r.entry(e)
+		length = a.value.Len()
+	} else {
+		p.readEntry(e)
+		length = len(e.Value)
+	}
+	e.Value = nil
+	return length
 }
 
 func (p *packed) readLease(l *boardpb.Lease) {

@@ -16,7 +16,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-var partTable = new(plainTable[*boardpb.RestorePart]) // constant: by number, on the cluster's board only
+var partTable = new(plainTable[storedPart]) // constant: by number, on the cluster's board only
 
 // RestoredGenerations is what one restore lifts every generation of a board by (SPEC F-35):
 // far more than a board can have granted since it was saved, and small enough for 2^23 of them.
@@ -26,29 +26,32 @@ const RestoredGenerations = 1 << 40
 var ErrLevel = errors.New("it was saved at a higher feature level than this cluster has")
 
 // Part is the newest part of the restore that is under way, or nil. There is one at a time.
+// It lacks its data if that is in the store.
 func (x *Txn) Part() *boardpb.RestorePart { return x.s.boards[ClusterBoard].newestPart() }
 
 func (b *board) newestPart() *boardpb.RestorePart {
 	if _, r, ok := partTable.on(b).index.Max(); ok {
-		return r.newest()
+		return r.newest().RestorePart
 	}
 	return nil
 }
 
 // PutPart adds a part behind the others.
-func (x *Txn) PutPart(p *boardpb.RestorePart) { partTable.put(x, numberKey(p.Part), p, false) }
+func (x *Txn) PutPart(p *boardpb.RestorePart) {
+	partTable.put(x, numberKey(p.Part), x.s.storePart(p), false)
+}
 
 // DropParts gives up what was brought.
 func (x *Txn) DropParts() {
-	partTable.on(x.b).scan(func(key string, _ *Record[*boardpb.RestorePart]) bool {
-		partTable.put(x, key, nil, true)
+	partTable.on(x.b).scan(func(key string, _ *Record[storedPart]) bool {
+		partTable.put(x, key, storedPart{}, true)
 		return true
 	})
 }
 
 // commitParts moves their deadline with them: that of the newest.
 func (x *Txn) commitParts(at uint64) {
-	x.s.followParts(x.b, func() { commitPlain(x, at, partTable, (*encoder).restorePart) })
+	x.s.followParts(x.b, func() { commitPlain(x, at, partTable, (*encoder).storedPart) })
 }
 
 func (s *State) followParts(b *board, change func()) {
@@ -102,6 +105,7 @@ func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) e
 // parts do not add up to the digest at the rev, nothing is made and the error says why. It costs
 // what the board holds, three times: an operator's act.
 func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) error {
+	defer s.shareValues()() // each pass brings the same ones
 	records := recordSource(func(each func(*boardpb.SnapshotRecord) error) error { return s.brought(name, each) })
 	saved, brought, err := s.folded(name, records)
 	if err != nil {
@@ -166,7 +170,7 @@ func (s *State) folded(name string, records recordSource) (b *Board, count int, 
 			b, err = nil, fmt.Errorf("they are no board: %v", p)
 		}
 	}()
-	fold := &Replay{newLoader(newState(new(garbage), s.meter))}
+	fold := &Replay{newLoader(newState(new(garbage), s.meter, s.values))}
 	if err := records(func(r *boardpb.SnapshotRecord) error {
 		if err := fold.Take(r); err != nil {
 			return err

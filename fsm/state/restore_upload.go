@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
 )
 
 // A backup spells out the lists and texts that the states of a lease or a phase share in memory, so it can be many
@@ -29,9 +30,36 @@ const (
 
 var errLongRecord = errors.New("it has a record of more than 8 MiB")
 
+// storedPart is a part, without its data if that is in the store.
+type storedPart struct {
+	*boardpb.RestorePart
+	apart *values.Ref
+}
+
+func (s *State) storePart(p *boardpb.RestorePart) storedPart {
+	if p.Part == carryPart || !s.storeTakes(len(p.Data)) { // the next part replaces the carry
+		return storedPart{RestorePart: p}
+	}
+	return storedPart{partWithData(p, nil), s.values.Put(p.Data)}
+}
+
+func (p storedPart) whole() *boardpb.RestorePart {
+	if p.apart == nil {
+		return p.RestorePart
+	}
+	return partWithData(p.RestorePart, p.apart.Bytes())
+}
+
+func partWithData(p *boardpb.RestorePart, data []byte) *boardpb.RestorePart {
+	return &boardpb.RestorePart{Restore: p.Restore, Part: p.Part, Data: data, Total: p.Total, TMs: p.TMs,
+		DataSha256: p.DataSha256, StoredBytes: p.StoredBytes, BookkeepingBytes: p.BookkeepingBytes}
+}
+
+func (e *encoder) storedPart(board string, p storedPart) Sum { return e.restorePart(board, p.whole()) }
+
 func (b *board) carry() *boardpb.RestorePart {
 	p, _ := partTable.on(b).get(numberKey(carryPart))
-	return p
+	return p.RestorePart
 }
 
 // uploadMemory is what all parts up to this one count against the budget: never more than was sent.
@@ -46,7 +74,8 @@ func (x *Txn) RepeatsPart(o *boardpb.RestorePart) bool {
 		return false
 	}
 	if len(last.DataSha256) == 0 {
-		return bytes.Equal(o.Data, last.Data)
+		stored, _ := partTable.on(x.s.boards[ClusterBoard]).get(numberKey(last.Part))
+		return bytes.Equal(o.Data, stored.whole().Data)
 	}
 	sum := sha256.Sum256(o.Data)
 	return bytes.Equal(sum[:], last.DataSha256)
@@ -196,16 +225,38 @@ func appendDifference(out, before, record []byte, fields span) []byte {
 func (b *board) uploaded() io.Reader {
 	var parts []io.Reader
 	carry, records := b.carry(), new(lastRecords)
-	partTable.on(b).scan(func(_ string, r *Record[*boardpb.RestorePart]) bool {
-		if p := r.newest(); carry == nil {
-			parts = append(parts, bytes.NewReader(p.Data))
-		} else if p.Part != carryPart {
-			parts = append(parts, &compactReader{pieces: reader{b: p.Data}, lastRecords: records})
+	partTable.on(b).scan(func(_ string, r *Record[storedPart]) bool {
+		p := r.newest()
+		open := func() io.Reader {
+			if carry == nil {
+				return bytes.NewReader(p.whole().Data)
+			}
+			return &compactReader{pieces: reader{b: p.whole().Data}, lastRecords: records}
+		}
+		if p.Part != carryPart {
+			parts = append(parts, &lazyReader{open: open})
 		}
 		return true
 	})
 	rest := carry.GetData()
 	return io.MultiReader(append(parts, bytes.NewReader(rest[len(firstRecord(rest)):]))...)
+}
+
+// lazyReader holds the data of a part only while it is being read.
+type lazyReader struct {
+	open   func() io.Reader
+	opened io.Reader
+}
+
+func (r *lazyReader) Read(to []byte) (int, error) {
+	if r.opened == nil {
+		r.opened = r.open()
+	}
+	n, err := r.opened.Read(to)
+	if errors.Is(err, io.EOF) {
+		r.opened = bytes.NewReader(nil)
+	}
+	return n, err
 }
 
 // lastRecords goes from the reader of one part to that of the next.

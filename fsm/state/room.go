@@ -73,7 +73,7 @@ func (x *Txn) forget(key string, rev uint64) {
 	if k := x.Key(key); k != nil {
 		x.head.versionFloor = max(x.head.versionFloor, k.newest().Version)
 		for _, e := range k.versions {
-			x.head.liveBytes -= e.entryBytes()
+			x.head.removeVersion(e)
 		}
 		entryTable.put(x, key, nil, true)
 	}

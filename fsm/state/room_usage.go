@@ -21,7 +21,7 @@ type RoomUse struct {
 	LargestKeyBytes      uint64
 }
 
-// RoomUses says who uses the board's room, the largest use first. It reads every version and message.
+// RoomUses says who uses the board's room, the largest use first. It reads every header and message.
 func (b *Board) RoomUses() []*RoomUse {
 	uses := map[[2]string]*RoomUse{}
 	count := func(principal, namespace string, bytes uint64) *RoomUse {
@@ -42,8 +42,8 @@ func (b *Board) RoomUses() []*RoomUse {
 		}
 		lists := listBytes(b.Lease(key)) // an item's needs and after count with its oldest version
 		for _, version := range k.versions {
-			if version.readEntry(&e); !e.Deleted {
-				bytes := EntryBytes(&e) + lists
+			if length := version.readHeader(&e); !e.Deleted {
+				bytes := EntryBytes(&e) + uint64(length) + lists
 				ofKey[count(e.Author, namespace, bytes)] += bytes
 				lists = 0
 			}
@@ -60,7 +60,7 @@ func (b *Board) RoomUses() []*RoomUse {
 		return true
 	})
 	ofItem := map[[2]string]uint64{}
-	jobStepTable.all(b.published, func(v *boardpb.JobStep) bool {
+	jobStepTable.all(b.published, func(v storedStep) bool {
 		use, at := count(v.Author, boardpb.StepsUse, jobStepBytes(v)), [2]string{v.Author, v.Key}
 		if ofItem[at] += jobStepBytes(v); ofItem[at] > use.LargestKeyBytes {
 			use.LargestKey, use.LargestKeyBytes = v.Key, ofItem[at]

@@ -67,7 +67,7 @@ func (x *exporter) putText(kind recordKind, text []byte) bool {
 func (x *exporter) putPacked(kind recordKind, all ...*packed) bool {
 	for i := 0; i < len(all) && x.err == nil; i++ {
 		switch p := all[i]; {
-		case x.pages != nil || p.large() == nil:
+		case x.pages != nil || p.size > 0:
 			x.putText(kind, x.enc.textOf(p))
 		case kind == kindEntry:
 			x.put(&boardpb.SnapshotRecord{Record: &boardpb.SnapshotRecord_Entry{Entry: p.entry()}})
@@ -189,8 +189,7 @@ func (p *Page) Decode(frame []byte) error {
 		}
 		if big := p.packed[len(p.packed)-1].large(); big != nil { // it still points into the frame, and to the attempts
 			if r = (reader{b: text}); p.kind == kindEntry {
-				r.entry(big.entry)
-				big.entry.Value = bytes.Clone(big.entry.Value)
+				r.entry(big.entry) // LoadPage copies the value
 			} else {
 				r.lease(big.lease)
 			}
@@ -207,10 +206,13 @@ func (l *Loader) LoadPage(p *Page) error {
 	switch p.kind {
 	case kindEntry, kindLease:
 		for _, record := range p.packed {
-			if p.kind == kindLease && record.isFolded() {
+			switch {
+			case p.kind == kindEntry:
+				l.gather(kindEntry, l.s.ownValue(record))
+			case record.isFolded():
 				l.loadFolded(record)
-			} else {
-				l.gather(p.kind, record)
+			default:
+				l.gather(kindLease, record)
 			}
 		}
 	case kindChange, kindNote:

@@ -110,14 +110,14 @@ func (s *soundness) key(key string, k *Key) bool {
 	version, rev := uint64(0), uint64(0)
 	e := new(boardpb.Entry)
 	for i, p := range k.versions {
-		p.readEntry(e)
+		length := p.readHeader(e)
 		s.must(e.Key == key && e.Version > version && e.Version < most && e.Rev > 0 && e.Rev >= rev &&
 			e.Rev <= s.b.head.rev && within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "the versions of %q do not rise", key)
-		s.must(e.Deleted == (len(e.Value) == 0) && (i == 0 || !e.First), "a version of %q is incomplete", key)
+		s.must(e.Deleted == (length == 0) && (i == 0 || !e.First), "a version of %q is incomplete", key)
 		s.must(areSoundFiles(e.Attachments) && (!e.Deleted || len(e.Attachments) == 0), "the files of %q are not valid", key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", key)
 		version, rev = e.Version, e.Rev
-		s.bytes += EntryBytes(e)
+		s.bytes += EntryBytes(e) + uint64(length)
 	}
 	if !k.versions[len(k.versions)-1].Deleted {
 		s.keys++
@@ -155,7 +155,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 	s.must(!s.places[l.PostedPos], "%q has no place of its own in the queue", key)
 	s.places[l.QueuePos], s.places[l.PostedPos] = l.QueuePos > 0, l.PostedPos > 0
 	input, _ := sparedTable.on(s.b).get(sparedKey(key, l.PostedVersion))
-	files := input.GetAttachments()
+	files := input.attachments()
 	if k := s.b.key(key); k.Retains(l.PostedVersion) {
 		files = k.version(l.PostedVersion).attachments()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 
@@ -17,6 +18,7 @@ type State struct {
 	*tableHost
 	cluster *boardpb.ClusterRecord // replaced, never changed, so that Views may keep it
 	boards  map[string]*board      // with "", which keeps the idempotency keys of cluster commands
+	values  values.Store           // nil: all values stay in memory
 
 	applied, term uint64
 	memory        uint64 // what all boards count against the budget
@@ -67,10 +69,11 @@ type digestAt struct {
 }
 
 // New is the state before the first entry.
-func New() *State { return newState(new(garbage), new(meter)) }
+func New() *State { return NewWith(nil) }
 
-func newState(g *garbage, m *meter) *State {
+func newState(g *garbage, m *meter, store values.Store) *State {
 	s := &State{
+		values:      store,
 		tableHost:   &tableHost{garbage: g, meter: m},
 		enc:         encoder{meter: m},
 		cluster:     &boardpb.ClusterRecord{GraceMs: DefaultGraceMs, Level: 1},

@@ -116,6 +116,19 @@ func plain[V proto.Message](t *plainTable[V], field protoreflect.Name, key func(
 	return t.custom(d, field)
 }
 
+// withValues describes a table like plain, whose stored records may have their values in the store. whole makes
+// the snapshot's message of one. d must have a commit and a load.
+func withValues[V any, M proto.Message](t *plainTable[V], field protoreflect.Name, whole func(V) M, hash func(*encoder, string, M) Sum, d descriptor) anyTable {
+	arm := recordArms.Fields().ByName(field)
+	d.hash = func(e *encoder, r *boardpb.SnapshotRecord) Sum {
+		return hash(e, r.Board, r.ProtoReflect().Get(arm).Message().Interface().(M))
+	}
+	d.export = func(p *published, out *exporter) bool {
+		return t.all(p, func(v V) bool { return out.put(recordOf(arm, whole(v))) })
+	}
+	return t.custom(d, field)
+}
+
 // constant: the kinds of snapshot record.
 var recordArms = new(boardpb.SnapshotRecord).ProtoReflect().Descriptor().Oneofs().ByName("record")
 

@@ -14,7 +14,7 @@ var tables, tableByArm = listTables(
 	plain(rateTable, "note_rate", (*boardpb.NoteRate).GetPrincipal, (*encoder).noteRate, descriptor{}),
 	plain(markTable, "invalidation", (*boardpb.Invalidation).GetRef, (*encoder).invalidation, descriptor{commit: (*Txn).commitMarks, fork: (*forking).marks}),
 	plain(floorTable, "floor", (*boardpb.Floor).GetKey, (*encoder).floor, descriptor{}),
-	plain(partTable, "restore_part", nil, (*encoder).restorePart, descriptor{commit: (*Txn).commitParts, load: loadPart}),
+	withValues(partTable, "restore_part", storedPart.whole, (*encoder).restorePart, descriptor{commit: (*Txn).commitParts, load: loadPart}),
 	plain(readerTable, "readers", (*boardpb.Readers).GetRef, (*encoder).readers, descriptor{}),
 	plain(pairTable, "read_pair", keyOfPair, (*encoder).readPair, descriptor{}),
 	plain(usageTable, "usage", (*boardpb.Usage).GetPattern, (*encoder).usage, descriptor{commit: (*Txn).commitUsage}),
@@ -32,7 +32,7 @@ var tables, tableByArm = listTables(
 	plain(seenTable, "file_seen", (*boardpb.FileSeen).GetLoop, (*encoder).fileSeen, descriptor{}),
 	plain(memberTable, "member", (*boardpb.Member).GetName, (*encoder).member, descriptor{}),
 	plain(jobTable, "job", func(*boardpb.Job) string { return jobKey }, (*encoder).job, descriptor{}),
-	plain(sparedTable, "spared", keyOfSpared, (*encoder).spared, descriptor{commit: (*Txn).commitSpared, fork: (*forking).spared}),
+	withValues(sparedTable, "spared", (*packed).entry, (*encoder).spared, descriptor{commit: (*Txn).commitSpared, load: loadSpared, fork: (*forking).spared}),
 	plain(removedTable, "removed", func(*boardpb.Removed) string { return removedKey }, (*encoder).removed, descriptor{fork: (*forking).removed}),
 	plain(ruleTable, "queue_rule", nil, (*encoder).rule, descriptor{commit: (*Txn).commitRules, load: loadRule, fork: (*forking).rules}),
 	plain(followUpTable, "follow_up", idOfFollowUp, (*encoder).followUp, descriptor{commit: (*Txn).commitFollowUps}), // a fork counts its items anew
@@ -49,5 +49,5 @@ var tables, tableByArm = listTables(
 	plain(runsTable, "pattern_runs", (*boardpb.PatternRuns).GetPattern, (*encoder).patternRuns, descriptor{commit: (*Txn).commitRuns, fork: (*forking).patternRuns}),
 	plain(ancestryTable, "ancestry", (*boardpb.Ancestry).GetRef, (*encoder).ancestry, descriptor{commit: (*Txn).commitAncestry, fork: (*forking).ancestry}),
 	plain(turnTable, "group_turn", (*boardpb.GroupTurn).GetId, (*encoder).groupTurn, descriptor{fork: (*forking).turns}), // written by storeTurn
-	plain(jobStepTable, "job_step", idOfJobStep, (*encoder).jobStep, descriptor{fork: (*forking).jobSteps}),
+	withValues(jobStepTable, "job_step", storedStep.whole, (*encoder).jobStep, descriptor{commit: (*Txn).commitJobSteps, load: loadJobStep, fork: (*forking).jobSteps}),
 )

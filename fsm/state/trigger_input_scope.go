@@ -84,7 +84,7 @@ func (b *Board) Scope() *KeyScope { return b.reader }
 func (b *Board) AttachmentsAt(key string, version uint64) (files []*boardpb.Attachment, withheld bool) {
 	whole := *b
 	whole.reader = nil
-	e := whole.EntryAt(key, version)
+	e := whole.HeaderAt(key, version)
 	if !b.reader.Reaches(key) || b.reader.withholds(e) {
 		return nil, len(e.GetAttachments()) > 0
 	}
@@ -95,8 +95,8 @@ func (b *Board) withhold(p *packed) *packed {
 	if b.reader == nil || p.lists&listsCites == 0 {
 		return p
 	}
-	if e := p.entry(); b.reader.withholds(e) {
-		return new(encoder).packEntry(b.name, b.reader.Shown(e))
+	if b.reader.withholds(p.header()) {
+		return new(encoder).packEntry(b.name, b.reader.Shown(p.entry()))
 	}
 	return p
 }

@@ -29,11 +29,11 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 	}
 	var e boardpb.Entry
 	if p := k.version(l.PostedVersion); p == nil {
-		if spared := x.EntryAt(key, l.PostedVersion); spared != nil {
+		if spared := x.HeaderAt(key, l.PostedVersion); spared != nil {
 			copyEntry(&e, spared)
 		}
 	} else if p.lists&listsCites != 0 || x.HasTriggers() {
-		p.readEntry(&e)
+		p.readHeader(&e)
 	}
 	if e.Triggered && len(e.Cites) > 0 {
 		origin.Cause = e.Cites[0]
@@ -50,7 +50,7 @@ func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
 	consider := func(version, cause string) bool {
 		key, number := splitRef(strings.TrimPrefix(version, "kv:"))
 		if cause == "" && x.Lease(key) == nil {
-			key = x.EntryAt(key, number).GetForClaim().GetKey()
+			key = x.HeaderAt(key, number).GetForClaim().GetKey()
 		}
 		if l := x.Lease(key); l.GetPosted() && test(l) {
 			if o := x.OriginOf(key); o.Depth > origin.Depth && (cause == "" || cause == o.Cause) {

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -183,15 +182,12 @@ func (x *Txn) PutEntry(e *boardpb.Entry, keepAll bool) {
 	e.First = k == nil
 	wasLive := k.Live()
 	next := newKey(k)
-	stored := x.s.enc.packEntry(x.b.name, e)
-	if l := stored.large(); l != nil {
-		l.entry.Value = bytes.Clone(e.Value) // it is a part of the log entry
-	}
+	stored := x.s.ownValue(x.s.enc.packEntry(x.b.name, e))
 	if len(e.Attachments) > 0 {
 		x.noteAttached(e.Attachments)
 	}
 	next.add(stored)
-	x.head.liveBytes += EntryBytes(e)
+	x.head.addVersion(e)
 	for !keepAll && !next.HasAppended() && len(next.versions) > x.b.maxHistory() {
 		x.dropOldest(e.Key, next)
 	}

@@ -220,11 +220,15 @@ func (b *Board) Key(key string) *Key {
 
 // EntryAt returns one version of a key, from its history or spared, or nil.
 func (b *Board) EntryAt(key string, version uint64) *boardpb.Entry {
+	return b.packedAt(key, version).entry()
+}
+
+func (b *Board) packedAt(key string, version uint64) *packed {
 	if k := b.Key(key); k.Retains(version) {
-		return k.Version(version)
+		return k.version(version)
 	}
-	if e := b.sparedVersion(key, version); e != nil && b.showsSpared(e) {
-		return e
+	if p := b.sparedVersion(key, version); p != nil && b.showsSpared(p) {
+		return b.withhold(p)
 	}
 	return nil
 }

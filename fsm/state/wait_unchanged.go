@@ -72,7 +72,7 @@ func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 		if k.versions[i].Rev <= c.rev {
 			return true
 		}
-		if k.versions[i].readEntry(&e); e.Loop != c.loop || !c.look() {
+		if k.versions[i].readHeader(&e); e.Loop != c.loop || !c.look() {
 			return false
 		}
 	}

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -10,10 +9,11 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/lineage"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/testing/planted"
 )
 
-var jobStepTable = new(plainTable[*boardpb.JobStep]) // constant: by item and name
+var jobStepTable = new(plainTable[storedStep]) // constant: by item and name
 
 const (
 	jobStepOverhead = 512 // it covers the record and its indexes, so the memory budget needs no further price
@@ -25,6 +25,46 @@ func jobStepID(key, name string) string { return key + "\x00" + name }
 
 func idOfJobStep(v *boardpb.JobStep) string { return jobStepID(v.Key, v.Name) }
 
+// storedStep is a step, without its value if that is in the store.
+type storedStep struct {
+	*boardpb.JobStep
+	apart *values.Ref
+}
+
+func (s *State) storeStep(v *boardpb.JobStep) storedStep {
+	inMemory, apart := s.keepValue(v.Value)
+	return storedStep{stepWithValue(v, inMemory), apart}
+}
+
+func (v storedStep) valueLength() int { return len(v.GetValue()) + v.apart.Len() }
+
+func (v storedStep) whole() *boardpb.JobStep {
+	if v.apart == nil {
+		return v.JobStep
+	}
+	return stepWithValue(v.JobStep, v.apart.Bytes())
+}
+
+func stepWithValue(v *boardpb.JobStep, value []byte) *boardpb.JobStep {
+	return &boardpb.JobStep{Key: v.Key, Name: v.Name, Value: value, Generation: v.Generation, Author: v.Author,
+		WallMs: v.WallMs, Rev: v.Rev, InputsRev: v.InputsRev}
+}
+
+func (x *Txn) commitJobSteps(at uint64) { commitPlain(x, at, jobStepTable, (*encoder).storedStep) }
+
+func loadJobStep(s *State, b *board, r *boardpb.SnapshotRecord) Sum {
+	return s.loadStoredStep(b, s.storeStep(r.GetJobStep()))
+}
+
+func (s *State) loadStoredStep(b *board, v storedStep) Sum {
+	sum := s.enc.storedStep(b.name, v)
+	jobStepTable.on(b).put(0, idOfJobStep(v.JobStep), v, sum)
+	b.head.large.Add(v.valueLength())
+	return sum
+}
+
+func (e *encoder) storedStep(board string, v storedStep) Sum { return e.jobStep(board, v.whole()) }
+
 func (e *encoder) jobStep(board string, v *boardpb.JobStep) Sum {
 	e.start('l', board)
 	e.message(v, nil)
@@ -32,11 +72,11 @@ func (e *encoder) jobStep(board string, v *boardpb.JobStep) Sum {
 }
 
 // jobStepBytes is what a step counts for against the board's cap. One without a value does not exist.
-func jobStepBytes(v *boardpb.JobStep) uint64 {
-	if len(v.GetValue()) == 0 {
+func jobStepBytes(v storedStep) uint64 {
+	if v.valueLength() == 0 {
 		return 0
 	}
-	return uint64(jobStepOverhead + 2*(len(v.Key)+len(v.Name)) + len(v.Value))
+	return uint64(jobStepOverhead + 2*(len(v.Key)+len(v.Name)) + v.valueLength())
 }
 
 // StepGrowth is how many more live bytes the board would have with these steps, whose names differ.
@@ -44,7 +84,8 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 	var before, after uint64
 	for _, step := range o.Steps {
 		old, _ := lookup(x, jobStepTable, jobStepID(o.Key, step.Name))
-		before, after = before+jobStepBytes(old), after+jobStepBytes(&boardpb.JobStep{Key: o.Key, Name: step.Name, Value: step.Value})
+		next := storedStep{JobStep: &boardpb.JobStep{Key: o.Key, Name: step.Name, Value: step.Value}}
+		before, after = before+jobStepBytes(old), after+jobStepBytes(next)
 	}
 	return after - min(before, after)
 }
@@ -53,8 +94,9 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 	id := jobStepID(l.Key, step.Name)
 	if x.dropStep(id); len(step.Value) > 0 {
-		v := &boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: bytes.Clone(step.Value), Generation: l.Generation,
-			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l)}
+		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,
+			Author: strings.Clone(l.Owner), WallMs: x.Wall(), Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
+		x.head.large.Add(len(step.Value))
 		x.head.liveBytes += jobStepBytes(v)
 		jobStepTable.put(x, id, v, false)
 	}
@@ -64,20 +106,25 @@ func (x *Txn) dropStep(id string) {
 	x.s.budget.Spend(3 * budget.Read)
 	if old, found := lookup(x, jobStepTable, id); found {
 		x.head.liveBytes -= jobStepBytes(old)
-		jobStepTable.put(x, id, nil, true)
+		x.head.large.Remove(old.valueLength())
+		jobStepTable.put(x, id, storedStep{}, true)
 	}
 }
 
 // eachStep visits the committed steps of an item, from a name on.
-func (x *Txn) eachStep(key, from string, each func(id string, v *boardpb.JobStep) bool) {
-	jobStepTable.on(x.b).index.Ascend(jobStepID(key, from), func(id string, r *Record[*boardpb.JobStep]) bool {
+func (x *Txn) eachStep(key, from string, each func(id string, v storedStep) bool) {
+	jobStepTable.on(x.b).index.Ascend(jobStepID(key, from), func(id string, r *Record[storedStep]) bool {
 		return r.newest().Key == key && each(id, r.newest())
 	})
 }
 
-// firstStep is nil if an item has no steps, or if they are being dropped.
+// firstStep is nil if an item has no steps, or if they are being dropped. It may lack its value.
 func (x *Txn) firstStep(key string) (step *boardpb.JobStep) {
-	x.eachStep(key, "", func(id string, _ *boardpb.JobStep) bool { step, _ = lookup(x, jobStepTable, id); return false })
+	x.eachStep(key, "", func(id string, _ storedStep) bool {
+		stored, _ := lookup(x, jobStepTable, id)
+		step = stored.JobStep
+		return false
+	})
 	if x.followUp(stepsLeft, key) != nil {
 		return nil
 	}
@@ -97,7 +144,7 @@ func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 // dropSteps drops the steps of the generations up to that of f, and leaves a follow-up for those that do not fit.
 func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 	next, seen := "", 0
-	x.eachStep(f.Key, f.From, func(id string, v *boardpb.JobStep) bool {
+	x.eachStep(f.Key, f.From, func(id string, v storedStep) bool {
 		if seen++; seen > stepsDroppedAtOnce && x.s.budget.Spent() {
 			next = v.Name
 		} else if v.Generation <= f.Made.GetGeneration() {
@@ -164,24 +211,28 @@ func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 // Steps visits the steps of an item in the order of their names, from one on, until each returns false.
 func (b *Board) Steps(key, from string, each func(*boardpb.JobStep) bool) {
 	dropping, _ := followUpTable.in(b.published).get(followUpID(stepsLeft, key), b.at)
-	jobStepTable.in(b.published).ascend(jobStepID(key, from), b.at, func(_ string, v *boardpb.JobStep) bool {
-		return v.Key == key && (v.Generation <= dropping.GetMade().GetGeneration() || each(v))
+	jobStepTable.in(b.published).ascend(jobStepID(key, from), b.at, func(_ string, v storedStep) bool {
+		return v.Key == key && (v.Generation <= dropping.GetMade().GetGeneration() || each(v.whole()))
 	})
 }
 
 func (f *forking) jobSteps() {
-	jobStepTable.walk(f.then, func(v *boardpb.JobStep) bool {
-		return v.Rev > f.then.Rev() || f.b.packedLease(v.Key) == nil || f.carry("job_step", v, jobStepBytes(v))
+	jobStepTable.walk(f.then, func(v storedStep) bool {
+		if v.Rev <= f.then.Rev() && f.b.packedLease(v.Key) != nil {
+			f.b.sum = f.b.sum.plus(f.s.loadStoredStep(f.b, v))
+			f.b.head.liveBytes += jobStepBytes(v)
+		}
+		return true
 	})
 }
 
 func (s *soundness) jobSteps() {
-	jobStepTable.on(s.b).scan(func(_ string, r *Record[*boardpb.JobStep]) bool {
+	jobStepTable.on(s.b).scan(func(_ string, r *Record[storedStep]) bool {
 		v := r.newest()
 		s.bytes += jobStepBytes(v)
 		_, dropping := followUpTable.on(s.b).get(followUpID(stepsLeft, v.Key))
 		return s.must((dropping || v.Generation <= s.b.lease(v.Key).GetGeneration()) && v.Name != "" && len(v.Name) <= boardpb.MaxStepNameBytes &&
-			len(v.Value) > 0 && len(v.Value) <= MaxValueBytes && v.WallMs >= 0 && v.WallMs <= lastWallMs, "a step of %q is not valid", v.Key)
+			v.valueLength() > 0 && v.valueLength() <= MaxValueBytes && v.WallMs >= 0 && v.WallMs <= lastWallMs, "a step of %q is not valid", v.Key)
 	})
 }
 
@@ -191,7 +242,7 @@ func withoutSteps(b *Board, r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
 		return r
 	}
 	r = proto.CloneOf(r)
-	jobStepTable.all(b.published, func(v *boardpb.JobStep) bool {
+	jobStepTable.all(b.published, func(v storedStep) bool {
 		r.GetHead().LiveBytes -= jobStepBytes(v)
 		return true
 	})

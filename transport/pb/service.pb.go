@@ -7433,12 +7433,18 @@ func (x *StatsAnswer) GetAttachmentBytes() uint64 {
 // Room is what a board can still take, in the bytes that live_bytes counts. A post fits if its bytes are at most
 // board_bytes and, under a budget, its bytes plus item_bytes for each item are at most budget_bytes.
 type Room struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	BoardBytes    uint64                 `protobuf:"varint,1,opt,name=board_bytes,json=boardBytes,proto3" json:"board_bytes,omitempty"`          // left under max_board_bytes
-	BudgetBytes   *uint64                `protobuf:"varint,2,opt,name=budget_bytes,json=budgetBytes,proto3,oneof" json:"budget_bytes,omitempty"` // left under the cluster's memory budget; absent below feature level 3
-	ItemBytes     uint64                 `protobuf:"varint,3,opt,name=item_bytes,json=itemBytes,proto3" json:"item_bytes,omitempty"`             // what the budget counts for an item besides: its indexes and its event
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	BoardBytes  uint64                 `protobuf:"varint,1,opt,name=board_bytes,json=boardBytes,proto3" json:"board_bytes,omitempty"`          // left under max_board_bytes
+	BudgetBytes *uint64                `protobuf:"varint,2,opt,name=budget_bytes,json=budgetBytes,proto3,oneof" json:"budget_bytes,omitempty"` // left under the cluster's memory budget; absent below feature level 3
+	ItemBytes   uint64                 `protobuf:"varint,3,opt,name=item_bytes,json=itemBytes,proto3" json:"item_bytes,omitempty"`             // what the budget counts for an item besides: its indexes and its event
+	// These are set while large values count against the disk budget alone. A post's bytes must then be at most disk_bytes,
+	// and a value longer than large_value_bytes counts against memory_bytes as reference_bytes.
+	DiskBytes       *uint64 `protobuf:"varint,4,opt,name=disk_bytes,json=diskBytes,proto3,oneof" json:"disk_bytes,omitempty"`
+	LargeValueBytes uint64  `protobuf:"varint,5,opt,name=large_value_bytes,json=largeValueBytes,proto3" json:"large_value_bytes,omitempty"`
+	ReferenceBytes  uint64  `protobuf:"varint,6,opt,name=reference_bytes,json=referenceBytes,proto3" json:"reference_bytes,omitempty"`
+	MemoryBytes     uint64  `protobuf:"varint,7,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"` // left under the memory budget; budget_bytes is then an estimate for older clients
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -7488,6 +7494,34 @@ func (x *Room) GetBudgetBytes() uint64 {
 func (x *Room) GetItemBytes() uint64 {
 	if x != nil {
 		return x.ItemBytes
+	}
+	return 0
+}
+
+func (x *Room) GetDiskBytes() uint64 {
+	if x != nil && x.DiskBytes != nil {
+		return *x.DiskBytes
+	}
+	return 0
+}
+
+func (x *Room) GetLargeValueBytes() uint64 {
+	if x != nil {
+		return x.LargeValueBytes
+	}
+	return 0
+}
+
+func (x *Room) GetReferenceBytes() uint64 {
+	if x != nil {
+		return x.ReferenceBytes
+	}
+	return 0
+}
+
+func (x *Room) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
 	}
 	return 0
 }
@@ -10637,6 +10671,7 @@ type StatusResponse struct {
 	Memory           *MemoryBudget          `protobuf:"bytes,12,opt,name=memory,proto3" json:"memory,omitempty"`                                           // unset below feature level 3
 	RecentElections  uint32                 `protobuf:"varint,13,opt,name=recent_elections,json=recentElections,proto3" json:"recent_elections,omitempty"` // in the last hour
 	Notes            []string               `protobuf:"bytes,14,rep,name=notes,proto3" json:"notes,omitempty"`                                             // worth knowing, but unlike warnings they fail no check
+	Disk             *DiskBudget            `protobuf:"bytes,22,opt,name=disk,proto3" json:"disk,omitempty"`                                               // unset below feature level 6
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -10783,6 +10818,13 @@ func (x *StatusResponse) GetNotes() []string {
 	return nil
 }
 
+func (x *StatusResponse) GetDisk() *DiskBudget {
+	if x != nil {
+		return x.Disk
+	}
+	return nil
+}
+
 // MemoryBudget bounds the memory that all boards together take on each node.
 type MemoryBudget struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -10876,6 +10918,107 @@ func (x *MemoryBudget) GetSafeBytes() uint64 {
 	return 0
 }
 
+// DiskBudget bounds the live bytes of all boards together, so that each node's volume holds all its copies of them.
+type DiskBudget struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	BudgetBytes       uint64                 `protobuf:"varint,1,opt,name=budget_bytes,json=budgetBytes,proto3" json:"budget_bytes,omitempty"` // new work is refused beyond it; 0: there is none, and large values count as memory
+	UsedBytes         uint64                 `protobuf:"varint,2,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
+	ReserveBytes      uint64                 `protobuf:"varint,3,opt,name=reserve_bytes,json=reserveBytes,proto3" json:"reserve_bytes,omitempty"`                  // how far the results of finished items may go beyond it
+	Source            string                 `protobuf:"bytes,4,opt,name=source,proto3" json:"source,omitempty"`                                                   // "volume" of smallest_node, "operator", "memory" if the memory budget is larger, or "none"
+	SmallestNode      string                 `protobuf:"bytes,5,opt,name=smallest_node,json=smallestNode,proto3" json:"smallest_node,omitempty"`                   // with "none": a member that has told no volume
+	SmallestNodeBytes uint64                 `protobuf:"varint,6,opt,name=smallest_node_bytes,json=smallestNodeBytes,proto3" json:"smallest_node_bytes,omitempty"` // what its data may take on its volume
+	SafeBytes         uint64                 `protobuf:"varint,7,opt,name=safe_bytes,json=safeBytes,proto3" json:"safe_bytes,omitempty"`                           // the largest budget that this volume is sure to hold
+	Copies            uint32                 `protobuf:"varint,8,opt,name=copies,proto3" json:"copies,omitempty"`                                                  // how many copies of the boards it must hold
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *DiskBudget) Reset() {
+	*x = DiskBudget{}
+	mi := &file_transport_pb_service_proto_msgTypes[116]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiskBudget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiskBudget) ProtoMessage() {}
+
+func (x *DiskBudget) ProtoReflect() protoreflect.Message {
+	mi := &file_transport_pb_service_proto_msgTypes[116]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiskBudget.ProtoReflect.Descriptor instead.
+func (*DiskBudget) Descriptor() ([]byte, []int) {
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+}
+
+func (x *DiskBudget) GetBudgetBytes() uint64 {
+	if x != nil {
+		return x.BudgetBytes
+	}
+	return 0
+}
+
+func (x *DiskBudget) GetUsedBytes() uint64 {
+	if x != nil {
+		return x.UsedBytes
+	}
+	return 0
+}
+
+func (x *DiskBudget) GetReserveBytes() uint64 {
+	if x != nil {
+		return x.ReserveBytes
+	}
+	return 0
+}
+
+func (x *DiskBudget) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *DiskBudget) GetSmallestNode() string {
+	if x != nil {
+		return x.SmallestNode
+	}
+	return ""
+}
+
+func (x *DiskBudget) GetSmallestNodeBytes() uint64 {
+	if x != nil {
+		return x.SmallestNodeBytes
+	}
+	return 0
+}
+
+func (x *DiskBudget) GetSafeBytes() uint64 {
+	if x != nil {
+		return x.SafeBytes
+	}
+	return 0
+}
+
+func (x *DiskBudget) GetCopies() uint32 {
+	if x != nil {
+		return x.Copies
+	}
+	return 0
+}
+
 type NodeState struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -10917,13 +11060,15 @@ type NodeState struct {
 	CertificateWarning string                 `protobuf:"bytes,33,opt,name=certificate_warning,json=certificateWarning,proto3" json:"certificate_warning,omitempty"` // why its certificate needs an operator; "": it does not
 	RoundTrips         []*RoundTrip           `protobuf:"bytes,34,rep,name=round_trips,json=roundTrips,proto3" json:"round_trips,omitempty"`                         // to the other members; empty from a node that does not measure them
 	Attachments        *AttachmentStoreState  `protobuf:"bytes,35,opt,name=attachments,proto3" json:"attachments,omitempty"`
+	VolumeBytes        uint64                 `protobuf:"varint,44,opt,name=volume_bytes,json=volumeBytes,proto3" json:"volume_bytes,omitempty"`    // what its data may take on disk; 0: its data is in memory, or not known
+	VolumeCopies       uint32                 `protobuf:"varint,45,opt,name=volume_copies,json=volumeCopies,proto3" json:"volume_copies,omitempty"` // how many copies of the boards that volume must hold
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *NodeState) Reset() {
 	*x = NodeState{}
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10935,7 +11080,7 @@ func (x *NodeState) String() string {
 func (*NodeState) ProtoMessage() {}
 
 func (x *NodeState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[116]
+	mi := &file_transport_pb_service_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10948,7 +11093,7 @@ func (x *NodeState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeState.ProtoReflect.Descriptor instead.
 func (*NodeState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{116}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *NodeState) GetId() string {
@@ -11224,6 +11369,20 @@ func (x *NodeState) GetAttachments() *AttachmentStoreState {
 	return nil
 }
 
+func (x *NodeState) GetVolumeBytes() uint64 {
+	if x != nil {
+		return x.VolumeBytes
+	}
+	return 0
+}
+
+func (x *NodeState) GetVolumeCopies() uint32 {
+	if x != nil {
+		return x.VolumeCopies
+	}
+	return 0
+}
+
 // RoundTrip is what one node measures of its link to the Raft port of another.
 type RoundTrip struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11236,7 +11395,7 @@ type RoundTrip struct {
 
 func (x *RoundTrip) Reset() {
 	*x = RoundTrip{}
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11248,7 +11407,7 @@ func (x *RoundTrip) String() string {
 func (*RoundTrip) ProtoMessage() {}
 
 func (x *RoundTrip) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[117]
+	mi := &file_transport_pb_service_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11261,7 +11420,7 @@ func (x *RoundTrip) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoundTrip.ProtoReflect.Descriptor instead.
 func (*RoundTrip) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{117}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RoundTrip) GetNodeId() string {
@@ -11304,7 +11463,7 @@ type BackupState struct {
 
 func (x *BackupState) Reset() {
 	*x = BackupState{}
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11316,7 +11475,7 @@ func (x *BackupState) String() string {
 func (*BackupState) ProtoMessage() {}
 
 func (x *BackupState) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[118]
+	mi := &file_transport_pb_service_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11329,7 +11488,7 @@ func (x *BackupState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupState.ProtoReflect.Descriptor instead.
 func (*BackupState) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{118}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *BackupState) GetEveryMs() int64 {
@@ -11410,7 +11569,7 @@ type NodesRequest struct {
 
 func (x *NodesRequest) Reset() {
 	*x = NodesRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11422,7 +11581,7 @@ func (x *NodesRequest) String() string {
 func (*NodesRequest) ProtoMessage() {}
 
 func (x *NodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[119]
+	mi := &file_transport_pb_service_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11435,7 +11594,7 @@ func (x *NodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesRequest.ProtoReflect.Descriptor instead.
 func (*NodesRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{119}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
 }
 
 type NodesResponse struct {
@@ -11447,7 +11606,7 @@ type NodesResponse struct {
 
 func (x *NodesResponse) Reset() {
 	*x = NodesResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11459,7 +11618,7 @@ func (x *NodesResponse) String() string {
 func (*NodesResponse) ProtoMessage() {}
 
 func (x *NodesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[120]
+	mi := &file_transport_pb_service_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11472,7 +11631,7 @@ func (x *NodesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodesResponse.ProtoReflect.Descriptor instead.
 func (*NodesResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{120}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *NodesResponse) GetNodes() []*NodeState {
@@ -11491,7 +11650,7 @@ type AddRequest struct {
 
 func (x *AddRequest) Reset() {
 	*x = AddRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11503,7 +11662,7 @@ func (x *AddRequest) String() string {
 func (*AddRequest) ProtoMessage() {}
 
 func (x *AddRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[121]
+	mi := &file_transport_pb_service_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11516,7 +11675,7 @@ func (x *AddRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRequest.ProtoReflect.Descriptor instead.
 func (*AddRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{121}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *AddRequest) GetName() string {
@@ -11535,7 +11694,7 @@ type AddResponse struct {
 
 func (x *AddResponse) Reset() {
 	*x = AddResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11547,7 +11706,7 @@ func (x *AddResponse) String() string {
 func (*AddResponse) ProtoMessage() {}
 
 func (x *AddResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[122]
+	mi := &file_transport_pb_service_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11560,7 +11719,7 @@ func (x *AddResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
 func (*AddResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{122}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *AddResponse) GetMessage() string {
@@ -11580,7 +11739,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11592,7 +11751,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[123]
+	mi := &file_transport_pb_service_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11605,7 +11764,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{123}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -11631,7 +11790,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11643,7 +11802,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[124]
+	mi := &file_transport_pb_service_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11656,7 +11815,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{124}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RemoveResponse) GetMessage() string {
@@ -11675,7 +11834,7 @@ type PromoteRequest struct {
 
 func (x *PromoteRequest) Reset() {
 	*x = PromoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11687,7 +11846,7 @@ func (x *PromoteRequest) String() string {
 func (*PromoteRequest) ProtoMessage() {}
 
 func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[125]
+	mi := &file_transport_pb_service_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11700,7 +11859,7 @@ func (x *PromoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{125}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *PromoteRequest) GetId() string {
@@ -11719,7 +11878,7 @@ type PromoteResponse struct {
 
 func (x *PromoteResponse) Reset() {
 	*x = PromoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11731,7 +11890,7 @@ func (x *PromoteResponse) String() string {
 func (*PromoteResponse) ProtoMessage() {}
 
 func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[126]
+	mi := &file_transport_pb_service_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11744,7 +11903,7 @@ func (x *PromoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{126}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *PromoteResponse) GetMessage() string {
@@ -11763,7 +11922,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11775,7 +11934,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[127]
+	mi := &file_transport_pb_service_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11788,7 +11947,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{127}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *DemoteRequest) GetId() string {
@@ -11807,7 +11966,7 @@ type DemoteResponse struct {
 
 func (x *DemoteResponse) Reset() {
 	*x = DemoteResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11819,7 +11978,7 @@ func (x *DemoteResponse) String() string {
 func (*DemoteResponse) ProtoMessage() {}
 
 func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[128]
+	mi := &file_transport_pb_service_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11832,7 +11991,7 @@ func (x *DemoteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteResponse.ProtoReflect.Descriptor instead.
 func (*DemoteResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{128}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *DemoteResponse) GetMessage() string {
@@ -11851,7 +12010,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11863,7 +12022,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[129]
+	mi := &file_transport_pb_service_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11876,7 +12035,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{129}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *StepDownRequest) GetTo() string {
@@ -11895,7 +12054,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11907,7 +12066,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[130]
+	mi := &file_transport_pb_service_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11920,7 +12079,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{130}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *StepDownResponse) GetLeader() *Leader {
@@ -11936,13 +12095,14 @@ type SettingsRequest struct {
 	IdempotencyKey    string                 `protobuf:"bytes,2,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	MemoryBudgetBytes *uint64                `protobuf:"varint,3,opt,name=memory_budget_bytes,json=memoryBudgetBytes,proto3,oneof" json:"memory_budget_bytes,omitempty"` // 0: it follows the smallest member's memory
 	AttachmentGraceMs *int64                 `protobuf:"varint,4,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3,oneof" json:"attachment_grace_ms,omitempty"`
+	DiskBudgetBytes   *uint64                `protobuf:"varint,5,opt,name=disk_budget_bytes,json=diskBudgetBytes,proto3,oneof" json:"disk_budget_bytes,omitempty"` // 0: it follows the smallest member's volume
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11954,7 +12114,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[131]
+	mi := &file_transport_pb_service_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11967,7 +12127,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{131}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *SettingsRequest) GetGraceMs() int64 {
@@ -11998,19 +12158,27 @@ func (x *SettingsRequest) GetAttachmentGraceMs() int64 {
 	return 0
 }
 
+func (x *SettingsRequest) GetDiskBudgetBytes() uint64 {
+	if x != nil && x.DiskBudgetBytes != nil {
+		return *x.DiskBudgetBytes
+	}
+	return 0
+}
+
 type SettingsResponse struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	GraceMs           int64                  `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
 	Level             uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`
 	Memory            *MemoryBudget          `protobuf:"bytes,3,opt,name=memory,proto3" json:"memory,omitempty"`                                                   // unset below feature level 3
 	AttachmentGraceMs int64                  `protobuf:"varint,4,opt,name=attachment_grace_ms,json=attachmentGraceMs,proto3" json:"attachment_grace_ms,omitempty"` // 0 below feature level 4
+	Disk              *DiskBudget            `protobuf:"bytes,5,opt,name=disk,proto3" json:"disk,omitempty"`                                                       // unset below feature level 6
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12022,7 +12190,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[132]
+	mi := &file_transport_pb_service_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12035,7 +12203,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{132}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *SettingsResponse) GetGraceMs() int64 {
@@ -12066,6 +12234,13 @@ func (x *SettingsResponse) GetAttachmentGraceMs() int64 {
 	return 0
 }
 
+func (x *SettingsResponse) GetDisk() *DiskBudget {
+	if x != nil {
+		return x.Disk
+	}
+	return nil
+}
+
 type SnapshotRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Stale         bool                   `protobuf:"varint,1,opt,name=stale,proto3" json:"stale,omitempty"`
@@ -12075,7 +12250,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12087,7 +12262,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[133]
+	mi := &file_transport_pb_service_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12100,7 +12275,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{133}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *SnapshotRequest) GetStale() bool {
@@ -12121,7 +12296,7 @@ type SnapshotChunk struct {
 
 func (x *SnapshotChunk) Reset() {
 	*x = SnapshotChunk{}
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12133,7 +12308,7 @@ func (x *SnapshotChunk) String() string {
 func (*SnapshotChunk) ProtoMessage() {}
 
 func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[134]
+	mi := &file_transport_pb_service_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12146,7 +12321,7 @@ func (x *SnapshotChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotChunk.ProtoReflect.Descriptor instead.
 func (*SnapshotChunk) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{134}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *SnapshotChunk) GetIndex() uint64 {
@@ -12178,7 +12353,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12190,7 +12365,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[135]
+	mi := &file_transport_pb_service_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12203,7 +12378,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{135}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
 }
 
 type MembersResponse struct {
@@ -12224,7 +12399,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12236,7 +12411,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[136]
+	mi := &file_transport_pb_service_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12249,7 +12424,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{136}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *MembersResponse) GetClusterId() string {
@@ -12333,7 +12508,7 @@ type Timing struct {
 
 func (x *Timing) Reset() {
 	*x = Timing{}
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12345,7 +12520,7 @@ func (x *Timing) String() string {
 func (*Timing) ProtoMessage() {}
 
 func (x *Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[137]
+	mi := &file_transport_pb_service_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12358,7 +12533,7 @@ func (x *Timing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timing.ProtoReflect.Descriptor instead.
 func (*Timing) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{137}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Timing) GetHeartbeatMs() int64 {
@@ -12395,7 +12570,7 @@ type HelloRequest struct {
 
 func (x *HelloRequest) Reset() {
 	*x = HelloRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12407,7 +12582,7 @@ func (x *HelloRequest) String() string {
 func (*HelloRequest) ProtoMessage() {}
 
 func (x *HelloRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[138]
+	mi := &file_transport_pb_service_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12420,7 +12595,7 @@ func (x *HelloRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloRequest.ProtoReflect.Descriptor instead.
 func (*HelloRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{138}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *HelloRequest) GetClusterId() string {
@@ -12475,7 +12650,7 @@ type HelloResponse struct {
 
 func (x *HelloResponse) Reset() {
 	*x = HelloResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12487,7 +12662,7 @@ func (x *HelloResponse) String() string {
 func (*HelloResponse) ProtoMessage() {}
 
 func (x *HelloResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[139]
+	mi := &file_transport_pb_service_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12500,7 +12675,7 @@ func (x *HelloResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HelloResponse.ProtoReflect.Descriptor instead.
 func (*HelloResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{139}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *HelloResponse) GetClusterId() string {
@@ -12577,7 +12752,7 @@ type IntentRequest struct {
 
 func (x *IntentRequest) Reset() {
 	*x = IntentRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12589,7 +12764,7 @@ func (x *IntentRequest) String() string {
 func (*IntentRequest) ProtoMessage() {}
 
 func (x *IntentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[140]
+	mi := &file_transport_pb_service_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12602,7 +12777,7 @@ func (x *IntentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentRequest.ProtoReflect.Descriptor instead.
 func (*IntentRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{140}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *IntentRequest) GetClusterId() string {
@@ -12637,7 +12812,7 @@ type IntentResponse struct {
 
 func (x *IntentResponse) Reset() {
 	*x = IntentResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12649,7 +12824,7 @@ func (x *IntentResponse) String() string {
 func (*IntentResponse) ProtoMessage() {}
 
 func (x *IntentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[141]
+	mi := &file_transport_pb_service_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12662,7 +12837,7 @@ func (x *IntentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IntentResponse.ProtoReflect.Descriptor instead.
 func (*IntentResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{141}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *IntentResponse) GetAccepted() bool {
@@ -12698,7 +12873,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12710,7 +12885,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[142]
+	mi := &file_transport_pb_service_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12723,7 +12898,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{142}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *JoinRequest) GetClusterId() string {
@@ -12765,7 +12940,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12777,7 +12952,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[143]
+	mi := &file_transport_pb_service_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12790,7 +12965,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{143}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -12830,7 +13005,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12842,7 +13017,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[144]
+	mi := &file_transport_pb_service_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12855,7 +13030,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{144}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -12913,7 +13088,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12925,7 +13100,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[145]
+	mi := &file_transport_pb_service_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12938,7 +13113,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{145}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -12985,7 +13160,7 @@ type FenceRequest struct {
 
 func (x *FenceRequest) Reset() {
 	*x = FenceRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12997,7 +13172,7 @@ func (x *FenceRequest) String() string {
 func (*FenceRequest) ProtoMessage() {}
 
 func (x *FenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[146]
+	mi := &file_transport_pb_service_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13010,7 +13185,7 @@ func (x *FenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceRequest.ProtoReflect.Descriptor instead.
 func (*FenceRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{146}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *FenceRequest) GetFrom() string {
@@ -13030,7 +13205,7 @@ type FenceResponse struct {
 
 func (x *FenceResponse) Reset() {
 	*x = FenceResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13042,7 +13217,7 @@ func (x *FenceResponse) String() string {
 func (*FenceResponse) ProtoMessage() {}
 
 func (x *FenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[147]
+	mi := &file_transport_pb_service_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13055,7 +13230,7 @@ func (x *FenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FenceResponse.ProtoReflect.Descriptor instead.
 func (*FenceResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{147}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *FenceResponse) GetIndex() uint64 {
@@ -13081,7 +13256,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13093,7 +13268,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[148]
+	mi := &file_transport_pb_service_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13106,7 +13281,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{148}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *DigestRequest) GetIndex() uint64 {
@@ -13126,7 +13301,7 @@ type DigestResponse struct {
 
 func (x *DigestResponse) Reset() {
 	*x = DigestResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13138,7 +13313,7 @@ func (x *DigestResponse) String() string {
 func (*DigestResponse) ProtoMessage() {}
 
 func (x *DigestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[149]
+	mi := &file_transport_pb_service_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13151,7 +13326,7 @@ func (x *DigestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestResponse.ProtoReflect.Descriptor instead.
 func (*DigestResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{149}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *DigestResponse) GetKnown() bool {
@@ -13177,7 +13352,7 @@ type OrphanRequest struct {
 
 func (x *OrphanRequest) Reset() {
 	*x = OrphanRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13189,7 +13364,7 @@ func (x *OrphanRequest) String() string {
 func (*OrphanRequest) ProtoMessage() {}
 
 func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[150]
+	mi := &file_transport_pb_service_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13202,7 +13377,7 @@ func (x *OrphanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanRequest.ProtoReflect.Descriptor instead.
 func (*OrphanRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{150}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *OrphanRequest) GetLeaderId() string {
@@ -13223,7 +13398,7 @@ type OrphanResponse struct {
 
 func (x *OrphanResponse) Reset() {
 	*x = OrphanResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13235,7 +13410,7 @@ func (x *OrphanResponse) String() string {
 func (*OrphanResponse) ProtoMessage() {}
 
 func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[151]
+	mi := &file_transport_pb_service_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13248,7 +13423,7 @@ func (x *OrphanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrphanResponse.ProtoReflect.Descriptor instead.
 func (*OrphanResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{151}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *OrphanResponse) GetOrphan() bool {
@@ -13281,7 +13456,7 @@ type NodeStatusRequest struct {
 
 func (x *NodeStatusRequest) Reset() {
 	*x = NodeStatusRequest{}
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13293,7 +13468,7 @@ func (x *NodeStatusRequest) String() string {
 func (*NodeStatusRequest) ProtoMessage() {}
 
 func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[152]
+	mi := &file_transport_pb_service_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13306,7 +13481,7 @@ func (x *NodeStatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusRequest.ProtoReflect.Descriptor instead.
 func (*NodeStatusRequest) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{152}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *NodeStatusRequest) GetUptimeMs() int64 {
@@ -13325,7 +13500,7 @@ type NodeStatusResponse struct {
 
 func (x *NodeStatusResponse) Reset() {
 	*x = NodeStatusResponse{}
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13337,7 +13512,7 @@ func (x *NodeStatusResponse) String() string {
 func (*NodeStatusResponse) ProtoMessage() {}
 
 func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_transport_pb_service_proto_msgTypes[153]
+	mi := &file_transport_pb_service_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13350,7 +13525,7 @@ func (x *NodeStatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatusResponse.ProtoReflect.Descriptor instead.
 func (*NodeStatusResponse) Descriptor() ([]byte, []int) {
-	return file_transport_pb_service_proto_rawDescGZIP(), []int{153}
+	return file_transport_pb_service_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *NodeStatusResponse) GetState() *NodeState {
@@ -13961,14 +14136,20 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\troom_uses\x18\x15 \x03(\v2\x15.raftboard.v1.RoomUseR\broomUses\x12!\n" +
 	"\fmemory_bytes\x18\x16 \x01(\x04R\vmemoryBytes\x12D\n" +
 	"\x0fadvice_wordings\x18\x17 \x03(\v2\x1b.raftboard.board.v1.WordingR\x0eadviceWordings\x12)\n" +
-	"\x10attachment_bytes\x18\x18 \x01(\x04R\x0fattachmentBytes\"\x7f\n" +
+	"\x10attachment_bytes\x18\x18 \x01(\x04R\x0fattachmentBytes\"\xaa\x02\n" +
 	"\x04Room\x12\x1f\n" +
 	"\vboard_bytes\x18\x01 \x01(\x04R\n" +
 	"boardBytes\x12&\n" +
 	"\fbudget_bytes\x18\x02 \x01(\x04H\x00R\vbudgetBytes\x88\x01\x01\x12\x1d\n" +
 	"\n" +
-	"item_bytes\x18\x03 \x01(\x04R\titemBytesB\x0f\n" +
-	"\r_budget_bytes\"\xf0\x01\n" +
+	"item_bytes\x18\x03 \x01(\x04R\titemBytes\x12\"\n" +
+	"\n" +
+	"disk_bytes\x18\x04 \x01(\x04H\x01R\tdiskBytes\x88\x01\x01\x12*\n" +
+	"\x11large_value_bytes\x18\x05 \x01(\x04R\x0flargeValueBytes\x12'\n" +
+	"\x0freference_bytes\x18\x06 \x01(\x04R\x0ereferenceBytes\x12!\n" +
+	"\fmemory_bytes\x18\a \x01(\x04R\vmemoryBytesB\x0f\n" +
+	"\r_budget_bytesB\r\n" +
+	"\v_disk_bytes\"\xf0\x01\n" +
 	"\aRoomUse\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n" +
@@ -14225,7 +14406,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\tExportEnd\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\"%\n" +
 	"\rStatusRequest\x12\x14\n" +
-	"\x05local\x18\x01 \x01(\bR\x05local\"\xdf\x04\n" +
+	"\x05local\x18\x01 \x01(\bR\x05local\"\x8d\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -14245,7 +14426,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06boards\x18\v \x03(\v2\x16.raftboard.v1.BoardRowR\x06boards\x122\n" +
 	"\x06memory\x18\f \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\x12)\n" +
 	"\x10recent_elections\x18\r \x01(\rR\x0frecentElections\x12\x14\n" +
-	"\x05notes\x18\x0e \x03(\tR\x05notes\"\x81\x02\n" +
+	"\x05notes\x18\x0e \x03(\tR\x05notes\x12,\n" +
+	"\x04disk\x18\x16 \x01(\v2\x18.raftboard.v1.DiskBudgetR\x04disk\"\x81\x02\n" +
 	"\fMemoryBudget\x12!\n" +
 	"\fbudget_bytes\x18\x01 \x01(\x04R\vbudgetBytes\x12\x1d\n" +
 	"\n" +
@@ -14255,7 +14437,19 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
 	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
 	"\n" +
-	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\xb6\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\"\x97\x02\n" +
+	"\n" +
+	"DiskBudget\x12!\n" +
+	"\fbudget_bytes\x18\x01 \x01(\x04R\vbudgetBytes\x12\x1d\n" +
+	"\n" +
+	"used_bytes\x18\x02 \x01(\x04R\tusedBytes\x12#\n" +
+	"\rreserve_bytes\x18\x03 \x01(\x04R\freserveBytes\x12\x16\n" +
+	"\x06source\x18\x04 \x01(\tR\x06source\x12#\n" +
+	"\rsmallest_node\x18\x05 \x01(\tR\fsmallestNode\x12.\n" +
+	"\x13smallest_node_bytes\x18\x06 \x01(\x04R\x11smallestNodeBytes\x12\x1d\n" +
+	"\n" +
+	"safe_bytes\x18\a \x01(\x04R\tsafeBytes\x12\x16\n" +
+	"\x06copies\x18\b \x01(\rR\x06copies\"\xfe\n" +
 	"\n" +
 	"\tNodeState\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -14300,7 +14494,9 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x13certificate_warning\x18! \x01(\tR\x12certificateWarning\x128\n" +
 	"\vround_trips\x18\" \x03(\v2\x17.raftboard.v1.RoundTripR\n" +
 	"roundTrips\x12D\n" +
-	"\vattachments\x18# \x01(\v2\".raftboard.v1.AttachmentStoreStateR\vattachments\"V\n" +
+	"\vattachments\x18# \x01(\v2\".raftboard.v1.AttachmentStoreStateR\vattachments\x12!\n" +
+	"\fvolume_bytes\x18, \x01(\x04R\vvolumeBytes\x12#\n" +
+	"\rvolume_copies\x18- \x01(\rR\fvolumeCopies\"V\n" +
 	"\tRoundTrip\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x0e\n" +
 	"\x02ms\x18\x02 \x01(\x01R\x02ms\x12 \n" +
@@ -14343,20 +14539,23 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x0fStepDownRequest\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\tR\x02to\"@\n" +
 	"\x10StepDownResponse\x12,\n" +
-	"\x06leader\x18\x01 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\"\x81\x02\n" +
+	"\x06leader\x18\x01 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\"\xc8\x02\n" +
 	"\x0fSettingsRequest\x12\x1e\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03H\x00R\agraceMs\x88\x01\x01\x12'\n" +
 	"\x0fidempotency_key\x18\x02 \x01(\tR\x0eidempotencyKey\x123\n" +
 	"\x13memory_budget_bytes\x18\x03 \x01(\x04H\x01R\x11memoryBudgetBytes\x88\x01\x01\x123\n" +
-	"\x13attachment_grace_ms\x18\x04 \x01(\x03H\x02R\x11attachmentGraceMs\x88\x01\x01B\v\n" +
+	"\x13attachment_grace_ms\x18\x04 \x01(\x03H\x02R\x11attachmentGraceMs\x88\x01\x01\x12/\n" +
+	"\x11disk_budget_bytes\x18\x05 \x01(\x04H\x03R\x0fdiskBudgetBytes\x88\x01\x01B\v\n" +
 	"\t_grace_msB\x16\n" +
 	"\x14_memory_budget_bytesB\x16\n" +
-	"\x14_attachment_grace_ms\"\xa7\x01\n" +
+	"\x14_attachment_grace_msB\x14\n" +
+	"\x12_disk_budget_bytes\"\xd5\x01\n" +
 	"\x10SettingsResponse\x12\x19\n" +
 	"\bgrace_ms\x18\x01 \x01(\x03R\agraceMs\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x122\n" +
 	"\x06memory\x18\x03 \x01(\v2\x1a.raftboard.v1.MemoryBudgetR\x06memory\x12.\n" +
-	"\x13attachment_grace_ms\x18\x04 \x01(\x03R\x11attachmentGraceMs\"'\n" +
+	"\x13attachment_grace_ms\x18\x04 \x01(\x03R\x11attachmentGraceMs\x12,\n" +
+	"\x04disk\x18\x05 \x01(\v2\x18.raftboard.v1.DiskBudgetR\x04disk\"'\n" +
 	"\x0fSnapshotRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"M\n" +
 	"\rSnapshotChunk\x12\x14\n" +
@@ -14522,7 +14721,7 @@ func file_transport_pb_service_proto_rawDescGZIP() []byte {
 }
 
 var file_transport_pb_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 154)
+var file_transport_pb_service_proto_msgTypes = make([]protoimpl.MessageInfo, 155)
 var file_transport_pb_service_proto_goTypes = []any{
 	(Consistency)(0),             // 0: raftboard.v1.Consistency
 	(Change)(0),                  // 1: raftboard.v1.Change
@@ -14643,133 +14842,134 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*StatusRequest)(nil),        // 116: raftboard.v1.StatusRequest
 	(*StatusResponse)(nil),       // 117: raftboard.v1.StatusResponse
 	(*MemoryBudget)(nil),         // 118: raftboard.v1.MemoryBudget
-	(*NodeState)(nil),            // 119: raftboard.v1.NodeState
-	(*RoundTrip)(nil),            // 120: raftboard.v1.RoundTrip
-	(*BackupState)(nil),          // 121: raftboard.v1.BackupState
-	(*NodesRequest)(nil),         // 122: raftboard.v1.NodesRequest
-	(*NodesResponse)(nil),        // 123: raftboard.v1.NodesResponse
-	(*AddRequest)(nil),           // 124: raftboard.v1.AddRequest
-	(*AddResponse)(nil),          // 125: raftboard.v1.AddResponse
-	(*RemoveRequest)(nil),        // 126: raftboard.v1.RemoveRequest
-	(*RemoveResponse)(nil),       // 127: raftboard.v1.RemoveResponse
-	(*PromoteRequest)(nil),       // 128: raftboard.v1.PromoteRequest
-	(*PromoteResponse)(nil),      // 129: raftboard.v1.PromoteResponse
-	(*DemoteRequest)(nil),        // 130: raftboard.v1.DemoteRequest
-	(*DemoteResponse)(nil),       // 131: raftboard.v1.DemoteResponse
-	(*StepDownRequest)(nil),      // 132: raftboard.v1.StepDownRequest
-	(*StepDownResponse)(nil),     // 133: raftboard.v1.StepDownResponse
-	(*SettingsRequest)(nil),      // 134: raftboard.v1.SettingsRequest
-	(*SettingsResponse)(nil),     // 135: raftboard.v1.SettingsResponse
-	(*SnapshotRequest)(nil),      // 136: raftboard.v1.SnapshotRequest
-	(*SnapshotChunk)(nil),        // 137: raftboard.v1.SnapshotChunk
-	(*MembersRequest)(nil),       // 138: raftboard.v1.MembersRequest
-	(*MembersResponse)(nil),      // 139: raftboard.v1.MembersResponse
-	(*Timing)(nil),               // 140: raftboard.v1.Timing
-	(*HelloRequest)(nil),         // 141: raftboard.v1.HelloRequest
-	(*HelloResponse)(nil),        // 142: raftboard.v1.HelloResponse
-	(*IntentRequest)(nil),        // 143: raftboard.v1.IntentRequest
-	(*IntentResponse)(nil),       // 144: raftboard.v1.IntentResponse
-	(*JoinRequest)(nil),          // 145: raftboard.v1.JoinRequest
-	(*JoinResponse)(nil),         // 146: raftboard.v1.JoinResponse
-	(*ForwardRequest)(nil),       // 147: raftboard.v1.ForwardRequest
-	(*ForwardResponse)(nil),      // 148: raftboard.v1.ForwardResponse
-	(*FenceRequest)(nil),         // 149: raftboard.v1.FenceRequest
-	(*FenceResponse)(nil),        // 150: raftboard.v1.FenceResponse
-	(*DigestRequest)(nil),        // 151: raftboard.v1.DigestRequest
-	(*DigestResponse)(nil),       // 152: raftboard.v1.DigestResponse
-	(*OrphanRequest)(nil),        // 153: raftboard.v1.OrphanRequest
-	(*OrphanResponse)(nil),       // 154: raftboard.v1.OrphanResponse
-	(*NodeStatusRequest)(nil),    // 155: raftboard.v1.NodeStatusRequest
-	(*NodeStatusResponse)(nil),   // 156: raftboard.v1.NodeStatusResponse
-	(*pb.Command)(nil),           // 157: raftboard.board.v1.Command
-	(*pb.Result)(nil),            // 158: raftboard.board.v1.Result
-	(*ProjectQuery)(nil),         // 159: raftboard.v1.ProjectQuery
-	(*ThreadsQuery)(nil),         // 160: raftboard.v1.ThreadsQuery
-	(*StandingsQuery)(nil),       // 161: raftboard.v1.StandingsQuery
-	(*DirectoryQuery)(nil),       // 162: raftboard.v1.DirectoryQuery
-	(*BidsQuery)(nil),            // 163: raftboard.v1.BidsQuery
-	(*DeltaQuery)(nil),           // 164: raftboard.v1.DeltaQuery
-	(*WatermarksQuery)(nil),      // 165: raftboard.v1.WatermarksQuery
-	(*CitationQuery)(nil),        // 166: raftboard.v1.CitationQuery
-	(*PlanQuery)(nil),            // 167: raftboard.v1.PlanQuery
-	(*ArchiveQuery)(nil),         // 168: raftboard.v1.ArchiveQuery
-	(*MembersQuery)(nil),         // 169: raftboard.v1.MembersQuery
-	(*InboxQuery)(nil),           // 170: raftboard.v1.InboxQuery
-	(*NewsQuery)(nil),            // 171: raftboard.v1.NewsQuery
-	(*LocksQuery)(nil),           // 172: raftboard.v1.LocksQuery
-	(*WhoQuery)(nil),             // 173: raftboard.v1.WhoQuery
-	(*FindQuery)(nil),            // 174: raftboard.v1.FindQuery
-	(*TriggersQuery)(nil),        // 175: raftboard.v1.TriggersQuery
-	(*LogsQuery)(nil),            // 176: raftboard.v1.LogsQuery
-	(*RunsQuery)(nil),            // 177: raftboard.v1.RunsQuery
-	(*ReviewQuery)(nil),          // 178: raftboard.v1.ReviewQuery
-	(*AttachmentsQuery)(nil),     // 179: raftboard.v1.AttachmentsQuery
-	(*StepsQuery)(nil),           // 180: raftboard.v1.StepsQuery
-	(pb.LeaseState)(0),           // 181: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 182: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 183: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 184: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 185: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 186: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 187: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 188: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 189: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 190: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 191: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 192: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 193: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 194: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 195: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 196: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 197: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 198: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 199: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 200: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 201: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 202: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 203: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 204: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 205: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 206: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 207: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 208: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 209: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 210: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 211: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 212: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 213: raftboard.v1.StepsAnswer
-	(*pb.Entry)(nil),             // 214: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 215: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 216: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 217: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 218: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 219: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 220: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 221: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 222: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 223: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 224: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 225: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 226: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 227: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 228: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 229: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 230: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 231: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 232: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 233: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 234: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 235: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 236: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 237: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 238: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 239: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 240: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 241: raftboard.board.v1.Actor
+	(*DiskBudget)(nil),           // 119: raftboard.v1.DiskBudget
+	(*NodeState)(nil),            // 120: raftboard.v1.NodeState
+	(*RoundTrip)(nil),            // 121: raftboard.v1.RoundTrip
+	(*BackupState)(nil),          // 122: raftboard.v1.BackupState
+	(*NodesRequest)(nil),         // 123: raftboard.v1.NodesRequest
+	(*NodesResponse)(nil),        // 124: raftboard.v1.NodesResponse
+	(*AddRequest)(nil),           // 125: raftboard.v1.AddRequest
+	(*AddResponse)(nil),          // 126: raftboard.v1.AddResponse
+	(*RemoveRequest)(nil),        // 127: raftboard.v1.RemoveRequest
+	(*RemoveResponse)(nil),       // 128: raftboard.v1.RemoveResponse
+	(*PromoteRequest)(nil),       // 129: raftboard.v1.PromoteRequest
+	(*PromoteResponse)(nil),      // 130: raftboard.v1.PromoteResponse
+	(*DemoteRequest)(nil),        // 131: raftboard.v1.DemoteRequest
+	(*DemoteResponse)(nil),       // 132: raftboard.v1.DemoteResponse
+	(*StepDownRequest)(nil),      // 133: raftboard.v1.StepDownRequest
+	(*StepDownResponse)(nil),     // 134: raftboard.v1.StepDownResponse
+	(*SettingsRequest)(nil),      // 135: raftboard.v1.SettingsRequest
+	(*SettingsResponse)(nil),     // 136: raftboard.v1.SettingsResponse
+	(*SnapshotRequest)(nil),      // 137: raftboard.v1.SnapshotRequest
+	(*SnapshotChunk)(nil),        // 138: raftboard.v1.SnapshotChunk
+	(*MembersRequest)(nil),       // 139: raftboard.v1.MembersRequest
+	(*MembersResponse)(nil),      // 140: raftboard.v1.MembersResponse
+	(*Timing)(nil),               // 141: raftboard.v1.Timing
+	(*HelloRequest)(nil),         // 142: raftboard.v1.HelloRequest
+	(*HelloResponse)(nil),        // 143: raftboard.v1.HelloResponse
+	(*IntentRequest)(nil),        // 144: raftboard.v1.IntentRequest
+	(*IntentResponse)(nil),       // 145: raftboard.v1.IntentResponse
+	(*JoinRequest)(nil),          // 146: raftboard.v1.JoinRequest
+	(*JoinResponse)(nil),         // 147: raftboard.v1.JoinResponse
+	(*ForwardRequest)(nil),       // 148: raftboard.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 149: raftboard.v1.ForwardResponse
+	(*FenceRequest)(nil),         // 150: raftboard.v1.FenceRequest
+	(*FenceResponse)(nil),        // 151: raftboard.v1.FenceResponse
+	(*DigestRequest)(nil),        // 152: raftboard.v1.DigestRequest
+	(*DigestResponse)(nil),       // 153: raftboard.v1.DigestResponse
+	(*OrphanRequest)(nil),        // 154: raftboard.v1.OrphanRequest
+	(*OrphanResponse)(nil),       // 155: raftboard.v1.OrphanResponse
+	(*NodeStatusRequest)(nil),    // 156: raftboard.v1.NodeStatusRequest
+	(*NodeStatusResponse)(nil),   // 157: raftboard.v1.NodeStatusResponse
+	(*pb.Command)(nil),           // 158: raftboard.board.v1.Command
+	(*pb.Result)(nil),            // 159: raftboard.board.v1.Result
+	(*ProjectQuery)(nil),         // 160: raftboard.v1.ProjectQuery
+	(*ThreadsQuery)(nil),         // 161: raftboard.v1.ThreadsQuery
+	(*StandingsQuery)(nil),       // 162: raftboard.v1.StandingsQuery
+	(*DirectoryQuery)(nil),       // 163: raftboard.v1.DirectoryQuery
+	(*BidsQuery)(nil),            // 164: raftboard.v1.BidsQuery
+	(*DeltaQuery)(nil),           // 165: raftboard.v1.DeltaQuery
+	(*WatermarksQuery)(nil),      // 166: raftboard.v1.WatermarksQuery
+	(*CitationQuery)(nil),        // 167: raftboard.v1.CitationQuery
+	(*PlanQuery)(nil),            // 168: raftboard.v1.PlanQuery
+	(*ArchiveQuery)(nil),         // 169: raftboard.v1.ArchiveQuery
+	(*MembersQuery)(nil),         // 170: raftboard.v1.MembersQuery
+	(*InboxQuery)(nil),           // 171: raftboard.v1.InboxQuery
+	(*NewsQuery)(nil),            // 172: raftboard.v1.NewsQuery
+	(*LocksQuery)(nil),           // 173: raftboard.v1.LocksQuery
+	(*WhoQuery)(nil),             // 174: raftboard.v1.WhoQuery
+	(*FindQuery)(nil),            // 175: raftboard.v1.FindQuery
+	(*TriggersQuery)(nil),        // 176: raftboard.v1.TriggersQuery
+	(*LogsQuery)(nil),            // 177: raftboard.v1.LogsQuery
+	(*RunsQuery)(nil),            // 178: raftboard.v1.RunsQuery
+	(*ReviewQuery)(nil),          // 179: raftboard.v1.ReviewQuery
+	(*AttachmentsQuery)(nil),     // 180: raftboard.v1.AttachmentsQuery
+	(*StepsQuery)(nil),           // 181: raftboard.v1.StepsQuery
+	(pb.LeaseState)(0),           // 182: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 183: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 184: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 185: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 186: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 187: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 188: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 189: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 190: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 191: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 192: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 193: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 194: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 195: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 196: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 197: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 198: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 199: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 200: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 201: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 202: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 203: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 204: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 205: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 206: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 207: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 208: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 209: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 210: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 211: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 212: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 213: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 214: raftboard.v1.StepsAnswer
+	(*pb.Entry)(nil),             // 215: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 216: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 217: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 218: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 219: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 220: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 221: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 222: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 223: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 224: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 225: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 226: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 227: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 228: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 229: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 230: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 231: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 232: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 233: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 234: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 235: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 236: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 237: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 238: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 239: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 240: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 241: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 242: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
-	157, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
-	158, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
+	158, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
+	159, // 1: raftboard.v1.ApplyResponse.result:type_name -> raftboard.board.v1.Result
 	3,   // 2: raftboard.v1.ApplyResponse.leader:type_name -> raftboard.v1.Leader
 	0,   // 3: raftboard.v1.ReadRequest.consistency:type_name -> raftboard.v1.Consistency
 	7,   // 4: raftboard.v1.ReadRequest.get:type_name -> raftboard.v1.GetQuery
@@ -14797,18 +14997,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	55,  // 26: raftboard.v1.ReadRequest.detect:type_name -> raftboard.v1.DetectQuery
 	59,  // 27: raftboard.v1.ReadRequest.audit:type_name -> raftboard.v1.AuditQuery
 	57,  // 28: raftboard.v1.ReadRequest.executions:type_name -> raftboard.v1.ExecutionsQuery
-	159, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
-	160, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
-	161, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
-	162, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
-	163, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
-	164, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
-	165, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
-	166, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
-	167, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
-	168, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
+	160, // 29: raftboard.v1.ReadRequest.project:type_name -> raftboard.v1.ProjectQuery
+	161, // 30: raftboard.v1.ReadRequest.threads:type_name -> raftboard.v1.ThreadsQuery
+	162, // 31: raftboard.v1.ReadRequest.standings:type_name -> raftboard.v1.StandingsQuery
+	163, // 32: raftboard.v1.ReadRequest.directory:type_name -> raftboard.v1.DirectoryQuery
+	164, // 33: raftboard.v1.ReadRequest.bids:type_name -> raftboard.v1.BidsQuery
+	165, // 34: raftboard.v1.ReadRequest.delta:type_name -> raftboard.v1.DeltaQuery
+	166, // 35: raftboard.v1.ReadRequest.watermarks:type_name -> raftboard.v1.WatermarksQuery
+	167, // 36: raftboard.v1.ReadRequest.citation:type_name -> raftboard.v1.CitationQuery
+	168, // 37: raftboard.v1.ReadRequest.plan:type_name -> raftboard.v1.PlanQuery
+	169, // 38: raftboard.v1.ReadRequest.archive:type_name -> raftboard.v1.ArchiveQuery
 	41,  // 39: raftboard.v1.ReadRequest.desks:type_name -> raftboard.v1.DesksQuery
-	169, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
+	170, // 40: raftboard.v1.ReadRequest.members:type_name -> raftboard.v1.MembersQuery
 	15,  // 41: raftboard.v1.ReadRequest.rules:type_name -> raftboard.v1.RulesQuery
 	18,  // 42: raftboard.v1.ReadRequest.endings:type_name -> raftboard.v1.EndingsQuery
 	22,  // 43: raftboard.v1.ReadRequest.failures:type_name -> raftboard.v1.FailuresQuery
@@ -14816,47 +15016,47 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	24,  // 45: raftboard.v1.ReadRequest.workers:type_name -> raftboard.v1.WorkersQuery
 	25,  // 46: raftboard.v1.ReadRequest.activity:type_name -> raftboard.v1.ActivityQuery
 	26,  // 47: raftboard.v1.ReadRequest.forecast:type_name -> raftboard.v1.ForecastQuery
-	170, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
-	171, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
-	172, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
-	173, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
-	174, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
-	175, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
-	176, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
-	177, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
-	178, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
-	179, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
-	180, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	181, // 59: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	182, // 60: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	171, // 48: raftboard.v1.ReadRequest.inbox:type_name -> raftboard.v1.InboxQuery
+	172, // 49: raftboard.v1.ReadRequest.news:type_name -> raftboard.v1.NewsQuery
+	173, // 50: raftboard.v1.ReadRequest.locks:type_name -> raftboard.v1.LocksQuery
+	174, // 51: raftboard.v1.ReadRequest.who:type_name -> raftboard.v1.WhoQuery
+	175, // 52: raftboard.v1.ReadRequest.find:type_name -> raftboard.v1.FindQuery
+	176, // 53: raftboard.v1.ReadRequest.triggers:type_name -> raftboard.v1.TriggersQuery
+	177, // 54: raftboard.v1.ReadRequest.logs:type_name -> raftboard.v1.LogsQuery
+	178, // 55: raftboard.v1.ReadRequest.runs:type_name -> raftboard.v1.RunsQuery
+	179, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
+	180, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
+	181, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
+	182, // 59: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	183, // 60: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
 	14,  // 61: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
 	17,  // 62: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	183, // 63: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	184, // 64: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	185, // 65: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	184, // 63: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	185, // 64: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	186, // 65: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
 	28,  // 66: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
 	67,  // 67: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
 	29,  // 68: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
 	29,  // 69: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
 	29,  // 70: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
 	29,  // 71: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	186, // 72: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	187, // 72: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
 	31,  // 73: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
 	33,  // 74: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
 	34,  // 75: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	187, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	184, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	188, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	185, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
 	36,  // 78: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	188, // 79: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	189, // 79: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
 	29,  // 80: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	189, // 81: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	190, // 81: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
 	38,  // 82: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
 	40,  // 83: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	190, // 84: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	191, // 85: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	158, // 86: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	191, // 84: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	192, // 85: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	159, // 86: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
 	3,   // 87: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	185, // 88: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	186, // 88: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
 	61,  // 89: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
 	62,  // 90: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
 	64,  // 91: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
@@ -14882,18 +15082,18 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	90,  // 111: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
 	92,  // 112: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
 	58,  // 113: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	192, // 114: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	193, // 115: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	194, // 116: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	195, // 117: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	196, // 118: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	197, // 119: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	198, // 120: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	199, // 121: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	200, // 122: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	201, // 123: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	193, // 114: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	194, // 115: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	195, // 116: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	196, // 117: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	197, // 118: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	198, // 119: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	199, // 120: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	200, // 121: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	201, // 122: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	202, // 123: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
 	42,  // 124: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	202, // 125: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	203, // 125: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
 	16,  // 126: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
 	19,  // 127: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
 	30,  // 128: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
@@ -14901,92 +15101,92 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	35,  // 130: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
 	37,  // 131: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
 	39,  // 132: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	203, // 133: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	204, // 134: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	205, // 135: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	206, // 136: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	207, // 137: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	208, // 138: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	209, // 139: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	210, // 140: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	211, // 141: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	212, // 142: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	213, // 143: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	214, // 144: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	215, // 145: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	216, // 146: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	186, // 147: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	217, // 148: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	214, // 149: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	186, // 150: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	204, // 133: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	205, // 134: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	206, // 135: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	207, // 136: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	208, // 137: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	209, // 138: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	210, // 139: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	211, // 140: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	212, // 141: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	213, // 142: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	214, // 143: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	215, // 144: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	216, // 145: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	217, // 146: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	187, // 147: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	218, // 148: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	215, // 149: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	187, // 150: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
 	63,  // 151: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	214, // 152: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	215, // 153: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	186, // 154: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	215, // 152: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	216, // 153: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	187, // 154: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
 	67,  // 155: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	215, // 156: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	187, // 157: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	218, // 158: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	219, // 159: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	184, // 160: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	215, // 161: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	216, // 156: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	188, // 157: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	219, // 158: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	220, // 159: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	185, // 160: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	216, // 161: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
 	17,  // 162: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	220, // 163: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	221, // 163: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
 	70,  // 164: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
 	69,  // 165: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
 	73,  // 166: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
 	72,  // 167: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	186, // 168: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	186, // 169: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	187, // 170: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	219, // 171: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	221, // 172: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	221, // 173: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	222, // 174: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	220, // 175: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	223, // 176: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	224, // 177: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	184, // 178: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	225, // 179: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	187, // 168: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	187, // 169: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	188, // 170: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	220, // 171: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	222, // 172: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	222, // 173: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	223, // 174: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	221, // 175: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	224, // 176: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	225, // 177: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	185, // 178: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	226, // 179: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
 	77,  // 180: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	226, // 181: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	184, // 182: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	223, // 183: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	227, // 184: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	227, // 181: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	185, // 182: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	224, // 183: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	228, // 184: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
 	79,  // 185: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
 	78,  // 186: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	228, // 187: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	216, // 188: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	229, // 189: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	229, // 187: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	217, // 188: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	230, // 189: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
 	1,   // 190: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	214, // 191: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	214, // 192: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	186, // 193: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	186, // 194: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	215, // 191: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	215, // 192: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	187, // 193: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	187, // 194: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
 	80,  // 195: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
 	83,  // 196: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	230, // 197: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	186, // 198: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	214, // 199: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	186, // 200: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	231, // 197: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	187, // 198: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	215, // 199: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	187, // 200: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
 	87,  // 201: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
 	96,  // 202: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	214, // 203: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	231, // 204: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	232, // 205: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	233, // 206: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	234, // 207: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	215, // 203: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	232, // 204: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	233, // 205: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	234, // 206: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	235, // 207: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
 	88,  // 208: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	235, // 209: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	236, // 209: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
 	96,  // 210: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
 	95,  // 211: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	218, // 212: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	220, // 213: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	219, // 214: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	228, // 215: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	236, // 216: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	237, // 217: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	215, // 218: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	219, // 212: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	221, // 213: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	220, // 214: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	229, // 215: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	237, // 216: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	238, // 217: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	216, // 218: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
 	4,   // 219: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
 	6,   // 220: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
 	99,  // 221: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
@@ -14995,112 +15195,114 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	60,  // 224: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
 	101, // 225: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
 	100, // 226: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	139, // 227: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	140, // 227: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
 	3,   // 228: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	182, // 229: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	183, // 229: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
 	106, // 230: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	214, // 231: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	215, // 231: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
 	107, // 232: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
 	108, // 233: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
 	110, // 234: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	158, // 235: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	186, // 236: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	139, // 237: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	159, // 235: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	187, // 236: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	140, // 237: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
 	102, // 238: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
 	103, // 239: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
 	109, // 240: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	223, // 241: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	214, // 242: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	186, // 243: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	224, // 241: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	215, // 242: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	187, // 243: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
 	113, // 244: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
 	114, // 245: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
 	115, // 246: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	238, // 247: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	230, // 248: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	119, // 249: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	239, // 247: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	231, // 248: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	120, // 249: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
 	3,   // 250: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
 	83,  // 251: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
 	118, // 252: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	2,   // 253: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	121, // 254: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	120, // 255: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	239, // 256: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	119, // 257: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 258: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	118, // 259: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	3,   // 260: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	240, // 261: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	241, // 262: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	240, // 263: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	140, // 264: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	240, // 265: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 266: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	240, // 267: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	140, // 268: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	240, // 269: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	240, // 270: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	140, // 271: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	240, // 272: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	157, // 273: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	147, // 274: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	158, // 275: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 276: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	148, // 277: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	158, // 278: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	119, // 279: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	98,  // 280: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 281: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 282: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	102, // 283: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	104, // 284: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	111, // 285: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	116, // 286: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	122, // 287: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	124, // 288: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	126, // 289: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	128, // 290: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	130, // 291: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	132, // 292: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	134, // 293: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	136, // 294: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	138, // 295: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	141, // 296: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	143, // 297: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	145, // 298: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	147, // 299: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	149, // 300: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	151, // 301: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	155, // 302: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	153, // 303: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	100, // 304: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 305: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 306: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	103, // 307: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	105, // 308: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	112, // 309: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	117, // 310: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	123, // 311: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	125, // 312: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	127, // 313: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	129, // 314: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	131, // 315: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	133, // 316: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	135, // 317: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	137, // 318: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	139, // 319: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	142, // 320: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	144, // 321: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	146, // 322: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	148, // 323: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	150, // 324: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	152, // 325: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	156, // 326: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	154, // 327: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	304, // [304:328] is the sub-list for method output_type
-	280, // [280:304] is the sub-list for method input_type
-	280, // [280:280] is the sub-list for extension type_name
-	280, // [280:280] is the sub-list for extension extendee
-	0,   // [0:280] is the sub-list for field type_name
+	119, // 253: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 254: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	122, // 255: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	121, // 256: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	240, // 257: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	120, // 258: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 259: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	118, // 260: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	119, // 261: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 262: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	241, // 263: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	242, // 264: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	241, // 265: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	141, // 266: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	241, // 267: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 268: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	241, // 269: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	141, // 270: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	241, // 271: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	241, // 272: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	141, // 273: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	241, // 274: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	158, // 275: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	148, // 276: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	159, // 277: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 278: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	149, // 279: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	159, // 280: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	120, // 281: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	98,  // 282: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 283: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 284: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	102, // 285: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	104, // 286: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	111, // 287: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	116, // 288: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	123, // 289: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	125, // 290: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	127, // 291: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	129, // 292: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	131, // 293: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	133, // 294: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	135, // 295: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	137, // 296: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	139, // 297: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	142, // 298: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	144, // 299: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	146, // 300: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	148, // 301: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	150, // 302: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	152, // 303: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	156, // 304: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	154, // 305: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	100, // 306: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 307: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 308: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	103, // 309: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	105, // 310: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	112, // 311: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	117, // 312: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	124, // 313: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	126, // 314: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	128, // 315: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	130, // 316: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	132, // 317: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	134, // 318: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	136, // 319: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	138, // 320: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	140, // 321: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	143, // 322: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	145, // 323: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	147, // 324: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	149, // 325: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	151, // 326: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	153, // 327: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	157, // 328: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	155, // 329: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	306, // [306:330] is the sub-list for method output_type
+	282, // [282:306] is the sub-list for method input_type
+	282, // [282:282] is the sub-list for extension type_name
+	282, // [282:282] is the sub-list for extension extendee
+	0,   // [0:282] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15259,14 +15461,14 @@ func file_transport_pb_service_proto_init() {
 		(*ExportResponse_Records)(nil),
 		(*ExportResponse_End)(nil),
 	}
-	file_transport_pb_service_proto_msgTypes[131].OneofWrappers = []any{}
+	file_transport_pb_service_proto_msgTypes[132].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_transport_pb_service_proto_rawDesc), len(file_transport_pb_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   154,
+			NumMessages:   155,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

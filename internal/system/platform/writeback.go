@@ -26,3 +26,6 @@ func (w *SteadyWriter) Write(data []byte) (int, error) {
 	}
 	return n, err
 }
+
+// StartWriteback has the disk follow a writer that jumps within its file, for the same reason. It does not wait.
+func StartWriteback(f *os.File, offset, length int64) { startWriteback(f, offset, length) }

@@ -1,0 +1,65 @@
+package state
+
+import boardpb "raftboard/fsm/pb"
+
+// The header of a version is its Entry without the value. Reading one never touches the disk, so a walk over many
+// keys should read headers, and values only of what it shows. A short value is left out too, so that code which
+// needs it fails on every node alike.
+
+// header makes a new message, or nil of nil.
+func (p *packed) header() *boardpb.Entry {
+	if p == nil {
+		return nil
+	}
+	e := new(boardpb.Entry)
+	p.readHeader(e)
+	return e
+}
+
+// NewestHeader is the header of Newest. It takes nil.
+func (k *Key) NewestHeader() *boardpb.Entry {
+	if k == nil {
+		return nil
+	}
+	return k.newest().header()
+}
+
+// ReadHeader is Read for a header. It returns the length of the value.
+func (s Entries) ReadHeader(i int, e *boardpb.Entry) int { return s.list[i].readHeader(e) }
+
+// PeekHeader reads the item's header into e, and returns the length of its value.
+func (c *Current) PeekHeader(e *boardpb.Entry) int {
+	if c.Entry == nil {
+		return c.stored.readHeader(e)
+	}
+	copyEntry(e, c.Entry).Value = nil
+	return len(c.Entry.Value)
+}
+
+// HeaderAt is the header of EntryAt.
+func (x *Txn) HeaderAt(key string, version uint64) *boardpb.Entry {
+	return x.packedAt(key, version).header()
+}
+
+// HeaderAt is the header of EntryAt.
+func (b *Board) HeaderAt(key string, version uint64) *boardpb.Entry {
+	return b.packedAt(key, version).header()
+}
+
+// AnyHeader tells whether a version of a key passes a test, which must not keep the header. It looks at the versions since
+// the key's last delete, and at the committed ones that are spared.
+func (x *Txn) AnyHeader(key string, test func(*boardpb.Entry) bool) (found bool) {
+	var e boardpb.Entry
+	fails := func(p *packed) bool {
+		p.readHeader(&e)
+		found = test(&e)
+		return !found
+	}
+	for _, p := range x.Key(key).SinceDelete().list {
+		if !fails(p) {
+			return true
+		}
+	}
+	x.eachSpared(key, fails)
+	return found
+}

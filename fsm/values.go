@@ -1,0 +1,27 @@
+package fsm
+
+import "fmt"
+
+// valuesErr is the failure of the store of large values, or nil.
+func (f *FSM) valuesErr() error {
+	if f.opts.Values == nil {
+		return nil
+	}
+	return f.opts.Values.Err()
+}
+
+// stopIfValuesFailed, when deferred, stops this replica instead of letting the store's panic go on.
+func (f *FSM) stopIfValuesFailed(index uint64, applied **Applied) {
+	if err := f.valuesErr(); err != nil && recover() != nil {
+		*applied = f.fatal(fmt.Errorf("entry %d: %w", index, err))
+	}
+}
+
+// ForgetReplaced lets the records go that no View shows any more, and with them the space of their values. Entries do
+// that bit by bit, so only a node that gets none needs it. Any goroutine may call it.
+func (f *FSM) ForgetReplaced() {
+	for more := true; more && f.applying.TryLock(); {
+		more = !f.broken.Load() && machineOf(f).state.ForgetReplaced(f.pins.lowest())
+		f.applying.Unlock()
+	}
+}

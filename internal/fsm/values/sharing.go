@@ -1,0 +1,36 @@
+package values
+
+import (
+	"bytes"
+	"hash/maphash"
+)
+
+// Sharing returns a Store for one goroutine that writes equal values once, or nil for nil. A fork shares values with its
+// source, but a snapshot spells out each copy, and a node must not need more space after a restart than before it.
+// All its values stay for as long as it is reachable.
+func Sharing(store Store) Store {
+	if store == nil {
+		return nil
+	}
+	return &sharing{Store: store, seed: maphash.MakeSeed(), byHash: map[uint64]*Ref{}}
+}
+
+type sharing struct {
+	Store
+	seed   maphash.Seed
+	byHash map[uint64]*Ref // a collision only costs a copy
+	buffer []byte
+}
+
+func (s *sharing) Put(value []byte) *Ref {
+	hash := maphash.Bytes(s.seed, value)
+	if first := s.byHash[hash]; first != nil {
+		s.buffer = s.Read(first, s.buffer[:0])
+		if bytes.Equal(s.buffer, value) {
+			return first
+		}
+	}
+	ref := s.Store.Put(value)
+	s.byHash[hash] = ref
+	return ref
+}

@@ -1,0 +1,6 @@
+// Package valuefile keeps the state machine's large values in one scratch file.
+//
+// The file has no format and is never synced, because nothing reads what an earlier process wrote. The place and the
+// checksum of each value are in memory. Views are read without a lock and are never released, so only the garbage
+// collector knows when a value has no reader left: its space is freed when its Ref has become unreachable.
+package valuefile

@@ -1,0 +1,93 @@
+package node
+
+import (
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"raftboard/internal/fsm/values"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/system/valuefile"
+	"raftboard/internal/testing/planted"
+)
+
+const (
+	valuesFileName = "values"
+	trimValuesEach = 2 * time.Second
+
+	// An idle process collects garbage every two minutes. It does not wait for that if the boards have shrunk by so many
+	// bytes, and by this fraction of their size.
+	largeShrinkBytes = 8 << 20
+	largeShrinkShare = 16
+	// The first collection finds the unused Views, and the second the values that only those showed.
+	collectionsToFree = 2
+)
+
+// openValues opens the file of large values. It returns nil for a directory in memory, where a file would save nothing.
+func openValues(dir string) (*valuefile.Store, error) {
+	if platform.IsInMemory(dir) && !planted.On {
+		return nil, nil
+	}
+	store, err := valuefile.Open(filepath.Join(dir, valuesFileName))
+	if err == nil {
+		store.Everything = planted.On // the fault tests write short values
+	}
+	return store, err
+}
+
+// watchValues makes a failure of that file stop the node, whoever meets it. The next start fills the file again.
+func (n *Node) watchValues(s Stores) values.Store {
+	if s.Values == nil {
+		return nil
+	}
+	s.Values.Failed = func(err error) { n.fail(storeError(s.Where, err)) }
+	return s.Values
+}
+
+// trimValuesLoop gives the space of removed values back to the file system.
+func (n *Node) trimValuesLoop() {
+	store := n.stores.Values
+	if store == nil {
+		return
+	}
+	every := time.NewTicker(trimValuesEach)
+	defer every.Stop()
+	var shrinking shrinkWatch
+	for storedLog := n.raft.LastIndex(); ; {
+		select {
+		case <-n.stop:
+			return
+		case <-every.C:
+		}
+		if n.fsm.Applied() < min(storedLog, n.raft.LastIndex()) {
+			continue // the replay may need all blocks that the file had
+		}
+		n.fsm.ForgetReplaced()
+		if store.Used() > largeShrinkBytes && shrinking.needsCollection(n.fsm.View().StateBytes()) {
+			runtime.GC()
+		}
+		if err := store.Trim(); err != nil {
+			n.log.Warn("the file of large values keeps space that it does not need now", "directory", n.stores.Where, "error", err)
+		}
+	}
+}
+
+// shrinkWatch notices that the boards have become much smaller.
+type shrinkWatch struct {
+	peak, last  uint64
+	collections int // that are still due
+}
+
+func (w *shrinkWatch) needsCollection(size uint64) bool {
+	w.peak = max(w.peak, size)
+	stillShrinks := size < w.last
+	w.last = size
+	if !stillShrinks && w.peak-size > max(largeShrinkBytes, w.peak/largeShrinkShare) {
+		w.peak, w.collections = size, collectionsToFree
+	}
+	if w.collections == 0 {
+		return false
+	}
+	w.collections--
+	return true
+}
