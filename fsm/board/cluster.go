@@ -20,11 +20,15 @@ var (
 	levelOp   = newOp(operation[*boardpb.Level]{role: nodesOnly, manage: raiseLevel})
 	nodePutOp = newOp(operation[*boardpb.NodePut]{role: nodesOnly, manage: putNode,
 		usesLevel3: func(o *boardpb.NodePut) bool { return o.GetNode().GetMemoryBytes() != 0 },
-		usesLevel6: func(o *boardpb.NodePut) bool { return o.GetNode().GetHttpUrl() != "" }})
+		usesLevel6: func(o *boardpb.NodePut) bool {
+			n := o.GetNode()
+			return n.GetHttpUrl() != "" || n.GetVolumeBytes() != 0 || n.GetVolumeCopies() != 0
+		}})
 	nodeDropOp   = newOp(operation[*boardpb.NodeDrop]{role: nodesOnly, manage: dropNode})
 	clusterSetOp = newOp(operation[*boardpb.ClusterSet]{role: operators, manage: setCluster,
 		usesLevel3: func(o *boardpb.ClusterSet) bool { return o != nil && o.MemoryBudgetBytes != nil },
 		usesLevel4: func(o *boardpb.ClusterSet) bool { return o != nil && o.AttachmentGraceMs != nil },
+		usesLevel6: func(o *boardpb.ClusterSet) bool { return o != nil && o.DiskBudgetBytes != nil },
 		check: func(o *boardpb.ClusterSet) *boardpb.Result {
 			if ms := o.GetGraceMs(); ms < 0 || ms > state.MaxGraceMs {
 				return bad("grace_ms", "%d ms; 0 to %d", ms, state.MaxGraceMs)
@@ -32,7 +36,8 @@ var (
 			if ms := o.GetAttachmentGraceMs(); o.AttachmentGraceMs != nil && (ms < limits.MinAttachmentGraceMs || ms > limits.MaxAttachmentGraceMs) {
 				return bad("attachment_grace_ms", "%d ms; give at least one second, and at most ten years", ms)
 			}
-			return checkBudget(o.GetMemoryBudgetBytes())
+			return cmp.Or(checkBudget(boardpb.FieldMemoryBudget, "memory", o.GetMemoryBudgetBytes()),
+				checkBudget(boardpb.FieldDiskBudget, "volume", o.GetDiskBudgetBytes()))
 		}})
 )
 
@@ -61,6 +66,9 @@ func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boar
 		rec.AttachmentGraceMs = cmp.Or(o.GetAttachmentGraceMs(), rec.AttachmentGraceMs)
 		if o.MemoryBudgetBytes != nil { // the operator decides from now on, so the upgrade's floor goes
 			rec.MemoryBudgetBytes, rec.MemoryFloorBytes = *o.MemoryBudgetBytes, 0
+		}
+		if o.DiskBudgetBytes != nil {
+			rec.DiskBudgetBytes = *o.DiskBudgetBytes
 		}
 	})
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}

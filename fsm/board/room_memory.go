@@ -63,10 +63,10 @@ func upgradeFloor(s *state.State) uint64 {
 	return s.MemoryUsed() + s.MemoryUsed()/2
 }
 
-func checkBudget(bytes uint64) *boardpb.Result {
+func checkBudget(field, follows string, bytes uint64) *boardpb.Result {
 	if bytes != 0 && (bytes < state.MinMemoryBudget || bytes > state.MaxMemoryBudget) {
-		return bad("memory_budget", "%s; give %s to %s, or 0 to follow the memory of the smallest member",
-			mebibytes(bytes), mebibytes(state.MinMemoryBudget), mebibytes(state.MaxMemoryBudget))
+		return bad(field, "%s; give %s to %s, or 0 to follow the %s of the smallest member",
+			mebibytes(bytes), mebibytes(state.MinMemoryBudget), mebibytes(state.MaxMemoryBudget), follows)
 	}
 	return nil
 }

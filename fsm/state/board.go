@@ -37,6 +37,7 @@ type board struct {
 	isStale bool
 	surplus int    // the sum of surplusOfLease
 	memory  uint64 // its price, as it is in the state's total
+	disk    uint64 // what counts against the disk budget
 
 	exempt       uint64 // the part of that which is exempt from the reserve
 	leasesExempt int    // the sum of exemptOfLease

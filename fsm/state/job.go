@@ -149,6 +149,7 @@ func (s *State) Adopt(name string) {
 		}
 		s.sum = s.sum.plus(b.sum).plus(b.counted)
 		s.memory, s.exempt = s.memory+b.memory, s.exempt+b.exempt
+		s.disk += b.disk
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
 		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])

@@ -146,6 +146,9 @@ func (s *State) reprice(b *board) {
 	b.memory, b.exempt = b.priced(), b.pricedExempt()
 	s.memory += b.memory - was
 	s.exempt += b.exempt - wasExempt
+	s.disk -= b.disk
+	b.disk = b.pricedOnDisk()
+	s.disk += b.disk
 }
 
 // MemoryUsed is what all boards count against the budget, with the parts of a restore that is under way.

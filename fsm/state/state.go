@@ -23,6 +23,7 @@ type State struct {
 	applied, term uint64
 	memory        uint64 // what all boards count against the budget
 	exempt        uint64 // the part of that which is exempt from the reserve
+	disk          uint64 // what they count against the disk budget
 	deadlines     *schedule
 	grants        newGrants
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
@@ -232,6 +233,7 @@ func (s *State) DropBoard(name string) {
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
 	s.memory, s.exempt = s.memory-b.memory, s.exempt-b.exempt
+	s.disk -= b.disk
 	s.deadlines.replace(name, nil)
 	s.delays.replace(name, nil)
 	s.usedUpRates.replace(name, nil)

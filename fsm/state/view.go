@@ -14,6 +14,7 @@ import (
 type View struct {
 	applied, term uint64
 	memory        uint64
+	disk          uint64 // what counts against the disk budget
 	cluster       *boardpb.ClusterRecord
 	boards        any        // see boardsOf
 	digests       []digestAt // oldest first, by index
@@ -49,7 +50,7 @@ type published struct {
 // Publish makes the View of the state now. Boards that no entry touched since the last
 // publication are shared with that one: it costs what was touched, however many boards there are.
 func (s *State) Publish(last *View) *View {
-	v := &View{applied: s.applied, term: s.term, memory: s.memory, cluster: s.cluster, digests: s.digests}
+	v := &View{applied: s.applied, term: s.term, memory: s.memory, disk: s.disk, cluster: s.cluster, digests: s.digests}
 	if last == nil {
 		maps.Copy(s.touched, s.boards)
 	}
