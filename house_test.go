@@ -181,6 +181,9 @@ const plants = "internal/testing/planted"
 // hints is the other package of internal/ that the state machine and the node may import. It knows no world either.
 const hints = "internal/errors/hint"
 
+// lazyRegexps stands in for the standard library's regexp, so any package may import it.
+const lazyRegexps = "internal/system/lazyregexp"
+
 // serverParts lists what every package of transport/internal may import, and the named ones besides.
 func serverParts(names ...string) []string {
 	allowed := []string{"fsm", "node", "transport/pb", "transport/certs", "transport/metrics"}
@@ -221,7 +224,8 @@ func TestImportsGoOneWay(t *testing.T) {
 		}
 		for _, path := range s.imports() {
 			inner, ours := strings.CutPrefix(path, module+"/")
-			if inner == plants && !within(s.dir, "cmd", "deploy") || inner == hints {
+			forAll := inner == hints || inner == lazyRegexps
+			if inner == plants && !within(s.dir, "cmd", "deploy") || forAll {
 				continue
 			}
 			if within(inner, "internal") && !within(s.dir, "node") && !ofStateMachine(s.dir) && !ofStateMachine(inner) {

@@ -32,6 +32,7 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 		"raftboard/internal/worker/steps":    true,
 		"raftboard/internal/testing/planted": true} // of the fault tests: empty without their build tag
 	own["raftboard/internal/network/samecluster"] = true
+	own["raftboard/internal/system/lazyregexp"] = true
 	own["raftboard/internal/fsm/counts"] = true
 	own["raftboard/internal/worker/failkind"] = true
 	own["raftboard/internal/worker/posts"] = true

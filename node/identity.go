@@ -9,11 +9,11 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
 
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/testing/planted"
 )
@@ -83,7 +83,7 @@ type Want struct {
 }
 
 // nodeName is a constant: the grammar of node names.
-var nodeName = regexp.MustCompile(`^[a-z0-9]([a-z0-9._-]{0,62}[a-z0-9])?$`)
+var nodeName = lazyregexp.New(`^[a-z0-9]([a-z0-9._-]{0,62}[a-z0-9])?$`)
 
 // OpenDir takes a data directory, or makes one. A directory of another format, node, cluster
 // or log store is refused and left as it is; so is one that another process uses.

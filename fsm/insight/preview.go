@@ -2,12 +2,12 @@ package insight
 
 import (
 	"encoding/json"
-	"regexp"
 	"strings"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/system/lazyregexp"
 )
 
 const previewBytes = 240
@@ -20,7 +20,7 @@ type Preview struct {
 }
 
 // constant: an escaped backslash, or a run of escaped characters outside ASCII.
-var jsonEscape = regexp.MustCompile(`\\\\|(?:\\u(?:00[a-fA-F][[:xdigit:]]|0[1-9a-fA-F][[:xdigit:]]{2}|[1-9a-fA-F][[:xdigit:]]{3}))+`)
+var jsonEscape = lazyregexp.New(`\\\\|(?:\\u(?:00[a-fA-F][[:xdigit:]]|0[1-9a-fA-F][[:xdigit:]]{2}|[1-9a-fA-F][[:xdigit:]]{3}))+`)
 
 // ValuePreview is the start of a value's JSON. It decodes letters, since many encoders write é as \u00e9.
 func ValuePreview(value []byte) Preview {

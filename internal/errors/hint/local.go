@@ -1,9 +1,10 @@
 package hint
 
 import (
-	"regexp"
 	"runtime"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // A Syntax is the way in which a kind of shell wants its commands written.
@@ -20,17 +21,17 @@ const (
 
 // Each pattern is a constant: first those that decide on quotes, and then those that Reword translates.
 var (
-	plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
+	plainWord = lazyregexp.New(`^[\w@%+:,./-][\w@%+:,./=#-]*$`)
 	// PowerShell reads a leading @ as a variable and commas as a list, and it splits -a.b in two.
-	plainOnWindows = regexp.MustCompile(`^(([\w+:./\\]|--)[\w@+:./\\=#~-]*|-\w*)$`)
+	plainOnWindows = lazyregexp.New(`^(([\w+:./\\]|--)[\w@+:./\\=#~-]*|-\w*)$`)
 	// Between double quotes, PowerShell or cmd would change these.
-	unsafeInDoubleQuotes = regexp.MustCompile("[\"“”„$`\r\n]|%.*%|\\\\$")
-	singleQuote          = regexp.MustCompile(`['‘’‚‛]`)
+	unsafeInDoubleQuotes = lazyregexp.New("[\"“”„$`\r\n]|%.*%|\\\\$")
+	singleQuote          = lazyregexp.New(`['‘’‚‛]`)
 
-	quotedWord   = regexp.MustCompile(`(^|[\s(=])'([^'\n]*)'\B`)
-	unsetLine    = regexp.MustCompile(`\bunset (RAFTBOARD_[A-Z_]+)`)
-	jobVariable  = regexp.MustCompile(`\$(RAFTBOARD_[A-Z_]+)`)
-	fileArgument = regexp.MustCompile(`(^|\s)(@FILE\b|@-)`)
+	quotedWord   = lazyregexp.New(`(^|[\s(=])'([^'\n]*)'\B`)
+	unsetLine    = lazyregexp.New(`\bunset (RAFTBOARD_[A-Z_]+)`)
+	jobVariable  = lazyregexp.New(`\$(RAFTBOARD_[A-Z_]+)`)
+	fileArgument = lazyregexp.New(`(^|\s)(@FILE\b|@-)`)
 )
 
 // Quote makes any text one word of the user's shell.

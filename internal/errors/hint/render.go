@@ -3,11 +3,11 @@ package hint
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Shell words a hint with commands, as a node sends it.
@@ -90,9 +90,9 @@ func (f Flags) without(given []string) Flags {
 // Each pattern is a constant: a slot of an action, an optional part of it,
 // and a character that has a meaning of its own in a URL or may not stand in one.
 var (
-	slot         = regexp.MustCompile(`\$[1-9]`)
-	optionalPart = regexp.MustCompile(`\[[^]]*]`)
-	urlSpecial   = regexp.MustCompile(`[^\w@:*./-]`)
+	slot         = lazyregexp.New(`\$[1-9]`)
+	optionalPart = lazyregexp.New(`\[[^]]*]`)
+	urlSpecial   = lazyregexp.New(`[^\w@:*./-]`)
 )
 
 func (a Action) slots() (n int) {

@@ -2,17 +2,17 @@ package hint
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Each pattern is a constant: an argument of a template, and an action or an argument.
 var (
-	argument = regexp.MustCompile(`\$[a-z][a-z_]*`)
-	mention  = regexp.MustCompile(`\{[a-z][a-z_-]*( [^{}]*)?\}|` + argument.String())
+	argument = lazyregexp.New(`\$[a-z][a-z_]*`)
+	mention  = lazyregexp.New(`\{[a-z][a-z_-]*( [^{}]*)?\}|` + argument.String())
 )
 
 // New makes a hint. It takes one argument for each $name, in the order in which the names first appear.

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"raftboard/internal/login/invite"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // maxShownBytes keeps a corrected line short enough to read.
@@ -19,12 +19,12 @@ const secretName = `(?i)(token|secret|password|passwd|api.?key)`
 
 // constant: what other stores put between the parts of a key and inside them, a URL or a version at its end, and the looks of secrets.
 var (
-	separators    = regexp.MustCompile(`[:/\\]+`)
-	punctuation   = regexp.MustCompile(`[ @#+,=]+`)
-	trailingURL   = regexp.MustCompile(`https?://.+`)
-	versionSuffix = regexp.MustCompile(`@\d+$`)
-	namedSecret   = regexp.MustCompile(secretName + `$`)
-	inlineSecret  = regexp.MustCompile(secretName + `["']?\s*[=:]|bearer |authorization:|\b(rbt_|sk-|ghp_)|://[^/ ]*@`)
+	separators    = lazyregexp.New(`[:/\\]+`)
+	punctuation   = lazyregexp.New(`[ @#+,=]+`)
+	trailingURL   = lazyregexp.New(`https?://.+`)
+	versionSuffix = lazyregexp.New(`@\d+$`)
+	namedSecret   = lazyregexp.New(secretName + `$`)
+	inlineSecret  = lazyregexp.New(secretName + `["']?\s*[=:]|bearer |authorization:|\b(rbt_|sk-|ghp_)|://[^/ ]*@`)
 )
 
 // Key rewrites a key in the style of another store, such as user:1 or /config/port. The result may still be malformed.

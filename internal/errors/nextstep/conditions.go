@@ -1,11 +1,11 @@
 package nextstep
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // A condition narrows a rule.
@@ -41,7 +41,7 @@ func ofFile(r refusal) bool {
 }
 
 // conflictID is a constant: the id of a phase conflict.
-var conflictID = regexp.MustCompile(`^c-\d+$`)
+var conflictID = lazyregexp.New(`^c-\d+$`)
 
 func ofConflict(r refusal) bool {
 	return r.Verb == "phase settle" && !ofPhase(r) || r.Verb == "" && conflictID.MatchString(r.Key)

@@ -3,14 +3,15 @@ package units
 import (
 	"fmt"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // constant: a number, and a unit that may be empty.
-var sizeForm = regexp.MustCompile(`^(\d{1,20}(?:\.\d{1,20})?) ?(?i:([kmgt])(i)?)?[bB]?$`)
+var sizeForm = lazyregexp.New(`^(\d{1,20}(?:\.\d{1,20})?) ?(?i:([kmgt])(i)?)?[bB]?$`)
 
 // ParseSize reads a number of bytes, such as 4096, 200KB or 1.5GiB. KB, MB, GB and TB count in thousands,
 // KiB, MiB, GiB and TiB in 1,024s, and the B may be left out. A part of a byte is dropped.

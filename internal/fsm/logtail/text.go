@@ -3,16 +3,17 @@ package logtail
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // constant: a whole escape sequence, and the start of one at the end of a text.
 var (
-	escape     = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]PX^_][^\a\x1b\n]*(?:\a|\x1b\\)|[ -/]*[0-~])`)
-	openEscape = regexp.MustCompile(`\x1b(?:\[[0-?]*[ -/]*|[\]PX^_][^\a\x1b\n]*\x1b?|[ -/]*)$`)
+	escape     = lazyregexp.New(`\x1b(?:\[[0-?]*[ -/]*[@-~]|[\]PX^_][^\a\x1b\n]*(?:\a|\x1b\\)|[ -/]*[0-~])`)
+	openEscape = lazyregexp.New(`\x1b(?:\[[0-?]*[ -/]*|[\]PX^_][^\a\x1b\n]*\x1b?|[ -/]*)$`)
 )
 
 // Clean turns output into text that is safe in a terminal. It drops escape sequences, keeps only the last state of

@@ -1,12 +1,13 @@
 package caller
 
 import (
-	"regexp"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // constant: a string as RFC 9651 writes it in a header, but not the empty one.
-var quotedString = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])+)"$`)
+var quotedString = lazyregexp.New(`^"((?:[^"\\]|\\["\\])+)"$`)
 
 // IdempotencyKey returns the key in an Idempotency-Key header. The header's draft standard puts it in
 // quotes and most programs do not, so both forms name the same key.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // etag names a version. It includes the incarnation because a restored board reuses version numbers.
@@ -35,7 +35,7 @@ func badETag(header, text string) error {
 }
 
 // constant: a member of a list of tags. A quoted tag may hold commas.
-var listedTag = regexp.MustCompile(`(?:W/)?"[^"]*"|[^,\s]+`)
+var listedTag = lazyregexp.New(`(?:W/)?"[^"]*"|[^,\s]+`)
 
 // parseETags returns the tags of a header that a node can have made, the oldest first. A quoted tag of
 // another server is valid but matches no version. An empty or unquoted one, or a quoted *, is a script's mistake.

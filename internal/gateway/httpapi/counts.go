@@ -2,14 +2,14 @@ package httpapi
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/system/lazyregexp"
 )
 
-var countName = regexp.MustCompile(`^[\w.-]{1,32}$`) // constant: what a board takes
+var countName = lazyregexp.New(`^[\w.-]{1,32}$`) // constant: what a board takes
 
 const countsExample = `write it as "counts": {"usd": 0.02}`
 

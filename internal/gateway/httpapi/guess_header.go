@@ -1,12 +1,13 @@
 package httpapi
 
 import (
-	"regexp"
 	"slices"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // nameHeader is a constant: the headers in which people guess that they give their name.
-var nameHeader = regexp.MustCompile(`^(X-)?(Raftboard-|Board-)?(As|Agent|Author|Actor|User|Name|Worker|Principal)(-Id|-Name)?$`)
+var nameHeader = lazyregexp.New(`^(X-)?(Raftboard-|Board-)?(As|Agent|Author|Actor|User|Name|Worker|Principal)(-Id|-Name)?$`)
 
 // notesNameHeader is a constant: the everyday routes for which the caller's name matters.
 var notesNameHeader = []string{"setKey", "appendItem", "postItems", "claim", "sendMessage", "readInbox"}

@@ -6,12 +6,12 @@ import (
 	"encoding/hex"
 	"fmt"
 	"hash/crc32"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Handle names one grant of one key. It is no credential: the board accepts it only from the
@@ -24,7 +24,7 @@ type Handle struct {
 }
 
 // handleSyntax is a constant: the key with ~ for /, the generation, and the two ids with a checksum.
-var handleSyntax = regexp.MustCompile(`^([\w.~-]{1,256})\.([1-9]\d{0,19})\.([a-z2-7]{29})$`)
+var handleSyntax = lazyregexp.New(`^([\w.~-]{1,256})\.([1-9]\d{0,19})\.([a-z2-7]{29})$`)
 
 // idEncoding is a constant: base32 in lower case.
 var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)

@@ -5,12 +5,12 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // markBytes is the length of the hash that stands for a path in a handle. It only has to tell apart the locks of one loop.
@@ -31,7 +31,7 @@ type LockHandle struct {
 
 // lockHandleSyntax is a constant: the generation, the count, and the two ids and the marks with a checksum. The colon keeps
 // it apart from the handle of a claim.
-var lockHandleSyntax = regexp.MustCompile(`^lock:([1-9]\d{0,19})\.([1-9]\d{0,2})\.([a-z2-7]{29,})$`)
+var lockHandleSyntax = lazyregexp.New(`^lock:([1-9]\d{0,19})\.([1-9]\d{0,2})\.([a-z2-7]{29,})$`)
 
 // IsLockHandle tells the text of a LockHandle from that of a Handle.
 func IsLockHandle(text string) bool { return strings.HasPrefix(text, boardpb.LockPrefix) }

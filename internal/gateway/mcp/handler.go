@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/problem"
 	"raftboard/internal/gateway/toolset"
+	"raftboard/internal/system/lazyregexp"
 )
 
 type handler struct {
@@ -71,7 +71,7 @@ func (w *answerWriter) FlushError() error {
 }
 
 // boardName is a constant: what may stand in the instructions. The board checks the name more closely.
-var boardName = regexp.MustCompile(`^[\w.-]{0,64}$`)
+var boardName = lazyregexp.New(`^[\w.-]{0,64}$`)
 
 func (h *handler) parse(r *http.Request) (*session, toolset.Set, error) {
 	refuse := func(field, message, hint string) (*session, toolset.Set, error) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/network/inprocess"
+	"raftboard/internal/system/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -44,7 +44,7 @@ func (c endingsCursor) String() string {
 }
 
 // cursorForm is a constant: what endingsCursor.String writes.
-var cursorForm = regexp.MustCompile(`^(\w*)-(\d{1,19})(?:\.(\d{1,9})|:(\S+))?$`)
+var cursorForm = lazyregexp.New(`^(\w*)-(\d{1,19})(?:\.(\d{1,9})|:(\S+))?$`)
 
 // parseCursor reads the argument since, for a board that is at rev.
 func parseCursor(text, incarnation string, rev uint64) (endingsCursor, error) {

@@ -3,12 +3,12 @@ package toolset
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"strings"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/model/modeltext"
+	"raftboard/internal/system/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -78,7 +78,7 @@ const messageStart = "\n- "
 const defaultWindow = 30
 
 // cutMessage is a constant: the heading of a message that the board has shortened. A message's own lines are indented.
-var cutMessage = regexp.MustCompile(`(?m)^- \S+ msg:(\d+) by .* \[cut: \d+ of its characters\]:$`)
+var cutMessage = lazyregexp.New(`(?m)^- \S+ msg:(\d+) by .* \[cut: \d+ of its characters\]:$`)
 
 // withWayToTheRest adds to the board's text of a conversation how to read the messages that it has shortened.
 func withWayToTheRest(text string) string {

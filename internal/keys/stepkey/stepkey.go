@@ -3,11 +3,12 @@ package stepkey
 import (
 	"crypto/sha256"
 	"fmt"
-	"regexp"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // laneKey is a constant: the syntax of a numbered idempotency key.
-var laneKey = regexp.MustCompile(`^(lane:[0-9a-f]{24}):([0-9a-f]{12})$`)
+var laneKey = lazyregexp.New(`^(lane:[0-9a-f]{24}):([0-9a-f]{12})$`)
 
 // Next derives the key for a request's next command, so that a retry walks through the same
 // answers. A lane leads to another lane, and so still takes constant room on the board. No key

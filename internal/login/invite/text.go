@@ -6,9 +6,10 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Kind tells what a string is for.
@@ -66,7 +67,7 @@ func checksum(kind Kind, body []byte) []byte {
 }
 
 // constant: the prefixes of both kinds.
-var prefixes = regexp.MustCompile(`rb(join|login)_`)
+var prefixes = lazyregexp.New(`rb(join|login)_`)
 
 // clean removes what mail, chat and editors add to a pasted string, and the command that came with it.
 func clean(text string) string {
@@ -146,7 +147,7 @@ func wrongBeginning(text string, want Kind) error {
 const nextPiece = `(?:(?:\s|\\[nrt])+[\w-]{16,})`
 
 // constant: strings and tokens, and any run of base64 too long for a name, which may be a string without its beginning.
-var secrets = regexp.MustCompile(`(rbjoin_|rblogin_|rbt_[a-z0-9]{8}_)(?:[\w-]*` + nextPiece + `+|[\w-]{8,})|[\w-]{100,}`)
+var secrets = lazyregexp.New(`(rbjoin_|rblogin_|rbt_[a-z0-9]{8}_)(?:[\w-]*` + nextPiece + `+|[\w-]{8,})|[\w-]{100,}`)
 
 // Redact hides the strings and tokens in a message.
 func Redact(message string) string {

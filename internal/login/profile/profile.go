@@ -11,13 +11,13 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"time"
 
 	"raftboard/internal/login/invite"
 	"raftboard/internal/login/tokenfile"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/transport/certs"
 )
 
@@ -57,7 +57,7 @@ func (p Profile) CAFile() string { return filepath.Join(p.Dir, "ca.crt") }
 func (p Profile) TokenFile() string { return filepath.Join(p.Dir, "token") }
 
 // constant: a name is one harmless element of a path on every system.
-var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+var validName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // CheckName refuses a name that a profile cannot have.
 func CheckName(name string) error {
@@ -113,7 +113,7 @@ func (p Profile) damaged(cause error) error {
 }
 
 // constant: the ID is the public part of a token.
-var tokenForm = regexp.MustCompile(`^rbt_([a-z0-9]+)_[!-~]+$`)
+var tokenForm = lazyregexp.New(`^rbt_([a-z0-9]+)_[!-~]+$`)
 
 // TokenID is the ID by which an operator revokes the token.
 func (p Profile) TokenID() (string, error) {

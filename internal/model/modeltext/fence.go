@@ -3,9 +3,9 @@ package modeltext
 import (
 	"cmp"
 	"crypto/rand"
-	"regexp"
 
 	"raftboard/internal/model/fence"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Fence encloses what others wrote in tags that the text cannot close.
@@ -24,7 +24,7 @@ func tagged(heading, escaped string) string {
 }
 
 // triggeredInput is a constant: how the input of a triggered item begins. An input that imitates it only gets less trust.
-var triggeredInput = regexp.MustCompile(`^\{"ref":"[^"]*","key":"[^"]*","author":"[^"]*","trigger":"[^"]*","event":"(\w+)","depth":\d+`)
+var triggeredInput = lazyregexp.New(`^\{"ref":"[^"]*","key":"[^"]*","author":"[^"]*","trigger":"[^"]*","event":"(\w+)","depth":\d+`)
 
 // FenceItem encloses the details of an item that the model holds. An ordinary input is the model's task. That of a
 // triggered item quotes an agent who never gave the model any work.

@@ -2,10 +2,11 @@ package modeltext
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // MaxAnswer is the most bytes of a tool's own text. Hosts cut an answer of more than 32,000 bytes, even inside
@@ -64,7 +65,7 @@ func SkipRows(text, start string, skip int) string {
 }
 
 // fenceTag is a constant: a line that opens or closes a fence. No text of an agent can look like it.
-var fenceTag = regexp.MustCompile(`(?m)^<(/?)(?:board_view|peer_file|peer_listing|peer_message)\b.*$`)
+var fenceTag = lazyregexp.New(`(?m)^<(/?)(?:board_view|peer_file|peer_listing|peer_message)\b.*$`)
 
 // bodies finds the bytes inside each fence, from the line break after its opening tag to that before its closing tag.
 func bodies(text string) (spans [][2]int) {

@@ -3,20 +3,21 @@ package modeltext
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // maxLookups bounds the reads that one note costs.
 const maxLookups = 16
 
 // constant: a word, with all that could make it a URL, an address or the version of a package.
-var longWord = regexp.MustCompile(`\w(?:[\w./:@-]*\w)?`)
+var longWord = lazyregexp.New(`\w(?:[\w./:@-]*\w)?`)
 
 // constant: a version of a key, which gives both as groups, or of a file or phase, or a message.
-var refShape = regexp.MustCompile(`^(?:([\w./-]{1,256})@([1-9]\d{0,17})|(?:(?:file|phase):[\w.-]{1,256}@|msg:)[1-9]\d{0,17})$`)
+var refShape = lazyregexp.New(`^(?:([\w./-]{1,256})@([1-9]\d{0,17})|(?:(?:file|phase):[\w.-]{1,256}@|msg:)[1-9]\d{0,17})$`)
 
 // AppendAgain is the call that cites what an appended item does not. The board would take the same content for a duplicate.
 const AppendAgain = "call bb_append again with reworded content"

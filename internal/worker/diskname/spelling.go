@@ -3,14 +3,15 @@ package diskname
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // constant: what any version of Windows forbids, or changes in silence.
-var notOnWindows = regexp.MustCompile(`(?i)[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)`)
+var notOnWindows = lazyregexp.New(`(?i)[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)`)
 
 // Forbidden tells whether Windows allows no file or folder with this name, which has no slash.
 func Forbidden(segment string) bool { return notOnWindows.MatchString(segment) }

@@ -1,8 +1,8 @@
 package landnote
 
-import "regexp"
+import "raftboard/internal/system/lazyregexp"
 
-var commitForm = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`) // constant: SHA-1 or SHA-256
+var commitForm = lazyregexp.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`) // constant: SHA-1 or SHA-256
 
 // IsCommit reports whether text has the form of a commit's full name, which is safe on a command line.
 func IsCommit(text string) bool { return commitForm.MatchString(text) }

@@ -9,11 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // StepVariable tells the command of a step the name of that step.
@@ -43,7 +43,7 @@ func JobIn(ctx context.Context) *Job {
 }
 
 // handleParts is a constant: the key, the generation and the ids in a lease's handle. The package of handles imports the client.
-var handleParts = regexp.MustCompile(`^(.+)\.(\d+)\.([a-z2-7]{29})$`)
+var handleParts = lazyregexp.New(`^(.+)\.(\d+)\.([a-z2-7]{29})$`)
 
 // Inherited returns the job that a worker has started this process for, or nil. A batch has none until it names one.
 func Inherited() (job *Job, inBatch bool) {

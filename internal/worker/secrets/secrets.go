@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 const (
@@ -14,23 +16,23 @@ const (
 )
 
 // constant: the name of a variable that holds a secret.
-var secretName = regexp.MustCompile(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK` +
+var secretName = lazyregexp.New(`(?i)KEY|TOKEN|SECRET|PASSW|PASSPHRASE|CREDENTIAL|AUTHORIZATION|CONN(ECTION)?_?STR|WEBHOOK` +
 	`|(^|_)(PAT|CREDS|DSN|JWT)(_|$)|(^|_)(PASS|AUTH|AUTH_CONFIG|COOKIE)$|SSHPASS$|_PWD$|^RAFTBOARD_LOGIN$`)
 
 // constant: a name that looks like that of a secret, but holds a path or the key of an item.
-var publicName = regexp.MustCompile(`(?i)^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$`)
+var publicName = lazyregexp.New(`(?i)^(RAFTBOARD_KEY|GOOGLE_APPLICATION_CREDENTIALS|CREDENTIALS_DIRECTORY)$|_FILE$`)
 
 // constant: what stands before a secret in a connection string or a query.
-var secretSetting = regexp.MustCompile(`(?i)(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *`)
+var secretSetting = lazyregexp.New(`(?i)(?:password|pwd|accountkey|accesskey|api_?key|secret|token|\bsig) *= *`)
 
 // constant: the value of a setting. Without quotes, it may end at a semicolon, or earlier at a space or an ampersand.
-var settingValue = regexp.MustCompile(`^(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))`)
+var settingValue = lazyregexp.New(`^(?:"([^"]*)"|'([^']*)'|\{([^}]*)\}|(([^;&\s"]*)[^;\n"]*))`)
 
 // constant: a string of JSON, with the colon that makes it the name of a field.
-var jsonString = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"(\s*:)?`)
+var jsonString = lazyregexp.New(`"((?:[^"\\]|\\.)*)"(\s*:)?`)
 
 // constant: the password in a URL.
-var urlPassword = regexp.MustCompile(`://[^\s/:]*:([^\s/"]+)@`)
+var urlPassword = lazyregexp.New(`://[^\s/:]*:([^\s/"]+)@`)
 
 // List has the secrets of a process, the longest first.
 type List []string

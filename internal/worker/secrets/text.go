@@ -1,16 +1,17 @@
 package secrets
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // ColorBytes bounds the color codes within a secret that is split across the parts of a stream.
 const ColorBytes = 2 << 10
 
 // constant: a color code, or the start of one at the end of a text.
-var colorCode = regexp.MustCompile(`\x1b(?:[\[(][0-?]*(?:[@-~]|$)|$)`)
+var colorCode = lazyregexp.New(`\x1b(?:[\[(][0-?]*(?:[@-~]|$)|$)`)
 
 // Mask replaces the secrets in a text.
 func (l List) Mask(text string) string { return string(l.Scan(text, false).Masked(0, len(text))) }

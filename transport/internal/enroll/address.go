@@ -5,10 +5,11 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // ChooseAddress returns the IP address that a node advertises when it was told none. It keeps the address of the last start
@@ -62,7 +63,7 @@ func machineAddresses() []string {
 }
 
 // constant: what a certificate can hold as a DNS name.
-var dnsName = regexp.MustCompile(`^(\*\.)?[a-z0-9_][a-z0-9_-]{0,62}(\.[a-z0-9_][a-z0-9_-]{0,62})*$`)
+var dnsName = lazyregexp.New(`^(\*\.)?[a-z0-9_][a-z0-9_-]{0,62}(\.[a-z0-9_][a-z0-9_-]{0,62})*$`)
 
 // CertificateHost returns a name or an address in the form that a certificate holds, or "" if none can hold it.
 func CertificateHost(host string) string {

@@ -3,17 +3,17 @@ package query
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
 
 // refForm is a constant: the refs that a note may name. People paste these into a shell.
-var refForm = regexp.MustCompile(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
+var refForm = lazyregexp.New(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
 
 // landingsOf describes the attempts at an item that have a note, the newest first.
 func landingsOf(b *state.Board, key string) (all []*wirepb.Landing) {

@@ -3,7 +3,8 @@ package rank
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 const (
@@ -12,7 +13,7 @@ const (
 )
 
 // constant: the source of a JSON file in a folder, or of a part of one.
-var jsonFileSource = regexp.MustCompile(`(?i)/.*\.(\w*json\w*|ipynb|har):\d+$`)
+var jsonFileSource = lazyregexp.New(`(?i)/.*\.(\w*json\w*|ipynb|har):\d+$`)
 
 // Value is Text for a value whose strings may be JSON themselves, as a loaded file is, or what a tool has stored.
 // A part of a long file is no valid JSON, so only its source tells that its backslashes are escapes.

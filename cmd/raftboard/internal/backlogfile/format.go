@@ -5,9 +5,10 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Format is the syntax of a file.
@@ -29,7 +30,7 @@ func (f Format) Valid() bool {
 }
 
 // jsonStart is a constant: it matches the start of JSON rows, but not a line such as "[draft] notes".
-var jsonStart = regexp.MustCompile(`^\s*(\{\s*["'}]|\[\s*["{\[]|\[[ \t]*\n)`)
+var jsonStart = lazyregexp.New(`^\s*(\{\s*["'}]|\[\s*["{\[]|\[[ \t]*\n)`)
 
 // detectFormat goes by the file's extension, then by its content and the columns that were asked for.
 func (r *reader) detectFormat(text window) (Format, error) {

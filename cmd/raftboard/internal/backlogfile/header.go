@@ -1,8 +1,9 @@
 package backlogfile
 
 import (
-	"regexp"
 	"slices"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 const (
@@ -16,7 +17,7 @@ const (
 )
 
 // sepLine is a constant: it matches the line with which Excel is told the delimiter.
-var sepLine = regexp.MustCompile(`^"?(?i:sep)=([\t!#-~])"?[,;\t ]*\n`)
+var sepLine = lazyregexp.New(`^"?(?i:sep)=([\t!#-~])"?[,;\t ]*\n`)
 
 // record is a row of the sample that is not blank.
 type record struct {

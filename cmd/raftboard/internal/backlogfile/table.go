@@ -2,15 +2,15 @@ package backlogfile
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // looksLikeData is a constant: a URL or a mail address, which nobody calls a column.
-var looksLikeData = regexp.MustCompile(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
+var looksLikeData = lazyregexp.New(`^https?://|^[^@\s]+@[^@\s]+\.\pL+$`)
 
 // readTable reads CSV, TSV or a sheet. A row becomes a JSON object of strings.
 func (r *reader) readTable(l layout) error {

@@ -4,12 +4,13 @@ import (
 	"encoding/xml"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/xuri/excelize/v2"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // The kinds of number that do not become plain digits.
@@ -73,16 +74,16 @@ func newCellReader(book *excelize.File) (*cellReader, error) {
 }
 
 // elapsedCode is a constant: it matches the part of a number format that counts beyond a day.
-var elapsedCode = regexp.MustCompile(`\[(h+|m+|s+)\]`)
+var elapsedCode = lazyregexp.New(`\[(h+|m+|s+)\]`)
 
 // literalCode is a constant: it matches the parts of a number format that stand for no digit.
-var literalCode = regexp.MustCompile(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
+var literalCode = lazyregexp.New(`"[^"]*"|[\\_*].|\[[^\]]*\]`)
 
 // digitCode is a constant: it matches the parts of a number format that show the cell as a number or as text.
-var digitCode = regexp.MustCompile(`[0#?@]|general|standard`)
+var digitCode = lazyregexp.New(`[0#?@]|general|standard`)
 
 // clockCode is a constant: it matches what makes a format a date or time although it has zeros, as ss.000 and h:00 do.
-var clockCode = regexp.MustCompile(`yy|\b[dmhs]*(dd|hh|ss)[dmhs]*\b|\b[hm]+:[0ms]|\bs[.,]0`)
+var clockCode = lazyregexp.New(`yy|\b[dmhs]*(dd|hh|ss)[dmhs]*\b|\b[hm]+:[0ms]|\bs[.,]0`)
 
 // dateLetters returns the part of a format that spells a date or time, or "" for a number. Programs write units without
 // quotes, as in 0.00 USD, so letters alone prove nothing. The first section that shows an ordinary value decides.

@@ -2,9 +2,10 @@ package backlogfile
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // font has the properties that change what a text means.
@@ -39,7 +40,7 @@ type textFacts struct {
 }
 
 // escapedHalf is a constant: it matches half of a surrogate pair in a workbook's escapes, which the library drops.
-var escapedHalf = regexp.MustCompile(`_x[dD][89a-fA-F][[:xdigit:]]{2}_`)
+var escapedHalf = lazyregexp.New(`_x[dD][89a-fA-F][[:xdigit:]]{2}_`)
 
 func (t richText) facts() (facts textFacts) {
 	add := func(text string, f font) {
@@ -112,10 +113,10 @@ func elementAt[T any](list []T, i int) (element T) {
 }
 
 // layoutCode is a constant: it matches the parts of a number format that only pad or colour a cell.
-var layoutCode = regexp.MustCompile(`[_*].|\\? |\[[a-z]+\d*\]`)
+var layoutCode = lazyregexp.New(`[_*].|\\? |\[[a-z]+\d*\]`)
 
 // plainCode is a constant: it matches a number format that only groups and rounds digits, and captures the decimals.
-var plainCode = regexp.MustCompile(`^(?:0+$|[#,]*0(?:\.([0#]+))?(?:;\\?[-(][#,0.]+\\?\)?)?$)`)
+var plainCode = lazyregexp.New(`^(?:0+$|[#,]*0(?:\.([0#]+))?(?:;\\?[-(][#,0.]+\\?\)?)?$)`)
 
 func styleOf(id int, code string) cellStyle {
 	s := cellStyle{kind: kindOf(id, code)}

@@ -3,11 +3,12 @@ package backlogfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // bookSurvey has what the sheets of a workbook share.
@@ -150,13 +151,13 @@ func (s *sheetSurvey) visit(e element) error {
 }
 
 // volatileFormula is a constant: it matches a formula whose result changes although its workbook does not.
-var volatileFormula = regexp.MustCompile(`(?i)\b(NOW|TODAY|RAND|RANDBETWEEN|RANDARRAY)\(|\[\d+\][^!"]*!`)
+var volatileFormula = lazyregexp.New(`(?i)\b(NOW|TODAY|RAND|RANDBETWEEN|RANDARRAY)\(|\[\d+\][^!"]*!`)
 
 // literalLink is a constant: it matches a HYPERLINK formula whose address is written out, and captures that.
-var literalLink = regexp.MustCompile(`(?i)^\s*=?HYPERLINK\(\s*"([^"]*)"\s*[,)]`)
+var literalLink = lazyregexp.New(`(?i)^\s*=?HYPERLINK\(\s*"([^"]*)"\s*[,)]`)
 
 // escapedCharacter is a constant: it matches an escape, which the library does not decode in a formula's result.
-var escapedCharacter = regexp.MustCompile(`_x[[:xdigit:]]{4}_`)
+var escapedCharacter = lazyregexp.New(`_x[[:xdigit:]]{4}_`)
 
 func (s *sheetSurvey) visitCell(e element, style cellStyle) error {
 	var cell struct {

@@ -1,16 +1,16 @@
 package cli
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/internal/login/invite"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // constant: the beginning of a join or login string, and a word that may be a later piece of one.
-var stringStart, stringPiece = regexp.MustCompile(`rb(join|login)_([\w-]|$)`), regexp.MustCompile(`[\w-]{12,}`)
+var stringStart, stringPiece = lazyregexp.New(`rb(join|login)_([\w-]|$)`), lazyregexp.New(`[\w-]{12,}`)
 
 // HideSplitString replaces an error that may repeat a piece of a string. Redact cannot recognize such a piece, because it has no
 // prefix. An error about the command line itself may quote any part of any argument.

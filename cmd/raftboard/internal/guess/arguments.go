@@ -3,12 +3,12 @@ package guess
 import (
 	"encoding/json"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // theirs tells whether the user typed one of these commands of other tools.
@@ -138,7 +138,7 @@ func hasRedirectedInput() bool {
 }
 
 // postedLine is a constant: what post prints for a person.
-var postedLine = regexp.MustCompile(`^posted (\S+) +version \d+ +rev \d+$`)
+var postedLine = lazyregexp.New(`^posted (\S+) +version \d+ +rev \d+$`)
 
 // takeKeyOfPost is for a script that has taken all the output of post for the key.
 func (l *Line) takeKeyOfPost() {

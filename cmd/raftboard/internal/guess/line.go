@@ -1,7 +1,6 @@
 package guess
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"raftboard/cmd/raftboard/internal/itemarg"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/errors/mend"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // A Line is a command line that has been taken apart.
@@ -37,9 +37,9 @@ type option struct {
 
 // constant: the words that a user must fill in, a number, and a flag that picks items by their state.
 var (
-	placeholder = regexp.MustCompile(`^(KEY|VALUE|PATTERN|QUEUE)$`)
-	number      = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
-	stateFlag   = regexp.MustCompile(`^--(state|status|failed|parked|done|completed|pending|waiting)(=|$)`)
+	placeholder = lazyregexp.New(`^(KEY|VALUE|PATTERN|QUEUE)$`)
+	number      = lazyregexp.New(`^-?\d+(\.\d+)?$`)
+	stateFlag   = lazyregexp.New(`^--(state|status|failed|parked|done|completed|pending|waiting)(=|$)`)
 )
 
 func (l *Line) verb() string { return strings.TrimPrefix(l.cmd.CommandPath(), "raftboard ") }

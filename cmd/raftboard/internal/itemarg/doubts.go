@@ -3,20 +3,21 @@ package itemarg
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Each pattern is a constant: what people write for the input, for one of its fields and for the key, and the programs that
 // have their own use for braces.
 var (
-	inputWord   = regexp.MustCompile(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
-	fieldWord   = regexp.MustCompile(`^\{(\.\w+)+\}$`)
-	fieldInWord = regexp.MustCompile(`\{(\.\w+)+\}`)
-	keyWord     = regexp.MustCompile(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
-	usesBraces  = regexp.MustCompile(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
+	inputWord   = lazyregexp.New(`(?:^|[^$%])(\{(?:line|input|item|value)?\})|^(\$1)$`)
+	fieldWord   = lazyregexp.New(`^\{(\.\w+)+\}$`)
+	fieldInWord = lazyregexp.New(`\{(\.\w+)+\}`)
+	keyWord     = lazyregexp.New(`\$RAFTBOARD_KEY\b|\$\{RAFTBOARD_KEY\}|\{key\}`)
+	usesBraces  = lazyregexp.New(`(^|[\s/;|&(])(find|fd|xargs|parallel|jq|yq|raftboard)\s`)
 )
 
 // Doubt returns why a command that is allowed to run probably does not get its input, or nil.
@@ -85,7 +86,7 @@ const argumentsOnly = "echo printf basename dirname realpath ls stat du file tou
 	"curl wget ping dig host convert magick identify mogrify unzip"
 
 // namesStdin is a constant: the arguments with which those programs do, such as -, @-, png:- and -K-.
-var namesStdin = regexp.MustCompile(`(^|[@:=<]|^-[A-Za-z])-($|;)|/dev/(stdin|fd/0)`)
+var namesStdin = lazyregexp.New(`(^|[@:=<]|^-[A-Za-z])-($|;)|/dev/(stdin|fd/0)`)
 
 // UnreadInput is a doubt about the worker of a pattern: xargs appends the input to its command, and work does not.
 // A command for a single key has no need of an input.

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // nameOf gives /usr/bin/python3.12 and Python.exe the same name.
@@ -68,7 +70,7 @@ func (s syntax) commandAfter(argv []string, program int) int {
 	return len(argv)
 }
 
-var assignment = regexp.MustCompile(`^\w+=`) // constant: of a variable
+var assignment = lazyregexp.New(`^\w+=`) // constant: of a variable
 
 // programOf returns the index of the program that runs behind all wrappers.
 func programOf(argv []string) (program int) {

@@ -1,12 +1,12 @@
 package itemarg
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Line writes words so that the user's shell reads them back.
@@ -86,9 +86,9 @@ func asScript(argv []string, pairs ...string) string {
 // Each pattern is a constant: in a shell's script, a use of the first argument, any way to read an argument,
 // and a way to get other arguments than those of the command line.
 var (
-	firstArgument = regexp.MustCompile(`\$[1@*]|\$\{[1@*][}%#/]`)
-	anyArgument   = regexp.MustCompile(`\$\{?[#!]?[0-9@*#]|\b(for|getopts|source)\b|(^|\s)\. `)
-	ownArguments  = regexp.MustCompile(`\(\s*\)|\bfunction\s|\bset\s+(--|[^-+])`)
+	firstArgument = lazyregexp.New(`\$[1@*]|\$\{[1@*][}%#/]`)
+	anyArgument   = lazyregexp.New(`\$\{?[#!]?[0-9@*#]|\b(for|getopts|source)\b|(^|\s)\. `)
+	ownArguments  = lazyregexp.New(`\(\s*\)|\bfunction\s|\bset\s+(--|[^-+])`)
 )
 
 func readsFirstArgument(code string) bool {

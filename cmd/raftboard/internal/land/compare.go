@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
 )
@@ -54,7 +54,7 @@ type mention struct {
 	wallMs int64 // no earlier than the commit was made
 }
 
-var mentionForm = regexp.MustCompile(`(?ms)^\s*` + itemTrailer + `: (\S+).*?^\s*` + generationTrailer + `: (\d+)`) // constant: see mention
+var mentionForm = lazyregexp.New(`(?ms)^\s*` + itemTrailer + `: (\S+).*?^\s*` + generationTrailer + `: (\d+)`) // constant: see mention
 
 // mentions lists those of a history, the oldest first. It leaves out the history of another commit, if the clone has that.
 func (b *Branch) mentions(q *inquiry, history, except string) (all []mention) {

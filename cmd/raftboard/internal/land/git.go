@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/program"
 	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // git says where and how to run the git program.
@@ -159,8 +159,8 @@ func (m *messages) Write(p []byte) (int, error) {
 
 // constant: lines that say nothing about a failure, and the password in a URL.
 var (
-	chatter     = regexp.MustCompile(`^(remote:\s*)?($|hint:|Total \d|Delta compression|[\w ]+: +\d+(% \(|, done))`)
-	urlPassword = regexp.MustCompile(`://[^/@\s]+@`)
+	chatter     = lazyregexp.New(`^(remote:\s*)?($|hint:|Total \d|Delta compression|[\w ]+: +\d+(% \(|, done))`)
+	urlPassword = lazyregexp.New(`://[^/@\s]+@`)
 )
 
 func (m *messages) String() string {

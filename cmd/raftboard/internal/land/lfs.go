@@ -5,8 +5,9 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // uploadLargeFiles does what the pre-push hook of Git LFS does. Where husky or the user owns that hook, LFS has none,
@@ -31,7 +32,7 @@ func (t *tree) smallFile(name string) string {
 }
 
 // constant: a hook as Git LFS writes it.
-var lfsHook = regexp.MustCompile(`^#!/bin/sh\ncommand -v git-lfs .*\ngit lfs ([a-z-]+) "\$@"\n?$`)
+var lfsHook = lazyregexp.New(`^#!/bin/sh\ncommand -v git-lfs .*\ngit lfs ([a-z-]+) "\$@"\n?$`)
 
 // isLFSHook finds the hooks that LFS installs whenever Git runs it. With a relative core.hooksPath, they go into the tree.
 func (t *tree) isLFSHook(name string) bool {

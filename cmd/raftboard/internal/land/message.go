@@ -4,20 +4,21 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 const itemTrailer, generationTrailer = "Raftboard-Item", "Raftboard-Generation"
 
 // constant: that trailer in a message, any one trailer, and the trailers with which a message ends.
 var (
-	generationLine = regexp.MustCompile(`(?m)^` + generationTrailer + `: \d+$`)
-	trailerForm    = regexp.MustCompile(`\n([A-Za-z0-9-]+|BREAKING CHANGE): .*(\n[ \t]+\S.*)*`)
-	lastTrailers   = regexp.MustCompile(`(` + trailerForm.String() + `)+$`)
+	generationLine = lazyregexp.New(`(?m)^` + generationTrailer + `: \d+$`)
+	trailerForm    = lazyregexp.New(`\n([A-Za-z0-9-]+|BREAKING CHANGE): .*(\n[ \t]+\S.*)*`)
+	lastTrailers   = lazyregexp.New(`(` + trailerForm.String() + `)+$`)
 )
 
 // titleOf is the first line of an item's text.

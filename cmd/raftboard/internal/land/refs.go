@@ -3,12 +3,12 @@ package land
 import (
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"raftboard/fsm/state"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/worker/diskname"
 )
 
@@ -58,7 +58,7 @@ func (id attemptID) inRef() string {
 func (id attemptID) refOf(kind, commit string) string { return kind + id.inRef() + "/" + short(commit) }
 
 // constant: the form of a ref. Of what the board says, only such refs and the names of commits reach a command line.
-var attemptRefForm = regexp.MustCompile(`^refs/raftboard/[0-9a-f]{12}/(land/|check/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
+var attemptRefForm = lazyregexp.New(`^refs/raftboard/[0-9a-f]{12}/(land/|check/|work/)([\w/,+-]+)@(\d+)(/[0-9a-f]{12})?$`)
 
 // parseAttemptRef returns the kind "" unless the ref is that of an attempt.
 func parseAttemptRef(ref string) (kind string, id attemptID) {

@@ -5,11 +5,11 @@ import (
 	"context"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/internal/mcpconfig"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/worker/landnote"
 )
 
@@ -72,7 +72,7 @@ func (t *tree) writtenBySetup(ctx context.Context) (map[string]change, error) {
 }
 
 // constant: the only new files of a setup that can be a part of the work. Any other may be a secret that the work has ceased to ignore.
-var lockFile = regexp.MustCompile(`(\.lockb?|[.-]lock\.(json|yaml|hcl)|(^|/)go\.sum)$`)
+var lockFile = lazyregexp.New(`(\.lockb?|[.-]lock\.(json|yaml|hcl)|(^|/)go\.sum)$`)
 
 // mergeSetupAndWork runs after a setup on earlier work. What the setup writes only because of that work, such as the lock file of
 // a new dependency, is a part of it. What it writes anyway must not replace that work.

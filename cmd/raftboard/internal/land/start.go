@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/system/lazyregexp"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -182,7 +183,7 @@ func (b *Branch) endsWithReview(q *inquiry, copied string) bool {
 	return len(without(lacking, since)) == 0 && 2*len(common(all, since)) > len(all)
 }
 
-var plainPull = regexp.MustCompile(`^pull( -\S+)*: Fast-forward`) // constant: in a reflog
+var plainPull = lazyregexp.New(`^pull( -\S+)*: Fast-forward`) // constant: in a reflog
 
 // announce says where a new branch begins. Nobody pulls in a worker's clone, so its HEAD is often out of date.
 func (b *Branch) announce(ctx context.Context, first, remark string) error {
@@ -201,7 +202,7 @@ func (b *Branch) announce(ctx context.Context, first, remark string) error {
 }
 
 // constant: how servers word that a rule forbids a push.
-var forbiddenPush = regexp.MustCompile(`(?i)remote rejected.*(declined|protect|denied|deny|prohibit|permi|not allowed|checked out)`)
+var forbiddenPush = lazyregexp.New(`(?i)remote rejected.*(declined|protect|denied|deny|prohibit|permi|not allowed|checked out)`)
 
 // checkPush finds out whether the branch takes a push, without changing it. A dry run would not reach the server's rules.
 // So it pushes an empty commit atomically with a ref that cannot exist, which the server notices only after those rules.

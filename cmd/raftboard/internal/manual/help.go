@@ -1,7 +1,6 @@
 package manual
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/system/lazyregexp"
 )
 
 const (
@@ -173,7 +173,7 @@ func describeFlags(fs *pflag.FlagSet) (all []flagHelp) {
 }
 
 // word is a constant: what stays on one line. A quoted command counts as one word, so that it can be copied.
-var word = regexp.MustCompile(`(?:"raftboard [^"]*"|\S)+`)
+var word = lazyregexp.New(`(?:"raftboard [^"]*"|\S)+`)
 
 // fill wraps the paragraphs of a text. Empty and indented lines stay as they are.
 func fill(text string, width int) string {

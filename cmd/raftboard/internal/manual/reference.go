@@ -2,13 +2,13 @@ package manual
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/internal/system/lazyregexp"
 )
 
 const (
@@ -100,8 +100,8 @@ func links(commands []*cobra.Command) string {
 
 // Each pattern is a constant: a run of indented lines; and code, a quoted command, or a word that Markdown would take for markup.
 var (
-	indented = regexp.MustCompile(`(?m)\n*((?:^  .*\n?)+)\n*`)
-	literal  = regexp.MustCompile("`[^`]*`" + `|"raftboard [^"]*"|[^\s(]*(?:[*>]|\[\$)[^\s,;)]*`)
+	indented = lazyregexp.New(`(?m)\n*((?:^  .*\n?)+)\n*`)
+	literal  = lazyregexp.New("`[^`]*`" + `|"raftboard [^"]*"|[^\s(]*(?:[*>]|\[\$)[^\s,;)]*`)
 )
 
 // prose turns a command's description into Markdown.

@@ -3,15 +3,16 @@ package program
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"unicode/utf16"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // longestBatchLine leaves some of cmd's 8,191 characters for the line in the batch file that passes the arguments on.
 const longestBatchLine = 7500
 
-var plainWord = regexp.MustCompile(`^[\pL\pN_./\\:@+*?#$-]+$`) // constant: cmd neither splits nor interprets it
+var plainWord = lazyregexp.New(`^[\pL\pN_./\\:@+*?#$-]+$`) // constant: cmd neither splits nor interprets it
 
 // batchLine returns the command line on which cmd runs a batch file with the given text. A batch file may read an
 // argument as "%~1", or pass it on with %*, and it refuses what would not arrive as typed in both ways.

@@ -2,17 +2,18 @@ package program
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/windows"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // Each pattern is a constant: a word such as && or 2>nul is meant for cmd, and one such as >50 may or may not be.
 var (
-	cmdOperator = regexp.MustCompile(`(?i)^(&&?|\|\|?|\d?(<|>>?)(&\d|nul)?)$`)
-	mayRedirect = regexp.MustCompile(`^\d?[<>]`)
+	cmdOperator = lazyregexp.New(`(?i)^(&&?|\|\|?|\d?(<|>>?)(&\d|nul)?)$`)
+	mayRedirect = lazyregexp.New(`^\d?[<>]`)
 )
 
 // shellLine returns the command line for cmd itself. One word after /c is a line of shell, which is passed on as it is.

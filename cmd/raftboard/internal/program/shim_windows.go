@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 const (
@@ -16,12 +17,14 @@ const (
 
 // constant: the whole batch file that npm writes for a command of a package. It captures the part that starts Node,
 // Node's options, and the package's file.
-var npmShim = regexp.MustCompile(strings.ReplaceAll(shimStart+"("+shimNode+")?"+shimEnd, " ", `\s+`))
+var npmShim = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(strings.ReplaceAll(shimStart+"("+shimNode+")?"+shimEnd, " ", `\s+`))
+})
 
 // behindShim returns the command that a batch file of npm would start, or nil for any other file. npm installs coding
 // agents in this way, and their prompts and JSON arguments would not survive cmd.
 func behindShim(path, text string) []string {
-	parts := npmShim.FindStringSubmatch(text)
+	parts := npmShim().FindStringSubmatch(text)
 	if parts == nil {
 		return nil
 	}

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"net"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/system/platform"
 	"raftboard/node"
 )
@@ -45,9 +45,9 @@ func serveInit(flags *pflag.FlagSet) string {
 }
 
 var (
-	namedFlag    = regexp.MustCompile(`--([a-z][a-z-]*)`)            // constant: a flag in a hint
-	namedCommand = regexp.MustCompile("`raftboard [^`]*`")           // constant: another command in a hint, with its own flags
-	namedServe   = regexp.MustCompile(`(raftboard|command) serve\b`) // constant: serve in a hint
+	namedFlag    = lazyregexp.New(`--([a-z][a-z-]*)`)            // constant: a flag in a hint
+	namedCommand = lazyregexp.New("`raftboard [^`]*`")           // constant: another command in a hint, with its own flags
+	namedServe   = lazyregexp.New(`(raftboard|command) serve\b`) // constant: serve in a hint
 )
 
 // hintForDev replaces a hint of the node that only serve can follow.

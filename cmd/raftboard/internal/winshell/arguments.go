@@ -3,11 +3,11 @@ package winshell
 import (
 	"encoding/json"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // A shell is the name of a program's file.
@@ -55,19 +55,19 @@ func (s shell) arguments(line string) ([]string, error) {
 
 // Each pattern is a constant: a way in which a word is quoted.
 var (
-	opensSingleQuote = regexp.MustCompile(`^(--[\w-]+=)?'`)
-	opensJSON        = regexp.MustCompile(`^(--[\w-]+=)?'[{[]"`)
-	quotedPattern    = regexp.MustCompile(`^(--[\w-]+=)?'([\w./:=,-]*\*[\w./:=,*-]*)'$`)
+	opensSingleQuote = lazyregexp.New(`^(--[\w-]+=)?'`)
+	opensJSON        = lazyregexp.New(`^(--[\w-]+=)?'[{[]"`)
+	quotedPattern    = lazyregexp.New(`^(--[\w-]+=)?'([\w./:=,-]*\*[\w./:=,*-]*)'$`)
 	// A word whose only unescaped quotes stand around all of it, or around the value of a flag.
-	wellQuoted     = regexp.MustCompile(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
-	escapedEnd     = regexp.MustCompile(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
-	needlessQuotes = regexp.MustCompile(`^(?:--[\w-]+=)?"([^\s\v\x{85}\pZ"]+)"$`) // PowerShell quotes for any space of Unicode
+	wellQuoted     = lazyregexp.New(`(?s)^((\\.|[^"\\])*\\?|(-[\w-]+[=:])?"(\\.|[^"\\])*")$`)
+	escapedEnd     = lazyregexp.New(`^"[^"]*[^"\\]\\"([ \t][^"]*)?$`)
+	needlessQuotes = lazyregexp.New(`^(?:--[\w-]+=)?"([^\s\v\x{85}\pZ"]+)"$`) // PowerShell quotes for any space of Unicode
 	// A hint writes a word so if cmd would run a part of its usual form.
-	powerShellExpression = regexp.MustCompile(`^(--[\w-]+=)?\$\("`)
+	powerShellExpression = lazyregexp.New(`^(--[\w-]+=)?\$\("`)
 )
 
 // readsSingleQuotes is a constant: the programs that remove single quotes themselves, or pass them to a shell that does.
-var readsSingleQuotes = regexp.MustCompile(`(?i)(^|[/\\])(ssh|plink|wsl|sh|bash|powershell|pwsh)(\.exe)?$`)
+var readsSingleQuotes = lazyregexp.New(`(?i)(^|[/\\])(ssh|plink|wsl|sh|bash|powershell|pwsh)(\.exe)?$`)
 
 // The errors name an argument by its number, because it may be a secret.
 

@@ -3,8 +3,9 @@ package winshell
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
 	"strings"
+
+	"raftboard/internal/system/lazyregexp"
 )
 
 // A word is one argument of a command line.
@@ -57,7 +58,7 @@ func usualWord(line string) word {
 }
 
 // jsonStart is a constant: a quote, a flag and a quote, each optional, and the start of an object or array.
-var jsonStart = regexp.MustCompile(`^(['"]?)((?:--[\w-]+=)?)(['"]?)[{[]`)
+var jsonStart = lazyregexp.New(`^(['"]?)((?:--[\w-]+=)?)(['"]?)[{[]`)
 
 // jsonWord reads a JSON object or array whose double quotes were not escaped.
 func (s shell) jsonWord(line string) word {

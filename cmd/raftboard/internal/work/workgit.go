@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"strings"
 	"sync"
 
@@ -16,12 +15,13 @@ import (
 	"raftboard/cmd/raftboard/internal/land"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/system/lazyregexp"
 )
 
 // maxParallelChecks bounds the load on the board, which each of them asks several times a second.
 const maxParallelChecks = 64
 
-var placeholder = regexp.MustCompile(`\{\w+\}`) // constant: in the template of a message
+var placeholder = lazyregexp.New(`\{\w+\}`) // constant: in the template of a message
 
 func declareGitFlags(flags *pflag.FlagSet, git *land.Options) {
 	flags.StringVar(&git.Name, "git", "", "run CMD in a work tree of its own, and merge its changes into this `branch` as the item completes")

@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/system/lazyregexp"
 )
 
 const (
@@ -48,7 +48,7 @@ type Text struct {
 	Names Names
 }
 
-var exitStatus = regexp.MustCompile(`the command ended with \d+`) // constant: as job.ExitError words it
+var exitStatus = lazyregexp.New(`the command ended with \d+`) // constant: as job.ExitError words it
 
 // cut stands where a reason has lost the beginning of a stream. How much it has lost depends on the length of the names.
 const cut = ": …"
