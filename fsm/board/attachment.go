@@ -126,7 +126,7 @@ func jobMayGetFiles(x *state.Txn, l *boardpb.Lease) bool {
 			return true
 		}
 		ref, why := state.ParseRef(x.Lease(key).GetResultRef())
-		return why == "" && attaches(x.EntryAt(ref.Key, ref.Number))
+		return why == "" && attaches(x.HeaderAt(ref.Key, ref.Number))
 	}
 	return l.GetHasAttachments() || slices.ContainsFunc(l.GetNeeds(), resultHasFiles) || slices.ContainsFunc(l.GetAfter(), resultHasFiles)
 }

@@ -128,7 +128,7 @@ func Invalidate(x *state.Txn, o *boardpb.Invalidate) *boardpb.Result {
 	return done
 }
 
-// versionMeant is the version that a ref means: the current one if it names none.
+// versionMeant is the header of the version that a ref means: the current one if it names none.
 func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result) {
 	if ref.Kind == state.RefMessage {
 		if e := x.MessageEntry(ref.String()); e != nil {
@@ -140,9 +140,9 @@ func versionMeant(x *state.Txn, ref state.Ref) (*boardpb.Entry, *boardpb.Result)
 	if k == nil {
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: ref.Key}
 	}
-	e := k.Newest()
+	e := k.NewestHeader()
 	if ref.Number > 0 {
-		e = x.EntryAt(ref.Key, ref.Number)
+		e = x.HeaderAt(ref.Key, ref.Number)
 	}
 	switch {
 	case e == nil && ref.Number < k.OldestVersion():

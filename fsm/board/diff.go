@@ -90,6 +90,9 @@ func revRefused(field string, got, limit uint64, why string) *boardpb.Result {
 // difference tells whether a key had another value than it has. A key that was deleted and
 // written again in between has changed.
 func difference(space *state.Space, was, now *state.Key) (Difference, bool) {
+	if was.Live() && was.NewestVersion() == now.NewestVersion() {
+		return Difference{}, false // without reading its value
+	}
 	d := Difference{After: now.Newest(), CountAfter: itemCount(space, now)}
 	if was.Live() {
 		d.Before, d.CountBefore = was.Newest(), itemCount(space, was)

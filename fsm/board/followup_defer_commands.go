@@ -52,7 +52,7 @@ func ReadsStatuses(x *state.Txn) (reads bool) {
 				return (l.GetPosted() || x.AwaitedByName(key)) && (l == nil || !callerOf(x).holds(l))
 			})
 		case *boardpb.Delete:
-			reads = reads || x.Lease(o.GetKey()).GetPosted() || x.Entry(o.GetKey()).GetForClaim() != nil
+			reads = reads || x.Lease(o.GetKey()).GetPosted() || x.Key(o.GetKey()).NewestHeader().GetForClaim() != nil
 		}
 	})
 	return reads || changesManyItems(c)

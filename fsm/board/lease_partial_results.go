@@ -55,7 +55,7 @@ func newestPartials(x *state.Txn, claim *boardpb.LeaseRef, key string, refs []st
 		return next, omitted
 	}
 	// A key that was left out before only trades places with the one that drops out now.
-	if before := x.Entry(key).GetForClaim(); omitted == 0 || before.GetKey() != claim.Key || before.GetGeneration() != claim.Generation {
+	if before := x.Key(key).NewestHeader().GetForClaim(); omitted == 0 || before.GetKey() != claim.Key || before.GetGeneration() != claim.Generation {
 		omitted++
 	}
 	return next[:state.MaxPartialRefs], omitted

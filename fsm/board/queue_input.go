@@ -17,6 +17,7 @@ import (
 type versionSource interface {
 	Key(key string) *state.Key
 	EntryAt(key string, version uint64) *boardpb.Entry
+	HeaderAt(key string, version uint64) *boardpb.Entry
 }
 
 // inputOf is the version that posted an item, or nil if the board does not have it.
@@ -27,6 +28,14 @@ func inputOf(from versionSource, l *boardpb.Lease) *boardpb.Entry {
 	return from.EntryAt(l.Key, state.PostedVersion(l, from.Key(l.Key)))
 }
 
+// inputHeader is inputOf without the value, which may be on disk.
+func inputHeader(from versionSource, l *boardpb.Lease) *boardpb.Entry {
+	if !l.GetPosted() {
+		return nil
+	}
+	return from.HeaderAt(l.Key, state.PostedVersion(l, from.Key(l.Key)))
+}
+
 // isInput tells whether a version, which may be nil, has this value and these files.
 func isInput(e *boardpb.Entry, value []byte, files []*boardpb.Attachment) bool {
 	return bytes.Equal(e.GetValue(), value) && filelist.Same(e.GetAttachments(), files)
@@ -34,7 +43,7 @@ func isInput(e *boardpb.Entry, value []byte, files []*boardpb.Attachment) bool {
 
 // lostInput tells whether the board gave up an item's input before it reached feature level 3.
 func lostInput(x *state.Txn, l *boardpb.Lease) bool {
-	return x.AtLevel(state.Level3) && l.GetPosted() && inputOf(x, l) == nil
+	return x.AtLevel(state.Level3) && l.GetPosted() && inputHeader(x, l) == nil
 }
 
 // restoreInput takes the value of a repeated post as the input that an item lost. The key's value stays as
@@ -61,21 +70,12 @@ func staysNamed(x *state.Txn, w write, cur *boardpb.Entry) bool {
 	return x.IsNamed(cur)
 }
 
-// anyVersion tells whether a version of a key since its last delete passes a test, which must not keep it.
-func anyVersion(x *state.Txn, key string, test func(*boardpb.Entry) bool) bool {
-	found := x.Key(key).SinceDelete().Any(test)
-	if !found {
-		x.Spared(key, func(e *boardpb.Entry) bool { found = test(e); return !found })
-	}
-	return found
-}
-
 // checkResultNotNeeded refuses to delete a key that holds the result of an item which unfinished items need.
 func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
 	if !x.AtLevel(state.Level3) || !isOwned(x.Space(key)) {
 		return nil
 	}
-	anyVersion(x, key, func(e *boardpb.Entry) bool {
+	x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		if l := x.Lease(e.ForClaim.GetKey()); l.GetDependents() > 0 && l.ResultRef == refOf(key, e.Version) {
 			r = checkNotNeeded(x, l.Key)
 			r.Key, r.Field = key, fieldNeededResult

@@ -64,7 +64,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			keepExisting(x, item, i, progress, tally)
 			continue
 		case exists && o.AcceptIdentical && isIdentical(x, l, item):
-			out.Key, out.Version = item.Key, inputOf(x, l).Version
+			out.Key, out.Version = item.Key, inputHeader(x, l).Version
 			keepExisting(x, item, i, progress, tally)
 			continue
 		case exists:

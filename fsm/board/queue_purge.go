@@ -110,11 +110,11 @@ func (p purger) considerItem(key string, o *boardpb.Purge) {
 // considerResult removes an owned key if all the items that it was written for are in the wanted state.
 // What was written for no item, or for one that is gone, counts as done.
 func (p purger) considerResult(key string, o *boardpb.Purge) {
-	if e := p.x.Entry(key); o.KeepResults || !isOwned(p.x.Space(key)) || !live(e) || !p.oldEnough(e.WallMs, o) {
+	if e := p.x.Key(key).NewestHeader(); o.KeepResults || !isOwned(p.x.Space(key)) || !live(e) || !p.oldEnough(e.WallMs, o) {
 		return
 	}
 	needed := false
-	otherState := anyVersion(p.x, key, func(e *boardpb.Entry) bool {
+	otherState := p.x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		itemState, cancelled := done, false
 		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {
 			itemState, cancelled, needed = l.State, l.Cancelled, needed || p.isNeeded(l)
@@ -182,7 +182,7 @@ func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
 	stays := func(e *boardpb.Entry) bool { return e.Keep || e.ForClaim.GetKey() != l.Key }
 	for _, ref := range refs {
 		key, _, _ := strings.Cut(ref, "@")
-		if key != l.Key && x.Key(key).Live() && isOwned(x.Space(key)) && !slices.Contains(keys, key) && !anyVersion(x, key, stays) {
+		if key != l.Key && x.Key(key).Live() && isOwned(x.Space(key)) && !slices.Contains(keys, key) && !x.AnyHeader(key, stays) {
 			keys = append(keys, key)
 		}
 	}

@@ -28,6 +28,7 @@ const (
 type Item struct {
 	Entry *boardpb.Entry
 	Count uint64
+	Bytes uint64 // of the value
 }
 
 // Get returns the newest version of a key, for an append key also the number of its
@@ -128,6 +129,10 @@ func History(b *state.Board, key string, limit uint32, before uint64) (entries [
 // answers bad_request for a pattern that is none, or undeclared_namespace for one that
 // no key can match.
 func List(b *state.Board, pattern string, limit uint32, after string) (items []Item, next string, r *boardpb.Result) {
+	return listPattern(b, pattern, limit, after, wholeItem)
+}
+
+func listPattern(b *state.Board, pattern string, limit uint32, after string, read itemReader) (items []Item, next string, r *boardpb.Result) {
 	p, r := readPattern(b, pattern)
 	if r == nil && after != "" {
 		r = checkAfter(state.CheckKey(after))
@@ -136,16 +141,20 @@ func List(b *state.Board, pattern string, limit uint32, after string) (items []I
 		return nil, "", r
 	}
 	page := newPage(limit, listDefault, listMax)
-	items, next = listed(b, &page, p, after)
+	items, next = listed(b, &page, p, after, read)
 	return items, next, nil
 }
 
 // ListUnder is List of a key and of those below it: "findings" and "findings/" are findings
 // and findings/a, and not findings-old (SPEC BB-1). "" is every key.
 func ListUnder(b *state.Board, prefix string, limit uint32, after string) (items []Item, next string, r *boardpb.Result) {
+	return listUnder(b, prefix, limit, after, wholeItem)
+}
+
+func listUnder(b *state.Board, prefix string, limit uint32, after string, read itemReader) (items []Item, next string, r *boardpb.Result) {
 	key := strings.TrimSuffix(prefix, "/")
 	if prefix == "" {
-		return List(b, "**", limit, after)
+		return listPattern(b, "**", limit, after, read)
 	}
 	if why := state.CheckKey(key); why != "" {
 		refused := bad("prefix", "%+q %s", clip(prefix), why)
@@ -162,17 +171,17 @@ func ListUnder(b *state.Board, prefix string, limit uint32, after string) (items
 	}
 	page := newPage(limit, listDefault, listMax)
 	if k := b.Key(key); k.Live() && after < key && page.fits(0) {
-		items = append(items, Item{k.Newest(), itemCount(b.Schema().Find(key), k)})
+		items = append(items, read(b.Schema().Find(key), k))
 	}
 	if none {
 		return items, "", nil
 	}
-	rest, next := listed(b, &page, below, max(after, key))
+	rest, next := listed(b, &page, below, max(after, key), read)
 	return append(items, rest...), next, nil
 }
 
 // listed walks the keys of a pattern for one page.
-func listed(b *state.Board, page *page, p state.Pattern, after string) (items []Item, next string) {
+func listed(b *state.Board, page *page, p state.Pattern, after string, read itemReader) (items []Item, next string) {
 	last, scanned := after, 0
 	b.Keys(start(p, after), func(key string, k *state.Key) bool {
 		if !strings.HasPrefix(key, p.Prefix()) {
@@ -184,7 +193,7 @@ func listed(b *state.Board, page *page, p state.Pattern, after string) (items []
 		}
 		last = key
 		if p.Match(key) && k.Live() {
-			items = append(items, Item{k.Newest(), itemCount(b.Schema().Find(key), k)})
+			items = append(items, read(b.Schema().Find(key), k))
 		}
 		return true
 	})

@@ -188,7 +188,7 @@ func neverWas(b *state.Board, ref state.Ref) *boardpb.Result {
 		n, _ := state.ParseFileID(ref.Key)
 		newest = b.File(n).GetVersion()
 	case state.RefMessage:
-		if b.EntryByRef(ref.String()) != nil {
+		if b.HeaderByRef(ref.String()) != nil {
 			newest = 1
 		} else {
 			return Explain(missingRecord(b, ref))

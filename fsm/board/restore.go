@@ -163,7 +163,7 @@ func endAll(x *state.Txn) {
 // restoredDelay is when the delay that an item was posted or edited with ends in this cluster's board time, or 0.
 // Only wall time connects the two clusters. The pause after a failed attempt is over. This is the rule below feature level 4.
 func restoredDelay(x *state.Txn, l *boardpb.Lease) int64 {
-	posted := inputOf(x, l)
+	posted := inputHeader(x, l)
 	if l.DelayMs == 0 || l.Attempts > 0 && !x.AtLevel(state.Level3) || posted == nil {
 		return 0
 	}

@@ -24,7 +24,7 @@ func Poster(x *state.Txn, l *boardpb.Lease) string {
 	if l.Poster != "" {
 		return l.Poster
 	}
-	return inputOf(x, l).GetAuthor()
+	return inputHeader(x, l).GetAuthor()
 }
 
 // CancelItem withdraws an item that is not done, and ends the lease of its holder.
@@ -108,7 +108,7 @@ func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
 		return
 	}
 	l.FreeTMs = x.T() + ms
-	if input := inputOf(x, l); input != nil { // a restore counts from the input's wall time
+	if input := inputHeader(x, l); input != nil { // a restore counts from the input's wall time
 		l.DelayMs = ms + max(0, x.Wall()-input.WallMs)
 	}
 }

@@ -113,7 +113,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			Wording: hint.New("{reopen $key}", key)})
 	case leaseinfo.IsParkedForRounds(l):
 		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "its result was sent back too often", Wording: bringBack(b, l)})
-	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(l.Previous) == 0 && inputOf(b, l).GetTriggered():
+	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(l.Previous) == 0 && inputHeader(b, l).GetTriggered():
 		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "more triggers in a row led to it than their limit allows", Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
 		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: tried(l.Attempts),
@@ -131,7 +131,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			rows[0].Wording = nil
 		}
 	}
-	if l.Posted && b.AtLevel(state.Level3) && inputOf(b, l) == nil {
+	if l.Posted && b.AtLevel(state.Level3) && inputHeader(b, l) == nil {
 		rows = append(rows, WhyRow{What: "input", About: "the board no longer has it; posting the item again restores it", Wording: hint.New("{post $key}", key)})
 	}
 	rows = append(rows, whyDisk(l)...)

@@ -46,5 +46,5 @@ func hasOutput(b *state.Board, key string, generation uint64) bool {
 
 func hasVersion(b *state.Board, text string) bool {
 	ref, _ := state.ParseRef(text)
-	return b.EntryAt(ref.Key, ref.Number) != nil
+	return b.HeaderAt(ref.Key, ref.Number) != nil
 }

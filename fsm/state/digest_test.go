@@ -233,6 +233,9 @@ func TestEveryNumberOfABoardIsInItsDigest(t *testing.T) {
 	walk = func(v reflect.Value, path string) {
 		for i := range v.NumField() {
 			f, at := v.Field(i), path+"."+v.Type().Field(i).Name
+			if at == "head.large" { // derived from the records
+				continue
+			}
 			f = reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem() // unexported fields too
 			old := reflect.New(f.Type()).Elem()
 			old.Set(f)

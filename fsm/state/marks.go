@@ -167,11 +167,16 @@ func (b *Board) EachInvalidation(each func(*boardpb.Invalidation) bool) {
 }
 
 // CitesOf is what a record rests on directly, as far as the board knows.
-func (b *Board) CitesOf(ref string) []string { return b.walk(ref, b.EntryByRef(ref)).below }
+func (b *Board) CitesOf(ref string) []string { return b.walk(ref, b.HeaderByRef(ref)).below }
 
 // EntryByRef is a retained version by its ref, or nil. It is the same at every rev. A message
 // and a file are ones without a value.
-func (b *Board) EntryByRef(text string) *boardpb.Entry {
+func (b *Board) EntryByRef(text string) *boardpb.Entry { return b.byRef(text, (*packed).entry) }
+
+// HeaderByRef is the header of EntryByRef.
+func (b *Board) HeaderByRef(text string) *boardpb.Entry { return b.byRef(text, (*packed).header) }
+
+func (b *Board) byRef(text string, read func(*packed) *boardpb.Entry) *boardpb.Entry {
 	if n, is := MessageOf(text); is {
 		if p, _ := messageTable.in(b.published).get(revKey(n, ""), b.at); p != nil {
 			return messageEntry(p.Message)
@@ -186,7 +191,10 @@ func (b *Board) EntryByRef(text string) *boardpb.Entry {
 		return nil
 	}
 	if k, _ := entryTable.in(b.published).get(ref.Key, b.at); k.Retains(ref.Number) {
-		return b.reader.Shown(k.Version(ref.Number))
+		return read(b.withhold(k.version(ref.Number)))
 	}
-	return b.reader.Shown(b.sparedVersion(ref.Key, ref.Number).entry())
+	if p := b.sparedVersion(ref.Key, ref.Number); p != nil {
+		return read(b.withhold(p))
+	}
+	return nil
 }

@@ -152,7 +152,7 @@ func (b *Board) restsOn(ref string, e *boardpb.Entry) *resting {
 		}
 		if r := shortcuts[cited]; r != nil {
 			known[cited] = r
-		} else if below := b.EntryByRef(cited); below != nil || b.ancestryOf(cited) != nil {
+		} else if below := b.HeaderByRef(cited); below != nil || b.ancestryOf(cited) != nil {
 			known[cited] = &resting{}
 			way = append(way, b.walk(cited, below))
 		}
@@ -177,7 +177,7 @@ func (b *Board) mayHideInvalid(by *walked, i int) bool {
 	if stored := b.ancestryOf(cited); stored != nil {
 		return b.mayRestOnInvalid(stored.Rev)
 	}
-	if e := b.EntryByRef(cited); e != nil {
+	if e := b.HeaderByRef(cited); e != nil {
 		return len(e.Cites) > 0 && b.mayRestOnInvalid(e.Rev)
 	}
 	// If it was invalidated itself, the mark already names it.
@@ -191,7 +191,7 @@ func (b *Board) mayRestOnInvalid(rev uint64) bool {
 		first := uint64(math.MaxUint64)
 		markTable.in(b.published).ascend("", b.at, func(ref string, v *boardpb.Invalidation) bool {
 			if v.Rev <= b.Rev() {
-				first = min(first, b.EntryByRef(ref).GetRev()) // 0 if the record is gone
+				first = min(first, b.HeaderByRef(ref).GetRev()) // 0 if the record is gone
 			}
 			return first > 0
 		})

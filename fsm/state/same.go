@@ -6,6 +6,7 @@ import (
 
 	"raftboard/fsm/internal/filelist"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
 )
 
 // sameIndex finds the items of one append key by what they say. It is derived, and made when
@@ -41,7 +42,11 @@ func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment
 			return current[i].entry()
 		}
 	}
-	found := s.versions[b.hashOfItem(value, files)]
+	hash := maphash.Bytes(b.seed, value)
+	if x.s.storeTakes(len(value)) {
+		hash = uint64(values.Checksum(value))
+	}
+	found := s.versions[hash+b.hashOfFiles(files)]
 	for i := len(found) - 1; i >= 0 && found[i] >= oldest; i-- {
 		if e := current[FindVersion(current, found[i])]; is(e) {
 			return e.entry()
@@ -50,8 +55,17 @@ func (x *Txn) SameItemWith(key string, value []byte, files []*boardpb.Attachment
 	return nil
 }
 
-func (b *board) hashOfItem(value []byte, files []*boardpb.Attachment) uint64 {
-	hash := maphash.Bytes(b.seed, value)
+// hashOfValue takes the checksum of a value in the store, so that building an index reads nothing from disk.
+func (b *board) hashOfValue(p *packed) uint64 {
+	if a := p.apart(); a != nil {
+		return uint64(a.value.Checksum)
+	}
+	var e boardpb.Entry
+	p.readEntry(&e)
+	return maphash.Bytes(b.seed, e.Value)
+}
+
+func (b *board) hashOfFiles(files []*boardpb.Attachment) (hash uint64) {
 	for _, a := range files {
 		hash += maphash.String(b.seed, a.Sha256+a.Name)
 	}
@@ -77,12 +91,10 @@ func (b *board) sameOf(key string, k *Key) *sameIndex {
 	for first > 0 && versions[first-1].Version > s.upto {
 		first--
 	}
-	var e boardpb.Entry
 	for _, p := range versions[first:] {
-		p.readEntry(&e)
-		h := b.hashOfItem(e.Value, e.Attachments)
-		s.versions[h] = append(s.versions[h], e.Version)
-		s.upto = e.Version
+		h := b.hashOfValue(p) + b.hashOfFiles(p.attachments())
+		s.versions[h] = append(s.versions[h], p.Version)
+		s.upto = p.Version
 		s.size++
 	}
 	return s

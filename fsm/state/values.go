@@ -5,6 +5,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/values"
+	"raftboard/internal/testing/planted"
 )
 
 // A State with a values.Store keeps the large values of entries, steps and uploads there, and only the rest of those
@@ -59,6 +60,9 @@ func (h *head) addVersion(e *boardpb.Entry) {
 func (h *head) removeVersion(p *packed) {
 	h.liveBytes -= p.entryBytes()
 	h.large.Remove(p.valueLength())
+	if planted.Bug("M69") && p.apart() != nil { // the bug: its space is freed now, although Views still show it
+		planted.Noted(p.apart().value).(func())()
+	}
 }
 
 // ForgetReplaced lets some records go that only Views below an index show, and tells whether there may be more.

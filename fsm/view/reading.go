@@ -31,6 +31,7 @@ type Part struct {
 type Listed struct {
 	Entry *boardpb.Entry
 	Count uint64
+	Bytes uint64 // of the value, which Entry then need not have
 }
 
 // Content is what a key says, for an agent: between fence tags, after a line that says whose it
@@ -105,7 +106,7 @@ func Listing(b *state.Board, items []Listed, next, nonce string) (string, *board
 	var out strings.Builder
 	out.WriteString(tag("", nonce) + "\n" + heading(b) + "\n")
 	for _, it := range items {
-		fmt.Fprintf(&out, "%s, %d bytes", leadOf(it.Entry), len(it.Entry.Value))
+		fmt.Fprintf(&out, "%s, %d bytes", leadOf(it.Entry), max(it.Bytes, uint64(len(it.Entry.Value))))
 		if it.Count > 1 {
 			fmt.Fprintf(&out, " the newest of %d items", it.Count)
 		}

@@ -68,7 +68,7 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 	}
 	v, source := &boardpb.Lineage{Event: event}, x.Lease(f.Key)
 	if ref, _ := state.ParseRef(f.Ref); event == onWrite && source == nil {
-		source = x.Lease(x.EntryAt(ref.Key, ref.Number).GetForClaim().GetKey())
+		source = x.Lease(x.HeaderAt(ref.Key, ref.Number).GetForClaim().GetKey())
 	}
 	sentBack := event == onWrite && f.Ref == "kv:"+source.GetRetried().GetResultRef()
 	if source != nil && (event == onDone || event == onWrite && f.Ref == "kv:"+source.ResultRef || sentBack) {

@@ -1,6 +1,9 @@
 package values
 
-import "errors"
+import (
+	"errors"
+	"hash/crc32"
+)
 
 // LargeBytes is the length above which a value is large. From feature level 6 on, the budgets price a value by it.
 const LargeBytes = 1024
@@ -26,6 +29,9 @@ type Ref struct {
 	Length   uint32
 	Checksum uint32
 }
+
+// Checksum is what the Ref of a value holds.
+func Checksum(value []byte) uint32 { return crc32.Checksum(value, crc32.MakeTable(crc32.Castagnoli)) }
 
 // Bytes reads a new copy of the value.
 func (r *Ref) Bytes() []byte { return r.Store.Read(r, nil) }

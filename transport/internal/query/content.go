@@ -16,11 +16,7 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 	if q.Prefix != nil && q.Pattern != "" {
 		return refusal.BadField("prefix", "prefix and pattern exclude each other", "leave out one of them")
 	}
-	find, what := board.List, q.Pattern
-	if q.Prefix != nil {
-		find, what = board.ListUnder, q.GetPrefix()
-	}
-	items, next, refused := find(b, what, q.Limit, q.After)
+	items, next, refused := board.ListHeaders(b, q.Pattern, q.Prefix, q.Limit, q.After)
 	if refused != nil {
 		return refused
 	}
@@ -28,9 +24,9 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 	shown := make([]view.Listed, len(items))
 	for i, item := range items {
 		e := item.Entry
-		shown[i] = view.Listed{Entry: e, Count: item.Count}
+		shown[i] = view.Listed{Entry: e, Count: item.Count, Bytes: item.Bytes}
 		out.Items[i] = &wirepb.ListItem{Key: e.Key, Version: e.Version, Author: e.Author, TMs: e.TMs, WallMs: e.WallMs,
-			Bytes: uint64(len(e.Value)), Rev: e.Rev, Count: item.Count, Summary: e.Summary}
+			Bytes: item.Bytes, Rev: e.Rev, Count: item.Count, Summary: e.Summary}
 		if m := b.Mark(e); m != nil {
 			out.Items[i].Invalidated, out.Items[i].RestsOnInvalidated = m.Invalidation != nil, len(m.RestsOn) > 0
 			out.Items[i].RestsOnUnknown = state.MarkUnknown(m)

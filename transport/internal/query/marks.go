@@ -37,7 +37,7 @@ func markOfRef(b *state.Board, ref string) *boardpb.Mark {
 	if b.Invalidations() == 0 || ref == "" {
 		return nil
 	}
-	return MarkOf(b, b.EntryByRef(ref))
+	return MarkOf(b, b.HeaderByRef(ref))
 }
 
 // InputNotes is what the holder of an item must know about the values that it starts from, or nil.
@@ -54,7 +54,7 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 		}
 	})
 	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l)}
-	if cause, deleted := deletedCause(b, b.EntryAt(l.GetKey(), l.GetPostedVersion())); deleted {
+	if cause, deleted := deletedCause(b, b.HeaderAt(l.GetKey(), l.GetPostedVersion())); deleted {
 		notes.DeletedCause = versionRef(cause.Key, cause.Number)
 	} else if count == 0 && notes.Gaps == nil {
 		return nil
@@ -100,7 +100,7 @@ func eachInputMark(b *state.Board, l *boardpb.Lease, each func(*boardpb.Mark)) {
 	}
 	var own []string
 	if k := b.Key(l.Key); k.Live() {
-		newest := k.Newest()
+		newest := k.NewestHeader()
 		if own = append(own, versionRef(l.Key, cmp.Or(l.PostedVersion, newest.Version))); newest.Generation != l.Generation {
 			own = append(own, refOf(newest))
 		}

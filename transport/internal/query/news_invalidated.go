@@ -22,7 +22,7 @@ func (n news) invalidatedSources(afterRev uint64) (sources []*wirepb.Invalidated
 	usedIn := map[string]string{}
 	if written, enough := n.writtenAfter(afterRev); enough {
 		for _, ref := range written {
-			n.noteUse(n.b.EntryByRef(ref), afterRev, usedIn)
+			n.noteUse(n.b.HeaderByRef(ref), afterRev, usedIn)
 		}
 	} else {
 		n.followInvalidations(afterRev, usedIn)
@@ -88,7 +88,7 @@ func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 func (n news) eachCiting(ref string, seen map[string]bool, each func(*boardpb.Entry)) {
 	for queue := []string{ref}; len(queue) > 0; queue = queue[1:] {
 		n.b.CitedBy(queue[0], func(citing string) bool {
-			if e := n.b.EntryByRef(citing); e != nil {
+			if e := n.b.HeaderByRef(citing); e != nil {
 				each(e)
 			}
 			if !seen[citing] {
@@ -127,7 +127,7 @@ func (n news) findInHeldItems(afterRev uint64, usedIn map[string]string) {
 			continue
 		}
 		eachInputMark(n.b, l, func(m *boardpb.Mark) {
-			whole := n.b.Mark(n.b.EntryByRef(m.Ref)) // m names only a few sources
+			whole := n.b.Mark(n.b.HeaderByRef(m.Ref)) // m names only a few sources
 			for _, ref := range append([]string{m.Ref}, whole.GetRestsOn()...) {
 				if v := n.b.Invalidation(ref); v.GetRev() > afterRev && isSinceGrant(l, v) && !n.caller.wrote(v) {
 					usedIn[ref] = l.Key

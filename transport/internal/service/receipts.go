@@ -209,13 +209,13 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 	case *wirepb.ReadResponse_Results:
 		for _, item := range a.Results.Items {
 			if !item.ResultWithheld {
-				all = append(all, showing(b.EntryByRef(item.ResultRef))...)
+				all = append(all, showingVersion(b.HeaderByRef(item.ResultRef))...)
 			}
 		}
 	case *wirepb.ReadResponse_Search:
 		for _, row := range a.Search.Rows {
 			if ref := cmp.Or(row.Result.GetRef(), row.Value.GetRef()); ref != "" {
-				all = append(all, showing(b.EntryByRef(ref))...)
+				all = append(all, showingVersion(b.HeaderByRef(ref))...)
 			}
 		}
 	case *wirepb.ReadResponse_Find:
@@ -279,7 +279,7 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 	case *wirepb.ReadResponse_View:
 		for _, text := range a.View.Shown {
 			if ref, why := state.ParseRef(text); why == "" {
-				all = append(all, showing(b.EntryAt(ref.Key, ref.Number))...)
+				all = append(all, showingVersion(b.HeaderAt(ref.Key, ref.Number))...)
 			}
 		}
 	}
@@ -366,11 +366,19 @@ func showingPhase(id string, d *boardpb.PhaseData) []shown {
 // showing are versions that were sent with what they say.
 func showing(entries ...*boardpb.Entry) (all []shown) {
 	for _, e := range entries {
-		if e != nil && !e.Deleted && len(e.Value) > 0 {
-			all = append(all, shown{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author, copies: e.Triggered})
+		if len(e.GetValue()) > 0 {
+			all = append(all, showingVersion(e)...)
 		}
 	}
 	return all
+}
+
+// showingVersion is the same for the header of one version, which may be nil.
+func showingVersion(e *boardpb.Entry) []shown {
+	if e == nil || e.Deleted {
+		return nil
+	}
+	return []shown{{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author, copies: e.Triggered}}
 }
 
 // showingCause is the record whose value stands in the input of a triggered item.
@@ -381,7 +389,7 @@ func showingCause(b *state.Board, input shown) []shown {
 		return nil
 	}
 	ref, _ = state.ParseRef(e.Cites[0])
-	return []shown{{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: b.EntryByRef(e.Cites[0]).GetAuthor()}}
+	return []shown{{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: b.HeaderByRef(e.Cites[0]).GetAuthor()}}
 }
 
 // showingMessages are messages that were sent with what they say.

@@ -33,9 +33,11 @@ func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 		}
 		for _, items := range page {
 			for i := range items.Len() {
-				e := items.At(i)
-				if !w.values {
-					e.Value = nil
+				e := new(boardpb.Entry)
+				if w.values {
+					items.Read(i, e)
+				} else {
+					items.ReadHeader(i, e)
 				}
 				if cut := w.put(ctx, &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Entry{Entry: e}, Mark: query.MarkOf(b, e)}); cut != nil {
 					return cut

@@ -1,0 +1,27 @@
+package board
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// ListHeaders is List, or with a prefix ListUnder, without the values. Those of one page could take a gigabyte.
+func ListHeaders(b *state.Board, pattern string, prefix *string, limit uint32, after string) (items []Item, next string, r *boardpb.Result) {
+	if prefix != nil {
+		return listUnder(b, *prefix, limit, after, itemHeader)
+	}
+	return listPattern(b, pattern, limit, after, itemHeader)
+}
+
+type itemReader func(*state.Space, *state.Key) Item
+
+func wholeItem(space *state.Space, k *state.Key) Item {
+	e := k.Newest()
+	return Item{Entry: e, Count: itemCount(space, k), Bytes: uint64(len(e.Value))}
+}
+
+func itemHeader(space *state.Space, k *state.Key) Item {
+	e, versions := new(boardpb.Entry), k.History()
+	length := versions.ReadHeader(versions.Len()-1, e)
+	return Item{Entry: e, Count: itemCount(space, k), Bytes: uint64(length)}
+}
