@@ -24,6 +24,7 @@ jobs:
           - full-planted
           - full-long
           - full-deploy
+          - full-room
           - full-race
           - full-race-virtual
           - full-seeds

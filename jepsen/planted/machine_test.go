@@ -15,6 +15,8 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/transcript"
+	"raftboard/internal/fsm/values"
+	"raftboard/internal/testing/memfile"
 	"raftboard/jepsen/planted"
 )
 
@@ -30,7 +32,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T) *machine {
-	m := &machine{t: t, f: fsm.New(fsm.Options{Fatal: func(err error) { t.Errorf("the machine stops: %v", err) }}),
+	m := &machine{t: t, f: fsm.New(fsm.Options{Values: memfile.NewStore(), Fatal: func(err error) { t.Errorf("the machine stops: %v", err) }}),
 		wall: time.Now().UnixMilli(), seqs: map[string]uint64{}}
 	m.lead()
 	m.apply(&boardpb.Stamp{Term: 1}, &boardpb.Command{Actor: &boardpb.Actor{Principal: "system"},
@@ -169,6 +171,13 @@ var machineBugs = []struct {
 		m.later(time.Minute)
 		m.claim("b", b, "claims/x", time.Minute)
 		return isOK(m.complete("a", a, "claims/x", first.Generation))
+	}},
+	{"M69", func(m *machine) bool {
+		m.append("a", "")
+		pinned, _ := m.f.Snapshot()
+		m.do("a", "", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: "facts/x"}}})
+		m.do("a", "", &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/y", Value: []byte("2")}}})
+		return values.IsFailure(pinned.Persist(new(sink)))
 	}},
 	{"M5", func(m *machine) bool {
 		c := &boardpb.Command{IdempotencyKey: "k", Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/x", Value: []byte("1")}}}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"raftboard/internal/testing/memfile"
 	"raftboard/node"
 )
 
@@ -71,13 +72,13 @@ func (d *Disk) PutBack(saved *Disk) {
 	d.now, d.undos, d.older = content, nil, nil
 }
 
-// Stores are the disk as a process opens it.
+// Stores are the disk as a process opens it. All values go to its file of large values, so that short ones test it too.
 func (d *Disk) Stores() node.Stores {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	s := &store{d: d, gone: make(chan struct{})}
 	d.open = append(d.open, s)
-	return node.Stores{Log: node.Sealed(s), Stable: s, Snapshots: s, Mark: s, Where: "memory", Close: func() error {
+	return node.Stores{Log: node.Sealed(s), Stable: s, Snapshots: s, Mark: s, Values: memfile.NewStore(), Where: "memory", Close: func() error {
 		d.close(s)
 		return nil
 	}}

@@ -3,7 +3,6 @@ package valuefile
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"runtime"
@@ -35,7 +34,6 @@ type Store struct {
 	Everything bool
 
 	file    File
-	crc     *crc32.Table
 	release func(extent) // free, bound once, because each value holds it
 	failure atomic.Pointer[values.Failure]
 
@@ -49,7 +47,7 @@ type Store struct {
 
 // New returns an empty Store in an empty file.
 func New(file File) *Store {
-	s := &Store{file: file, crc: crc32.MakeTable(crc32.Castagnoli), space: newSpace()}
+	s := &Store{file: file, space: newSpace()}
 	s.release = s.free
 	return s
 }
@@ -110,7 +108,11 @@ func (s *Store) Put(value []byte) *values.Ref {
 	if err != nil {
 		panic(s.fail(err))
 	}
-	ref := &values.Ref{Store: s, Offset: place.offset, Length: uint32(len(value)), Checksum: crc32.Checksum(value, s.crc)}
+	ref := &values.Ref{Store: s, Offset: place.offset, Length: uint32(len(value)), Checksum: values.Checksum(value)}
+	if planted.Bug("M69") {
+		planted.Note(ref, sync.OnceFunc(func() { s.free(place) }))
+		return ref
+	}
 	runtime.AddCleanup(ref, s.release, place)
 	return ref
 }
@@ -179,7 +181,7 @@ func (s *Store) Read(ref *values.Ref, buffer []byte) []byte {
 			panic(s.fail(fmt.Errorf("the value at byte %d cannot be read: %w", ref.Offset, err)))
 		}
 	}
-	if crc32.Checksum(value, s.crc) != ref.Checksum {
+	if values.Checksum(value) != ref.Checksum {
 		panic(s.fail(fmt.Errorf("the value at byte %d has changed since it was written", ref.Offset)))
 	}
 	runtime.KeepAlive(ref) // or its space could be reused during the read

@@ -29,6 +29,7 @@ func Points() []Point {
 		{Name: "stable-write", What: "a term or a vote is stored", Asks: "the write fails"},
 		{Name: "apply-before", What: "an entry is about to be applied"},
 		{Name: "apply-after", What: "an entry is applied, and not yet to be seen"},
+		{Name: "values-write", What: "values are written to the file of large values", Asks: "the write fails"},
 		{Name: "dedupe-insert", What: "an answer is about to be remembered for its repetition"},
 		{Name: "state-alter", What: "the state of this node, about to apply an entry", Asks: "the state is altered behind the digest's back"},
 		{Name: "snapshot-write", What: "a snapshot is about to be written"},

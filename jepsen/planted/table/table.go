@@ -35,7 +35,7 @@ type Mutant struct {
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
 	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(),
-		triggers(), steps(), landing())
+		triggers(), steps(), landing(), largeValues())
 }
 
 // ByName finds one.
@@ -291,6 +291,14 @@ func steps() []Mutant {
 			Workloads: list("steps"), Nemeses: list("kill"), Fires: list("J2"), Driver: Sim},
 		{Name: "M68", What: "a step's commit drops its cost", Where: "client/lease_counts.go",
 			Workloads: list("work"), Nemeses: list("kill"), Fires: list("Q18"), Driver: Sim},
+	}
+}
+
+// largeValues are the bugs of the file of large values.
+func largeValues() []Mutant {
+	return []Mutant{
+		{Name: "M69", What: "space is reused while a view still reads it", Where: "fsm/state/values.go",
+			Fires: list("checksum"), Driver: Test, Test: "./jepsen/planted -run /M69"},
 	}
 }
 

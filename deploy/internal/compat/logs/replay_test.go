@@ -14,6 +14,7 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/testing/memfile"
 )
 
 // recording is a log, and what the released state machine made of it.
@@ -27,10 +28,11 @@ type recording struct {
 }
 
 // check replays the log on a leader, and its second half on a follower that starts from a snapshot.
+// The leader keeps all values in a file, and the follower keeps them in memory.
 func (rec *recording) check(t *testing.T) {
 	var served []state.Served
 	var halfway []byte
-	leader := fsm.New(fsm.Options{Served: func(more []state.Served) { served = append(served, more...) }})
+	leader := fsm.New(fsm.Options{Values: memfile.NewStore(), Served: func(more []state.Served) { served = append(served, more...) }})
 	for i := range rec.Log {
 		if i == len(rec.Log)/2 {
 			halfway = releasedSnapshot(t, leader, rec.Halfway)
