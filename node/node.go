@@ -92,6 +92,9 @@ const (
 
 // Node is one member of the cluster, from Open to Close.
 type Node struct {
+	// Scratch is the size of the search indexes' files. They have no names on the log's volume, and go when space is short.
+	Scratch atomic.Int64
+
 	cfg       Config
 	given     Timing // cfg.Timing before the defaults were chosen
 	log       hclog.Logger

@@ -27,6 +27,8 @@ type watchedFSM struct {
 
 	work atomic.Int64 // the nanoseconds that applying has taken since the start
 
+	installing atomic.Bool
+
 	storedTerm uint64 // at the start; this process leads, and so proposes, only in later terms
 	replaying  bool   // no entry that is being applied is of a later term, so nobody here waits for its answer
 
@@ -89,6 +91,8 @@ func (n *Node) restoreFrom(snaps raft.SnapshotStore) func(id string) error {
 // Restore replaces the state, and ends the process when this has become a loop. What is
 // restored at the start does not count: the log is compared with it.
 func (w *watchedFSM) Restore(rc io.ReadCloser) error {
+	w.installing.Store(true)
+	defer w.installing.Store(false)
 	mono := w.n.clock.source.Mono
 	began := mono()
 	opened := openedOf(rc)
@@ -117,6 +121,9 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	}
 	return nil
 }
+
+// Installing tells whether the node is loading a snapshot beside its present state.
+func (n *Node) Installing() bool { return n.restores.installing.Load() }
 
 // note adds an install and tells whether the newest ones are a loop.
 func (w *watchedFSM) note(i install) bool {
