@@ -344,6 +344,7 @@ func (g *guardedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	}
 	k := &guardedSink{SnapshotSink: sink, s: g.s}
 	if g.sends != nil {
+		g.sends.n.noteSnapshotted()
 		k.progress = &progress{n: g.sends.n, doing: "writing a snapshot"}
 	}
 	return k, nil

@@ -241,10 +241,10 @@ func (n *Node) duty(ctx context.Context, servers []raft.Server) (did bool, err e
 		case rec.GetRemoved():
 			return true, n.configure(ctx, func() raft.IndexFuture { return n.raft.RemoveServer(s.ID, 0, dutyTimeout) })
 		case rec == nil && want != nil:
-			return true, n.putNode(ctx, want)
+			return true, n.putNodeInTurn(ctx, want)
 		case rec != nil && string(s.ID) == n.cfg.ID && !sameNode(rec, want):
 			want.Nonvoter, want.HttpUrl = rec.Nonvoter, rec.HttpUrl
-			return true, n.putNode(ctx, want)
+			return true, n.putNodeInTurn(ctx, want)
 		case s.Suffrage == raft.Nonvoter && rec != nil && !rec.Nonvoter && n.caughtUp(s.ID) && n.mayPromote(servers):
 			n.log.Info("a node has caught up and becomes a voter", "node", rec.Name, "id", rec.Id)
 			return true, n.configure(ctx, func() raft.IndexFuture { return n.raft.AddVoter(s.ID, s.Address, 0, dutyTimeout) })

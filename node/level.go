@@ -85,6 +85,10 @@ func (n *Node) raiseLevel(ctx context.Context, servers []raft.Server) (raised bo
 			return true, err
 		}
 	}
+	select {
+	case n.levelRose <- struct{}{}:
+	default:
+	}
 	return true, nil
 }
 

@@ -134,12 +134,27 @@ func (n *Node) admits(node *boardpb.Node) error {
 	return nil
 }
 
-// putNode writes a record, if it says anything new. The member's memory stays as it is unless node has one.
+// putNode writes a record, if it says anything new. The member's volume stays as it is, and so does its memory unless node has one.
 func (n *Node) putNode(ctx context.Context, node *boardpb.Node) error {
 	rec := recordOf(n.fsm.View().Cluster(), node.Id)
 	node = proto.CloneOf(node)
 	node.MemoryBytes = cmp.Or(node.MemoryBytes, rec.GetMemoryBytes())
-	if proto.Equal(rec, node) {
+	node.VolumeBytes, node.VolumeCopies = rec.GetVolumeBytes(), rec.GetVolumeCopies()
+	return n.writeNode(ctx, node)
+}
+
+// putNodeInTurn is putNode for a caller without lockLevel, which could otherwise undo what recordCapacity is writing.
+func (n *Node) putNodeInTurn(ctx context.Context, node *boardpb.Node) error {
+	unlock, err := n.lockLevel(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return n.putNode(ctx, node)
+}
+
+func (n *Node) writeNode(ctx context.Context, node *boardpb.Node) error {
+	if proto.Equal(recordOf(n.fsm.View().Cluster(), node.Id), node) {
 		return nil
 	}
 	return n.internal(ctx, &boardpb.Command{Op: &boardpb.Command_NodePut{NodePut: &boardpb.NodePut{Node: node}}})
@@ -204,7 +219,7 @@ func (n *Node) Promote(ctx context.Context, idOrName string) error {
 		return err
 	}
 	rec.Nonvoter = false
-	return n.putNode(ctx, rec)
+	return n.putNodeInTurn(ctx, rec)
 }
 
 // Demote makes a voter a non-voter that stays one.

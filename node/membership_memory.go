@@ -1,59 +1,97 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 )
 
-// askMemoryEach is how often the leader asks again: a member may have restarted with another limit.
-const askMemoryEach = 10 * time.Second
+const (
+	askCapacityEach = 10 * time.Second      // a member may have restarted with other limits, and volumes fill and grow
+	firstAskAgain   = 10 * time.Millisecond // the pause after a leadership or a level begins; it doubles up to housekeepEach
 
-// followMemory keeps each member's memory in its record while this node leads, because the default memory
-// budget follows the smallest. It starts as soon as a leadership does: the first post may be a large one.
-func (n *Node) followMemory() {
-	if n.cfg.MemoryOf == nil {
+	// Other writers move the free space of a volume all the time. So its record changes only when so many answers in a
+	// row have differed from it in the same direction, each by this fraction and by these bytes.
+	driftAnswers = 3
+	driftShare   = 16
+	driftBytes   = 16 << 20
+)
+
+// capacityWatch is what a leader remembers of its questions to one member.
+type capacityWatch struct {
+	asked           time.Time
+	larger, smaller int // the answers in a row in which the volume was clearly so
+}
+
+// followCapacity keeps each member's memory and volume in its record while this node leads, because the default
+// budgets follow the smallest. It starts as soon as a leadership or a level does: the first post may be a large one.
+func (n *Node) followCapacity() {
+	if n.cfg.CapacityOf == nil && n.cfg.MemoryOf == nil {
 		return
 	}
-	every := time.NewTicker(housekeepEach)
-	defer every.Stop()
-	asked := map[string]time.Time{}
-	for {
-		n.seen.mu.Lock()
-		changed := n.seen.changed
-		n.seen.mu.Unlock()
-		if _, ready := n.readyTerm(); !ready || n.doubt.Load() != nil || n.fsm.View().Cluster().GetLevel() < state.Level3 {
-			clear(asked)
-		} else {
-			for _, s := range n.servers() {
-				id := string(s.ID)
-				if time.Since(asked[id]) < askMemoryEach || !n.alive(s.ID) {
-					continue
-				}
-				if err := n.recordMemory(id); err != nil {
-					n.log.Debug("the memory of a member is not recorded yet", "id", id, "error", err)
-					continue
-				}
-				asked[id] = time.Now()
+	watches := map[string]*capacityWatch{}
+	var level uint32
+	for pause := housekeepEach; ; pause = min(2*pause, housekeepEach) {
+		changed := n.LeaderChanged()
+		before := level
+		level = n.fsm.View().Cluster().GetLevel()
+		records := n.IsLeader() && n.doubt.Load() == nil && level >= state.Level3
+		if !records || level != before {
+			clear(watches)
+		}
+		if records {
+			if len(watches) == 0 {
+				pause = firstAskAgain
 			}
+			n.askCapacities(watches)
 		}
 		select {
 		case <-n.stop:
 			return
 		case <-changed:
-		case <-every.C:
+		case <-n.levelRose:
+		case <-time.After(pause):
 		}
 	}
 }
 
-func (n *Node) recordMemory(id string) error {
+func (n *Node) askCapacities(watches map[string]*capacityWatch) {
+	for _, s := range n.servers() {
+		id := string(s.ID)
+		if watches[id] == nil {
+			watches[id] = &capacityWatch{}
+		}
+		watch := watches[id]
+		if time.Since(watch.asked) < askCapacityEach || !n.alive(s.ID) {
+			continue
+		}
+		if err := n.recordCapacity(id, watch); err != nil {
+			n.log.Debug("the memory and the volume of a member are not recorded yet", "id", id, "error", err)
+			continue
+		}
+		watch.asked = time.Now()
+	}
+}
+
+func (n *Node) capacityOf(ctx context.Context, id string) (*boardpb.Node, error) {
+	if n.cfg.CapacityOf != nil {
+		return n.cfg.CapacityOf(ctx, id)
+	}
+	memory, err := n.cfg.MemoryOf(ctx, id)
+	return &boardpb.Node{MemoryBytes: memory}, err
+}
+
+// recordCapacity logs memory and volume in one command, because a member with only the first ends the disk budget.
+func (n *Node) recordCapacity(id string, watch *capacityWatch) error {
 	ctx, cancel := context.WithTimeout(n.ctx, dutyTimeout)
 	defer cancel()
-	memory, err := n.cfg.MemoryOf(ctx, id)
-	if err != nil || memory == 0 {
+	told, err := n.capacityOf(ctx, id)
+	if err != nil || told.GetMemoryBytes() == 0 && told.GetVolumeBytes() == 0 {
 		return err
 	}
 	unlock, err := n.lockLevel(ctx) // or this could undo another change of the record
@@ -61,13 +99,35 @@ func (n *Node) recordMemory(id string) error {
 		return err
 	}
 	defer unlock()
-	rec := proto.CloneOf(recordOf(n.fsm.View().Cluster(), id))
+	cluster := n.fsm.View().Cluster()
+	rec := proto.CloneOf(recordOf(cluster, id))
 	if rec == nil {
 		rec = n.knownNode(id)
 	}
 	if rec == nil || rec.Removed {
 		return nil
 	}
-	rec.MemoryBytes = memory
-	return n.putNode(ctx, rec)
+	rec.MemoryBytes = cmp.Or(told.MemoryBytes, rec.MemoryBytes)
+	if cluster.GetLevel() >= state.Level6 && watch.volumeChanged(rec, told) {
+		rec.VolumeBytes, rec.VolumeCopies = told.VolumeBytes, told.VolumeCopies
+	}
+	return n.writeNode(ctx, rec)
+}
+
+// volumeChanged takes a member's answer, and tells whether its record should follow it.
+func (w *capacityWatch) volumeChanged(rec, told *boardpb.Node) bool {
+	switch slack := max(rec.VolumeBytes/driftShare, driftBytes); {
+	case told.VolumeBytes > rec.VolumeBytes+slack:
+		w.larger, w.smaller = w.larger+1, 0
+	case told.VolumeBytes+slack < rec.VolumeBytes:
+		w.larger, w.smaller = 0, w.smaller+1
+	default:
+		w.larger, w.smaller = 0, 0
+	}
+	cameOrWent := (told.VolumeBytes == 0) != (rec.VolumeBytes == 0)
+	changed := cameOrWent || told.VolumeCopies != rec.VolumeCopies || max(w.larger, w.smaller) >= driftAnswers
+	if changed {
+		w.larger, w.smaller = 0, 0
+	}
+	return changed
 }

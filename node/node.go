@@ -59,6 +59,9 @@ type Config struct {
 	// MemoryOf asks a member, this one too, how many bytes of memory it may use; 0 is not known. The default
 	// memory budget follows the smallest answer. If it is nil, this node records none when it leads.
 	MemoryOf func(ctx context.Context, nodeID string) (uint64, error)
+	// CapacityOf takes the place of MemoryOf. Its answer has the member's MemoryBytes, and the VolumeBytes and
+	// VolumeCopies of its Node.Volume. Without it the cluster has no disk budget.
+	CapacityOf func(ctx context.Context, nodeID string) (*boardpb.Node, error)
 	// PeerReady asks another member whether it is ready, before it is offered the leadership. If it is
 	// nil, every member counts as ready, and a leader that is short of space hands over only once.
 	PeerReady func(ctx context.Context, nodeID string) bool
@@ -131,6 +134,7 @@ type Node struct {
 	startIndex uint64   // of the one that could
 
 	levelLock chan struct{} // see lockLevel
+	levelRose chan struct{} // wakes followCapacity
 
 	failure atomic.Pointer[error]
 	closing atomic.Bool
@@ -168,7 +172,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	given := cfg.Timing
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, given: given, log: cfg.Logger, clock: newBoardClock(cfg.Clock), queue: newQueue(),
-		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1)}
+		suspects: make(chan uint64, 1), lost: make(chan string, 1), levelLock: make(chan struct{}, 1), levelRose: make(chan struct{}, 1)}
 	n.began = n.clock.source.Mono()
 	n.ctx, n.end = context.WithCancel(context.Background())
 	n.stop = n.ctx.Done()
@@ -202,7 +206,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.proposer.run)
 	n.loops.Go(n.leadLoop)
 	n.loops.Go(n.housekeep)
-	n.loops.Go(n.followMemory)
+	n.loops.Go(n.followCapacity)
 	n.loops.Go(n.settleLoop)
 	n.loops.Go(n.succeedLoop)
 	n.loops.Go(n.campaignLoop)
@@ -210,6 +214,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.pingLoop)
 	n.loops.Go(n.catchUpLoop)
 	n.loops.Go(n.snapshotLoop)
+	n.loops.Go(n.reclaimLoop)
 	n.loops.Go(n.trimValuesLoop)
 	n.loops.Go(n.marker.syncLoop)
 	n.loops.Go(n.fence.run)
@@ -269,7 +274,10 @@ func (n *Node) prepare(s Stores) error {
 		Log:       n.cuts,
 		Stable:    &guardedStable{inner: s.Stable, s: n.sentinel, opened: n.opened.Load},
 		Snapshots: snapshots,
-		Close:     s.Close, Free: s.Free, Where: s.Where, Values: s.Values,
+		Close:     s.Close, Free: s.Free, Where: s.Where, Values: s.Values, raftDir: s.raftDir, onDisk: s.onDisk,
+	}
+	if free, _, known := n.Space(); known && free < reserveBytes {
+		n.relieveFullVolume()
 	}
 	if planted.Bug("M24") { // the bug: a vote is two records
 		n.stores.Stable = s.Stable

@@ -48,7 +48,7 @@ func (n *Node) refuses(cmd *boardpb.Command) (*boardpb.Result, error) {
 	if err := n.mayPropose(); err != nil {
 		return nil, err
 	}
-	if err := n.roomToWrite(); err != nil {
+	if err := n.roomToWrite(cmd); err != nil {
 		return nil, err
 	}
 	return checkLevel(cmd, n.fsm.View().Cluster()), nil

@@ -58,6 +58,7 @@ func (s *Survivor) recoverAt(now time.Time, moment func()) (clusterID, keptIn st
 	old := recordOf(s.View().Cluster(), s.Identity.NodeID)
 	s.fsm.Recover(fsm.Recovery{Index: s.Index + 1, Term: s.Term + 1, WallMs: now.UnixMilli(), Entropy: rand.Uint64(),
 		Self: &boardpb.Node{Id: identity.NodeID, Name: identity.NodeName, RaftAddr: old.GetRaftAddr(), GrpcAddr: old.GetGrpcAddr(),
+			MemoryBytes: old.GetMemoryBytes(), VolumeBytes: old.GetVolumeBytes(), VolumeCopies: old.GetVolumeCopies(),
 			Version: old.GetVersion(), MaxLevel: s.View().Cluster().Level}}) // the node reports its own level when it starts
 
 	staged := &Dir{path: filepath.Join(d.path, stagingDir), id: identity}

@@ -100,6 +100,7 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 		return err
 	}
 	w.n.marker.advance()
+	w.n.noteSnapshotted()
 	index, known := uint64(0), opened != nil
 	if known {
 		index = opened.index

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,15 +76,22 @@ func (n *Node) awaitSnapshotLook() bool {
 
 // trailingBytes bounds what stays in the log behind a snapshot, for nodes that lag (RAFT P15): as a number
 // of entries alone it could be gigabytes, since an entry may hold a megabyte.
-const trailingBytes = 1 << 30
+// Unless an operator has asked for more entries, it is also bounded by the size of the snapshot, from leastTrailingBytes on:
+// that is the cheaper thing to send to a node that lags by more.
+const (
+	trailingBytes      = 1 << 30
+	leastTrailingBytes = 64 << 20
+)
 
 // behind is how many entries stay behind a snapshot: no more than most, nor than fit into trailingBytes if
 // they are as large as those that came last.
-func (g logGrowth) behind(most uint64) uint64 {
+func (g logGrowth) behind(most uint64) uint64 { return g.fitting(most, trailingBytes) }
+
+func (g logGrowth) fitting(most, bytes uint64) uint64 {
 	if g.entries == 0 || g.bytes == 0 {
 		return most
 	}
-	return max(1, min(most, trailingBytes/max(1, g.bytes/g.entries)))
+	return max(1, min(most, bytes/max(1, g.bytes/g.entries)))
 }
 
 // logGrowth is what the log holds beyond the newest snapshot.
@@ -100,51 +108,99 @@ func (g logGrowth) due(threshold uint64, size int64) bool {
 	}
 }
 
+// Work and the number of entries say nothing of the bytes that a snapshot writes. So beyond a size, snapshots for those
+// reasons keep to a pace: a state of 3 GB is written for them every 11 minutes at most.
+const (
+	unpacedBytes        = 256 << 20
+	pacedBytesPerSecond = 4 << 20
+)
+
+// tooSoon tells that a snapshot must wait; size and age are the newest one's.
+func (g logGrowth) tooSoon(size uint64, age time.Duration) bool {
+	return g.bytes < size/snapshotShare && size > unpacedBytes+uint64(age.Seconds()*pacedBytesPerSecond)
+}
+
+// holdsPurgedData tells that a kept snapshot is more than twice as large as the next would be. The node then takes
+// snapshots until that one and its log have gone, even if nothing is written any more.
+func holdsPurgedData(kept []*raft.SnapshotMeta, next uint64) bool {
+	return slices.ContainsFunc(kept, func(meta *raft.SnapshotMeta) bool { return uint64(meta.Size) > 2*next+largeLog })
+}
+
+// tightShare is the part of its own size that a snapshot must free, for a node that is short of space to take it early.
+const tightShare = 8
+
+// freesSpace compares the newest snapshot and the log behind it with the next snapshot.
+func (g logGrowth) freesSpace(size, next uint64) bool {
+	return size+g.bytes >= next+max(next/tightShare, smallSnapshot)
+}
+
+// snapshotMark is where the node stood at its newest snapshot.
+type snapshotMark struct {
+	index    uint64
+	logBytes uint64
+	work     time.Duration
+	at       time.Time
+	busy     busyWork // since then
+}
+
 // snapshotLoop takes snapshots.
 func (n *Node) snapshotLoop() {
-	var newest, from uint64 // the index of the newest snapshot, and how many bytes the log had then
-	var saved time.Duration // the work that was applied by then
-	var busy busyWork
+	newest := snapshotMark{at: time.Now()}
 	for {
 		began, before := time.Now(), n.workApplied()
 		if !n.awaitSnapshotLook() {
 			return
 		}
-		size := int64(0)
-		metas, err := n.cuts.snaps.List()
+		kept, err := n.cuts.snaps.List()
 		if err != nil {
 			continue // the guard has said so
 		}
-		bytes, work := n.cuts.bytes.Load(), n.workApplied()
-		if len(metas) > 0 {
-			size = metas[0].Size
-			if newest != metas[0].Index && newest > 0 { // an operator asked for one, or the leader sent it
-				from, saved, busy = bytes, work, 0
+		now := snapshotMark{logBytes: n.cuts.bytes.Load(), work: n.workApplied(), at: time.Now()}
+		var size uint64
+		if len(kept) > 0 {
+			if newest.index != kept[0].Index && newest.index > 0 { // an operator asked for one, or the leader sent it
+				newest = now
 			}
-			newest = metas[0].Index
+			newest.index, size = kept[0].Index, uint64(kept[0].Size)
 		}
 		last := n.raft.LastIndex()
-		grown := logGrowth{entries: last - min(newest, last), bytes: bytes - from}
-		stateBytes := n.fsm.View().StateBytes()
-		saves := busy.dueAtRest(work-before, time.Since(began), max(stateBytes, uint64(size))) || savesWork(work-saved, stateBytes)
-		if grown.entries == 0 || !grown.due(n.cfg.SnapshotThreshold, size) && !saves {
+		grown := logGrowth{entries: last - min(newest.index, last), bytes: now.logBytes - newest.logBytes}
+		stateBytes, next := n.fsm.View().StateBytes(), n.nextSnapshotBytes(kept)
+		saves := newest.busy.dueAtRest(now.work-before, time.Since(began), max(stateBytes, size)) || savesWork(now.work-newest.work, stateBytes)
+		shortensReplay := grown.entries > 0 && (saves || grown.due(n.cfg.SnapshotThreshold, int64(size)))
+		trailing := grown.behind(n.cfg.TrailingLogs)
+		if n.cfg.TrailingLogs <= defaultTrailingLogs {
+			trailing = grown.fitting(trailing, max(next, leastTrailingBytes))
+		}
+		switch {
+		case holdsPurgedData(kept, next):
+			trailing = 1 // the log still reaches back to the oldest snapshot
+		case shortensReplay && !grown.tooSoon(size, time.Since(newest.at)):
+		case n.isTight() && grown.freesSpace(size, next):
+		default:
 			continue
 		}
-		if trail := n.raft.ReloadableConfig(); trail.TrailingLogs != grown.behind(n.cfg.TrailingLogs) {
-			trail.TrailingLogs = grown.behind(n.cfg.TrailingLogs)
-			if err := n.raft.ReloadConfig(trail); err != nil {
-				n.log.Warn("the log behind a snapshot stays longer than it should", "error", err)
-			}
-		}
-		f := n.raft.Snapshot()
-		if err := f.Error(); err != nil {
-			if !errors.Is(err, raft.ErrRaftShutdown) && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-				n.log.Warn("no snapshot was taken", "error", err)
-			}
+		if !n.makeRoomForSnapshot(next) || !n.takeSnapshot(trailing) {
 			continue
 		}
-		if metas, err = n.cuts.snaps.List(); err == nil && len(metas) > 0 {
-			newest, from, saved, busy = metas[0].Index, bytes, work, 0
+		if kept, err = n.cuts.snaps.List(); err == nil && len(kept) > 0 {
+			now.index = kept[0].Index
+			newest = now
 		}
 	}
+}
+
+// takeSnapshot leaves so many entries in the log at least, and tells whether it has succeeded.
+func (n *Node) takeSnapshot(trailing uint64) bool {
+	if config := n.raft.ReloadableConfig(); config.TrailingLogs != trailing {
+		config.TrailingLogs = trailing
+		if err := n.raft.ReloadConfig(config); err != nil {
+			n.log.Warn("the log behind a snapshot stays longer than it should", "error", err)
+		}
+	}
+	err := n.raft.Snapshot().Error()
+	if err != nil && !errors.Is(err, raft.ErrRaftShutdown) && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		n.log.Warn("no snapshot was taken", "error", err)
+	}
+	return err == nil
 }

@@ -2,7 +2,11 @@ package node
 
 import (
 	"fmt"
+	"slices"
+	"sync"
 	"sync/atomic"
+
+	boardpb "raftboard/fsm/pb"
 )
 
 // defaultMinFree is what has to stay free on the volume of the log, beside room for a snapshot:
@@ -16,6 +20,13 @@ type space struct {
 	low atomic.Pointer[error]
 	// Since space became low: another node took the leadership; the log says that none did.
 	handedOver, warned bool
+
+	volume      atomic.Uint64             // the last measurement of Node.Volume
+	snapshotted atomic.Pointer[stateSize] // the state that the newest snapshot holds
+
+	files   sync.Mutex // held while the reserve or the older snapshots change
+	checked string     // the snapshot that keepOneSnapshot last read back,
+	damage  error      // and what it found
 }
 
 // Space returns the free bytes on the log's volume, and how many the node requires to accept writes.
@@ -38,6 +49,15 @@ func (n *Node) requiredSpace() uint64 {
 
 // checkSpace is called by housekeep, once a second.
 func (n *Node) checkSpace() {
+	n.measureSpace()
+	if n.space.low.Load() == nil {
+		n.space.handedOver, n.space.warned = false, false
+	}
+	n.leaveForSpace()
+}
+
+// measureSpace decides whether this node takes writes.
+func (n *Node) measureSpace() {
 	if n.stores.Free == nil {
 		return
 	}
@@ -47,6 +67,9 @@ func (n *Node) checkSpace() {
 		return
 	}
 	need, was := n.requiredSpace(), n.space.low.Load() != nil
+	if free < need { // the room for a snapshot is not missing while a snapshot takes it
+		need -= min(need, n.passingBytes(), n.fsm.View().StateBytes())
+	}
 	switch {
 	case free < need:
 		low := fmt.Errorf("%d MiB are free on the volume of %s; below %d MiB no writes are taken",
@@ -59,12 +82,10 @@ func (n *Node) checkSpace() {
 	case was:
 		n.log.Info("there is space again: this node takes writes", "directory", n.stores.Where, "free", free)
 		n.space.low.Store(nil)
-		n.space.handedOver, n.space.warned = false, false
 	}
-	n.leaveForSpace()
 }
 
-const spaceHint = "free space on that volume, or give it more; nothing acknowledged is lost"
+const spaceHint = "free space on that volume, or give it more; nothing acknowledged is lost; purges and deletes still work"
 
 // leaveForSpace offers the leadership until a ready voter takes it. A voter that is short of space
 // is not ready, so the leadership does not go round when all of them are.
@@ -80,10 +101,29 @@ func (n *Node) leaveForSpace() {
 	n.space.handedOver, n.space.warned = err == nil, err != nil
 }
 
-// roomToWrite says why there is none, or nil.
-func (n *Node) roomToWrite() error {
-	if low := n.space.low.Load(); low != nil {
+// roomToWrite says why there is none for a command, or nil.
+func (n *Node) roomToWrite(cmd *boardpb.Command) error {
+	if low := n.space.low.Load(); low != nil && !helpsToFreeSpace(cmd) {
 		return &NotDone{Why: (*low).Error(), Hint: spaceHint, Cause: *low}
 	}
 	return nil
+}
+
+// helpsToFreeSpace tells the small commands by which a cluster whose volumes are all full gets out of that.
+func helpsToFreeSpace(cmd *boardpb.Command) bool {
+	switch op := cmd.Op.(type) {
+	case *boardpb.Command_Purge, *boardpb.Command_Delete, *boardpb.Command_FileDelete, *boardpb.Command_ArchiveMessages,
+		*boardpb.Command_BoardDelete, *boardpb.Command_BoardCompact, *boardpb.Command_AttachmentSweep:
+		return true
+	case *boardpb.Command_CancelItems: // a waiting item can be purged only after that
+		return true
+	case *boardpb.Command_LoopOpen, *boardpb.Command_LoopKeepalive, *boardpb.Command_LoopClose: // clients purge in a loop
+		return true
+	case *boardpb.Command_ClusterSet, *boardpb.Command_CredentialRevoke: // they keep the space from filling again
+		return true
+	case *boardpb.Command_Txn:
+		stores := func(o *boardpb.TxnOp) bool { return o.GetDelete() == nil && o.GetFileDelete() == nil }
+		return !slices.ContainsFunc(op.Txn.GetOps(), stores)
+	}
+	return false
 }

@@ -38,6 +38,9 @@ type Stores struct {
 	Where string // the directory, for messages
 	// Values is an empty store for the large values of the state; nil: they stay in memory.
 	Values *valuefile.Store
+
+	raftDir string // where OpenStores found the files; "" for other stores
+	onDisk  bool   // raftDir is not in memory
 }
 
 // boltOptions are the tuned options of both bolt files. NoSync is not among them and never
@@ -105,9 +108,9 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	}
 	mark := &markFile{path: filepath.Join(base, markFileName)}
 	return Stores{Log: logs, Stable: stable, Snapshots: steadySnapshots{snaps, filepath.Join(base, "snapshots")}, Mark: mark,
-		Values: largeValues,
-		Close:  func() error { return errors.Join(closeAll(), mark.Close(), largeValues.Close()) },
-		Free:   func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
+		Values: largeValues, raftDir: base, onDisk: !platform.IsInMemory(base),
+		Close: func() error { return errors.Join(closeAll(), mark.Close(), largeValues.Close()) },
+		Free:  func() (uint64, error) { return platform.DiskFree(base) }, Where: d.path}, nil
 }
 
 func openSnapshots(base string, logger hclog.Logger) (*aheadSnapshots, error) {

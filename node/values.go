@@ -41,6 +41,7 @@ func (n *Node) watchValues(s Stores) values.Store {
 		return nil
 	}
 	s.Values.Failed = func(err error) { n.fail(storeError(s.Where, err)) }
+	s.Values.Full = n.relieveFullVolume
 	return s.Values
 }
 

@@ -58,7 +58,8 @@ func (c *Config) prepareBackups(member bool) (*backups.Schedule, error) {
 		return nil, &ConfigError{Setting: "backup-dir", Problem: "backups cannot be written: " + err.Error(),
 			Hint: "give a directory that the node's user may write, and under systemd list it in ReadWritePaths; --backup-every 0 turns backups off"}
 	}
-	return &backups.Schedule{Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups")}, nil
+	return &backups.Schedule{Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups"),
+		BesideData: platform.SameVolume(dir, c.DataDir)}, nil
 }
 
 // takeBackups runs the schedule until the server stops.

@@ -1,18 +1,34 @@
 package transport
 
-import "context"
+import (
+	"context"
+	"errors"
 
-// memoryOf is the function by which a leader learns the memory of a member. It is nil if this node does not
-// know its own.
-func (s *Server) memoryOf() func(ctx context.Context, id string) (uint64, error) {
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// capacityOf is the function by which a leader learns the memory and the volume of a member. It is nil if this node
+// does not know its own memory.
+func (s *Server) capacityOf() func(ctx context.Context, id string) (*boardpb.Node, error) {
 	if s.cfg.Memory == 0 {
 		return nil
 	}
-	return func(ctx context.Context, id string) (uint64, error) {
-		if id == s.member.Self.Id {
-			return s.cfg.Memory, nil
+	return func(ctx context.Context, id string) (*boardpb.Node, error) {
+		state, err := s.stateOf(ctx, id)
+		if err != nil {
+			return nil, err
 		}
-		state, err := s.enlist.Links.State(ctx, id)
-		return state.GetMemoryBytes(), err
+		if state.Term == 0 { // it would pass for a member without a volume, which ends the disk budget
+			return nil, errors.New("the node is still opening its data")
+		}
+		return &boardpb.Node{MemoryBytes: state.MemoryBytes, VolumeBytes: state.VolumeBytes, VolumeCopies: state.VolumeCopies}, nil
 	}
+}
+
+func (s *Server) stateOf(ctx context.Context, id string) (*wirepb.NodeState, error) {
+	if id == s.member.Self.Id {
+		return s.monitor.OwnState(), nil
+	}
+	return s.enlist.Links.State(ctx, id)
 }

@@ -257,7 +257,7 @@ func (s *Server) openNode() error {
 		SnapshotThreshold: s.cfg.SnapshotThreshold, TrailingLogs: s.cfg.TrailingLogs, SnapshotInterval: s.cfg.SnapshotInterval,
 		StoreTimeout: s.cfg.StoreTimeout, MinFree: s.cfg.MinFree, MaxLevel: self.MaxLevel, PeerLevel: s.enlist.PeerLevel, PeerReady: s.enlist.Links.Ready,
 		Peers: s.enlist.Peers(), Clock: s.cfg.Clock, Trace: s.cfg.Trace, Served: s.service.Served, Roles: s.cfg.Roles, Die: s.fail,
-		Applied: s.metrics.Applied, Stored: s.metrics.Stored, Progress: s.member.Reading, MemoryOf: s.memoryOf(),
+		Applied: s.metrics.Applied, Stored: s.metrics.Stored, Progress: s.member.Reading, CapacityOf: s.capacityOf(),
 	}, tr, stores)
 	if err != nil {
 		return err

@@ -34,6 +34,12 @@ func DiskFree(dir string) (uint64, error) {
 	return available(&fs), nil
 }
 
+// SameVolume tells whether two directories exist and lie in one file system.
+func SameVolume(a, b string) bool {
+	var statA, statB syscall.Stat_t
+	return syscall.Stat(a, &statA) == nil && syscall.Stat(b, &statB) == nil && statA.Dev == statB.Dev
+}
+
 // OnDisk tells whether dir exists and is not kept in memory.
 func OnDisk(dir string) bool {
 	const tmpfs, ramfs = 0x01021994, 0x858458f6

@@ -75,6 +75,23 @@ func DiskFree(dir string) (free uint64, err error) {
 	return free, err
 }
 
+// SameVolume tells whether two directories exist and lie in one file system.
+func SameVolume(a, b string) bool {
+	serialA, errA := volumeSerial(a)
+	serialB, errB := volumeSerial(b)
+	return errA == nil && errB == nil && serialA == serialB
+}
+
+func volumeSerial(dir string) (uint32, error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return 0, err
+	}
+	var info windows.ByHandleFileInformation
+	err = windows.GetFileInformationByHandle(windows.Handle(f.Fd()), &info)
+	return info.VolumeSerialNumber, errors.Join(err, f.Close())
+}
+
 // OnDisk tells whether dir exists, since Windows has no file system in memory.
 func OnDisk(dir string) bool {
 	_, err := os.Stat(dir)

@@ -30,6 +30,8 @@ type File interface {
 type Store struct {
 	// Failed is told of the first failure, before the call that met it panics. It may be nil.
 	Failed func(error)
+	// Full is asked to make room when a write finds the volume full, which is then tried again. It may be nil.
+	Full func()
 	// Everything is for tests: the Store takes values of any length, and writes each at once.
 	Everything bool
 

@@ -10,9 +10,11 @@ import (
 )
 
 const (
-	trimStepBytes = 8 << 20  // writes wait while the file system frees blocks, so it gets no more at once
-	leastHole     = 64 << 10 // a shorter gap is only reused
-	holesPerTrim  = 1024
+	trimStepBytes  = 8 << 20  // writes wait while the file system frees blocks, so it gets no more at once
+	leastHole      = 64 << 10 // a shorter gap is only reused, until space is short
+	leastShortHole = 4 << 10  // a block
+	holesPerTrim   = 1024
+	shortGapRounds = 8
 
 	triesWhenFull = 5
 	cleanupTime   = 50 * time.Millisecond // the runtime does not tell when the cleanups of a collection have run
@@ -23,7 +25,7 @@ func (s *Store) Trim() error {
 	for {
 		shortened, err := s.shorten()
 		if !shortened || err != nil {
-			return errors.Join(err, s.punchGaps())
+			return errors.Join(err, s.punchGaps(leastHole))
 		}
 	}
 }
@@ -38,13 +40,22 @@ func (s *Store) shorten() (bool, error) {
 	return true, s.file.Truncate(s.size)
 }
 
-func (s *Store) punchGaps() (err error) {
+// TrimShortGaps gives back the gaps that Trim finds too short, as a purge of one board leaves between the values of another.
+// That splits the file into many pieces, so it is for a volume that is nearly full. Each call does a bounded part.
+func (s *Store) TrimShortGaps() (err error) {
+	for round := 0; round < shortGapRounds && err == nil; round++ {
+		err = s.punchGaps(leastShortHole)
+	}
+	return err
+}
+
+func (s *Store) punchGaps(leastLength int64) (err error) {
 	file, isReal := s.file.(*os.File)
 	if !isReal {
 		return nil
 	}
 	s.mu.Lock()
-	gaps := s.space.takeUnreturned(leastHole, holesPerTrim) // so that no value gets there meanwhile
+	gaps := s.space.takeUnreturned(leastLength, holesPerTrim) // so that no value gets there meanwhile
 	s.mu.Unlock()
 	for _, g := range gaps {
 		for at := g.offset; at < g.end() && err == nil; {
@@ -64,6 +75,9 @@ func (s *Store) punchGaps() (err error) {
 
 // reclaim looks for space on a full volume.
 func (s *Store) reclaim() {
+	if s.Full != nil {
+		s.Full()
+	}
 	runtime.GC()
 	time.Sleep(cleanupTime)
 	_ = s.Trim() // the next write tells whether it has helped

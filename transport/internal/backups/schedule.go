@@ -49,6 +49,8 @@ type Schedule struct {
 	Dir    string
 	Logger hclog.Logger
 
+	BesideData bool // Dir is on the volume of the node's data
+
 	owner    string
 	saved    *uint64 // the size of the state at the last backup that this process took
 	failures atomic.Uint64

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"raftboard/internal/system/platform"
 	"raftboard/transport/metrics"
 )
 
@@ -118,7 +119,7 @@ func (s *Monitor) Now() metrics.Now {
 		Ready: s.Member.Ready() == nil, CAExpires: caExpires, CertTTL: s.CertTTL, RecentElections: elections,
 		Node: s.Member.Node.Load(), Sessions: sessions, Watchers: watchers,
 		Refused:  refused,
-		LogBytes: dirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
+		LogBytes: platform.DirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
 		Backups: s.Backups.State(), BackupFailures: s.Backups.Failures(),
 		Attachments: s.storeForMetrics(), AttachmentsLost: s.Attachments.Lost(), SearchIndexBytes: indexBytes, Searches: searches,
 		NameOf: func(id string) string {

@@ -3,7 +3,6 @@ package monitor
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -223,7 +222,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 		UptimeMs:         time.Since(s.Started).Milliseconds(),
 		Watchers:         uint64(watchers),
 		Sessions:         uint64(sessions),
-		LogBytes:         dirBytes(filepath.Join(s.DataDir, "raft")),
+		LogBytes:         platform.DirBytes(filepath.Join(s.DataDir, "raft")),
 		DiskFreeBytes:    diskFree(s.DataDir),
 		AdmissionRefused: refused,
 		MemoryBytes:      s.Memory,
@@ -264,6 +263,7 @@ func (s *Monitor) OwnState() *wirepb.NodeState {
 	digest := view.Digest()
 	state.Digest, state.DigestIndex = digest[:], view.Applied()
 	state.StateBytes = view.StateBytes()
+	state.VolumeBytes, state.VolumeCopies = s.volume(n)
 	state.LeaderChanges = leaderChanges(view.Cluster())
 	for _, id := range slices.Sorted(maps.Keys(own.RoundTrips)) {
 		trip := own.RoundTrips[id]
@@ -291,20 +291,6 @@ func leaderChanges(c *boardpb.ClusterRecord) (changes uint64) {
 		}
 	}
 	return changes
-}
-
-// dirBytes sums the sizes of the files below a directory; what cannot be read counts nothing.
-func dirBytes(dir string) (bytes uint64) {
-	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return nil
-		}
-		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
-			bytes += uint64(info.Size())
-		}
-		return nil
-	})
-	return bytes
 }
 
 func diskFree(dir string) uint64 {

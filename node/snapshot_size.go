@@ -1,0 +1,35 @@
+package node
+
+import "github.com/hashicorp/raft"
+
+// stateSize is what a state says of its size without a walk.
+type stateSize struct{ live, memory uint64 }
+
+func (n *Node) stateSize() stateSize {
+	view := n.fsm.View()
+	return stateSize{live: view.StateBytes(), memory: view.MemoryUsed()}
+}
+
+// noteSnapshotted is called when a snapshot of the present state is begun, or has been restored.
+func (n *Node) noteSnapshotted() { n.space.snapshotted.Store(new(n.stateSize())) }
+
+// nextSnapshotBytes estimates a snapshot of the present state from the kept ones, of which the newest comes first.
+func (n *Node) nextSnapshotBytes(kept []*raft.SnapshotMeta) uint64 {
+	now, then := n.stateSize(), n.space.snapshotted.Load()
+	if len(kept) == 0 || then == nil {
+		return now.live
+	}
+	return now.snapshotBytes(*then, uint64(kept[0].Size))
+}
+
+// snapshotBytes estimates the snapshot of a state from that of an earlier one. Beside the live bytes, a snapshot holds
+// records such as leases and events, which shrink with the memory that they count. An unchanged state never seems to
+// have shrunk, so an estimate that is wrong causes no endless row of snapshots.
+func (s stateSize) snapshotBytes(then stateSize, bytesThen uint64) uint64 {
+	records := bytesThen - min(bytesThen, then.live)
+	if s.memory < then.memory {
+		gone := then.memory - s.memory
+		records -= min(gone, uint64(float64(records)*(float64(gone)/float64(then.memory))))
+	}
+	return s.live + records
+}

@@ -1,0 +1,157 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"raftboard/internal/system/platform"
+)
+
+// A node needs only its newest snapshot and the log behind that. The older ones guard against damage to it, and a node
+// whose volume gets tight gives them up, because it would otherwise stop for certain.
+
+// A snapshot begins only if this fraction of its estimate, and these bytes, are free beside it.
+const (
+	fitShare = 16
+	fitBytes = 1 << 20
+)
+
+func (s Stores) snapshotsDir() string { return filepath.Join(s.raftDir, "snapshots") }
+
+// reclaimLoop frees space while the volume is tight, and sets some aside while it is not.
+func (n *Node) reclaimLoop() {
+	if n.stores.raftDir == "" {
+		return
+	}
+	every := time.NewTicker(housekeepEach)
+	defer every.Stop()
+	for failedBefore := false; ; {
+		select {
+		case <-n.stop:
+			return
+		case <-every.C:
+		}
+		act := n.growReserve
+		if n.isTight() {
+			act = n.giveUpSpares
+		}
+		err := act()
+		if err != nil && !failedBefore && !n.closing.Load() {
+			n.log.Warn("space cannot be freed or set aside", "directory", n.stores.Where, "error", err, "hint", "check the disk")
+		}
+		failedBefore = err != nil
+	}
+}
+
+// isTight tells that the node refuses writes for lack of space, or is close to that.
+func (n *Node) isTight() bool {
+	free, required, known := n.Space()
+	return known && n.stores.raftDir != "" && free < required+required/2
+}
+
+// passingBytes is what the unfinished and the older snapshots take. A tight node soon has that space back.
+func (n *Node) passingBytes() uint64 {
+	if n.stores.raftDir == "" {
+		return 0
+	}
+	kept, err := n.cuts.snaps.List()
+	if err != nil {
+		return 0
+	}
+	bytes := platform.DirBytes(n.stores.snapshotsDir())
+	if len(kept) > 0 {
+		bytes -= min(bytes, uint64(kept[0].Size))
+	}
+	return bytes
+}
+
+// makeRoomForSnapshot tells whether a snapshot of about this size fits. One that filled the volume would end the node.
+func (n *Node) makeRoomForSnapshot(bytes uint64) bool {
+	needed := bytes + bytes/fitShare + fitBytes
+	free, _, known := n.Space()
+	if !known || free >= needed {
+		return true
+	}
+	if free+reserveBytes >= needed {
+		n.dropReserve()
+	}
+	free, _, _ = n.Space()
+	return free >= needed
+}
+
+// giveUpSpares frees all that a tight node can do without.
+func (n *Node) giveUpSpares() error {
+	err := n.cutLogBefore(n.keepOneSnapshot())
+	isReplayed := n.Replaying() == nil // until then the file may need all blocks that it had
+	if n.stores.Values != nil && isReplayed {
+		err = errors.Join(err, n.stores.Values.TrimShortGaps())
+	}
+	return err
+}
+
+// keepOneSnapshot reads the newest snapshot back, and removes the older ones if it is whole. It returns the index of
+// that snapshot, or 0 if the node cannot rely on it.
+func (n *Node) keepOneSnapshot() uint64 {
+	n.space.files.Lock()
+	defer n.space.files.Unlock()
+	kept, err := n.cuts.snaps.List()
+	if err != nil || len(kept) == 0 {
+		return 0
+	}
+	newest := kept[0]
+	if n.space.checked != newest.ID { // guardedLog's proof may be weeks old
+		n.space.checked, n.space.damage = newest.ID, n.cuts.verify(newest.ID)
+		if n.space.damage != nil {
+			n.log.Warn("the newest snapshot cannot be read back, so the older ones stay", "snapshot", newest.ID, "error", n.space.damage)
+		}
+	}
+	if n.space.damage != nil {
+		return 0
+	}
+	for _, older := range kept[1:] {
+		if err := n.removeSnapshot(older); err == nil {
+			n.log.Info("removed an older snapshot, because little space is left", "snapshot", older.ID, "bytes", older.Size)
+		} else if !errors.Is(err, os.ErrNotExist) && !platform.IsInUse(err) {
+			n.log.Warn("an older snapshot cannot be removed", "snapshot", older.ID, "error", err)
+		}
+	}
+	return newest.Index
+}
+
+// removeSnapshot first gives it the name of an unfinished one, so that the next start removes what a crash leaves.
+func (n *Node) removeSnapshot(meta *raft.SnapshotMeta) error {
+	path := filepath.Join(n.stores.snapshotsDir(), meta.ID)
+	if err := platform.Rename(path, path+".tmp"); err != nil {
+		return err
+	}
+	return os.RemoveAll(path + ".tmp")
+}
+
+// cutLogBefore keeps what a running follower still lacks, because that one may have no room to receive a snapshot.
+func (n *Node) cutLogBefore(index uint64) error {
+	for _, follower := range n.Status().Contacts {
+		if follower.Alive {
+			index = min(index, follower.LastLog)
+		}
+	}
+	first, firstErr := n.cachedLog.FirstIndex()
+	last, lastErr := n.cachedLog.LastIndex()
+	index = min(index, last)
+	if err := errors.Join(firstErr, lastErr); err != nil || index <= first {
+		return err
+	}
+	return n.cachedLog.DeleteRange(first, index-1)
+}
+
+// relieveFullVolume is for a node that cannot go on without space. It may run while Open does.
+func (n *Node) relieveFullVolume() {
+	n.measureSpace() // so that new writes do not take what is freed here
+	if n.stores.raftDir != "" {
+		n.dropReserve()
+		n.keepOneSnapshot()
+	}
+}

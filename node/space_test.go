@@ -1,0 +1,66 @@
+package node_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/node"
+	"raftboard/node/nodetest"
+)
+
+func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *testing.T) {
+	t.Parallel()
+	for damaged, wantSnapshots := range map[bool]int{false: 1, true: 3} {
+		disks := openDirs(t, 1)
+		synctest.Test(t, func(t *testing.T) {
+			disks.t = t
+			var free atomic.Uint64
+			free.Store(1 << 40)
+			var pattern string
+			c := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: func(i int) node.Stores {
+				s := disks.stores(i)
+				s.Free = func() (uint64, error) { return free.Load(), nil }
+				pattern = filepath.Join(s.Where, "raft", "snapshots", "*", "state.bin")
+				return s
+			}})
+			n := c.WaitLeader().Node
+			for _, name := range []string{"a", "b", "c"} {
+				mustPropose(t, n, create(name))
+				if err := n.Library().Snapshot().Error(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if files, _ := filepath.Glob(pattern); damaged {
+				if err := os.Truncate(files[2], 10); err != nil {
+					t.Fatal(err)
+				}
+			}
+			free.Store(0)
+			time.Sleep(3 * time.Second)
+			files, _ := filepath.Glob(pattern)
+			if first := n.Status().FirstLog; len(files) != wantSnapshots || (first == 1) != damaged {
+				t.Errorf("damaged: %v; the log begins at %d, and these snapshots stay: %v", damaged, first, files)
+			}
+
+			c.Crash(0)
+			c.Restart(0)
+			n = c.WaitLeader().Node
+			_, err := propose(n, create("d"), time.Second)
+			if _, refused := errors.AsType[*node.NotDone](err); !refused {
+				t.Errorf("a write on a full volume ends with %v", err)
+			}
+			remove := create("remove")
+			remove.Op = &boardpb.Command_BoardDelete{BoardDelete: &boardpb.BoardDelete{Name: "a"}}
+			mustPropose(t, n, remove)
+			if view := n.View(); view.Board("a") != nil || view.Board("c") == nil {
+				t.Errorf("the boards are %v", view.BoardNames())
+			}
+		})
+	}
+}
