@@ -1,8 +1,11 @@
 package fsm
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 )
 
 // Recovery describes the first entry of a cluster that is founded on one surviving node's state.
@@ -18,7 +21,13 @@ func (f *FSM) Recover(r Recovery) {
 	s, last := machineOf(f).state, f.View()
 	s.Begin(r.Index, r.Term, f.pins.lowest())
 	s.SetTime(s.T(), r.WallMs)
-	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Nodes, c.LeaderId = []*boardpb.Node{r.Self}, "" })
+	self := proto.CloneOf(r.Self)
+	// Until the node tells its own volume, large values must not count as memory, or the boards would give up history.
+	if disk := state.DiskBudgetOf(s.Cluster()); disk.Bytes > 0 && self.VolumeBytes == 0 {
+		self.MemoryBytes = state.BudgetOf(s.Cluster()).Smallest.GetMemoryBytes()
+		self.VolumeBytes, self.VolumeCopies = disk.Smallest.VolumeBytes, disk.Smallest.VolumeCopies
+	}
+	s.SetCluster(func(c *boardpb.ClusterRecord) { c.Nodes, c.LeaderId = []*boardpb.Node{self}, "" })
 	// A running fork or restore would build its board with the old generations.
 	s.EndJob(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CANCELLED})
 	s.LiftGenerations(r.WallMs)

@@ -47,10 +47,15 @@ func (r budgetRig) fillUp(size int) (posted int) {
 	return posted
 }
 
+// wantOverBudget expects a refusal by the disk budget if the rig has a tight one, and otherwise by the memory budget.
 func (r budgetRig) wantOverBudget(got *boardpb.Result) {
 	r.t.Helper()
-	if got.Code != boardpb.Code_CODE_LIMIT_BOARD_BYTES || got.Field != boardpb.FieldMemoryBudget || !strings.Contains(got.Hint, "memory_budget=") {
-		r.t.Fatalf("want a refusal by the memory budget, got %.400v", got)
+	field := boardpb.FieldMemoryBudget
+	if disk := r.diskBudget().Bytes; disk > 0 && disk < roomyBudget {
+		field = boardpb.FieldDiskBudget
+	}
+	if got.Code != boardpb.Code_CODE_LIMIT_BOARD_BYTES || got.Field != field || !strings.Contains(got.Hint, field+"=") {
+		r.t.Fatalf("want a refusal by the %s, got %.400v", field, got)
 	}
 }
 
@@ -71,8 +76,10 @@ func (r budgetRig) workOff(resultSize int) (done int) {
 // wantSameAfterRestart checks that a node which loads a snapshot counts as the one that applied the log.
 func (r budgetRig) wantSameAfterRestart() {
 	r.t.Helper()
-	if got := r.restored().View().MemoryUsed(); got != r.used() {
-		r.t.Fatalf("the state counts %d bytes, and its snapshot %d", r.used(), got)
+	live, loaded := r.fsm.View(), r.restored().View()
+	if live.MemoryUsed() != loaded.MemoryUsed() || live.DiskUsed() != loaded.DiskUsed() {
+		r.t.Fatalf("the state counts %d bytes of memory and %d of disk, and its snapshot %d and %d",
+			live.MemoryUsed(), live.DiskUsed(), loaded.MemoryUsed(), loaded.DiskUsed())
 	}
 }
 

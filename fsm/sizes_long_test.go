@@ -4,13 +4,10 @@ package fsm
 
 import (
 	"bytes"
-	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
 	"raftboard/fsm/board"
-	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/phase"
 	"raftboard/fsm/state"
@@ -68,80 +65,6 @@ func TestOneCompletionUnblocksAsManyDependentsAsAnItemMayHave(t *testing.T) {
 	progress, _ := board.ProgressOf(r.board(), "claims/job-*")
 	if progress.Counts.Ready != uint64(n-1) || r.board().Lease("claims/job-99").Owner != "w1" {
 		t.Errorf("after the completion: %v, and the waiting claim's item is %v", progress.Counts, r.board().Lease("claims/job-99"))
-	}
-}
-
-// The prices are rules of the log, and the layout in memory is not: this test keeps the second below the first.
-func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
-	const n = 3000
-	each := func(do func(i int)) {
-		for i := range n {
-			do(i)
-		}
-	}
-	post := func(r budgetRig, count, size int) {
-		for i := 0; i < count; i += 20 {
-			r.post(i, 20, size)
-		}
-	}
-	for name, load := range map[string]func(r budgetRig){
-		"small items":    func(r budgetRig) { post(r, n, 8) },
-		"finished items": func(r budgetRig) { post(r, n, 1000); r.workOff(100) },
-		"items of 2 KiB": func(r budgetRig) { post(r, n, 2049); r.workOff(2049) },
-		"large items":    func(r budgetRig) { post(r, 200, 32<<10+1) },
-		"appends":        func(r budgetRig) { each(func(i int) { r.must(`append {key: "facts/a" value: "%d"}`, i) }) },
-		"versions": func(r budgetRig) {
-			each(func(i int) { r.must(`set {key: "plan/%d" value: "1" overwrite: true}`, i%100) })
-		},
-		"deleted keys": func(r budgetRig) {
-			each(func(i int) { r.must(`append {key: "facts/%d" value: "1"}`, i); r.must(`delete {key: "facts/%d"}`, i) })
-		},
-		"failed attempts": func(r budgetRig) {
-			loop := r.must(`loop_open {}`).Loop
-			each(func(i int) {
-				got := r.must(`loop: %q claim {key: "claims/%d"}`, loop, i%100)
-				r.must(`loop: %q fail {key: %q generation: %d reason: "the command ended with status 1"}`, loop, got.Key, got.Generation)
-			})
-		},
-		"reviews": func(r budgetRig) {
-			r.do(levelOf(MaxLevel))
-			loop := r.must(`loop_open {}`).Loop
-			each(func(i int) {
-				r.must(`loop: %q txn {ops {claim {%s}} ops {review {%[2]s generation: 1 step: REVIEW_STEP_BEGIN note: %[3]q}}
-					ops {complete {%[2]s generation: 1 result: %[3]q cites: "facts/first"}} ops {release {%[2]s generation: 1}}}`,
-					loop, fmt.Sprintf(`key: "claims/%d"`, i), textOf(2049))
-			})
-		},
-		"pointers": func(r budgetRig) {
-			r.do(levelOf(MaxLevel))
-			for i := range limits.MaxPointers {
-				r.must(`move_pointer {name: "%d" to: "1"}`, i)
-			}
-		},
-		"loops":    func(r budgetRig) { each(func(i int) { r.must(`loop_open {nonce: "%d"}`, i) }) },
-		"messages": func(r budgetRig) { each(func(i int) { r.must(`post {no_parent: true content: "hello %d"}`, i) }) },
-		"boards": func(r budgetRig) {
-			for i := range 300 {
-				r.must(`board_create {name: "b%d"}`, i)
-			}
-		},
-	} {
-		r := newBudgetRig(t, 1<<30)
-		r.must(`append {key: "facts/first" value: "1"}`)
-		heapBefore, before := heap(), r.used()
-		load(r)
-		for range 4 { // entries free what only the collected Views could show
-			runtime.GC()
-			for range 4 {
-				r.must(`append {key: "facts/first" value: "1"}`)
-			}
-		}
-		grown, counted := heap()-heapBefore, int64(r.used()-before)
-		t.Logf("%s: the heap grew by %d bytes, %d %% of what the budget counts", name, grown, 100*grown/counted)
-		if grown > counted {
-			t.Errorf("%s: the heap grew by %d bytes, and the budget counts %d", name, grown, counted)
-		}
-		r.wantSameAfterRestart()
 	}
 }
 

@@ -65,11 +65,11 @@ func (r *rig) restored() *FSM {
 	if err := writeView(&buf, r.fsm.View()); err != nil {
 		r.t.Fatal(err)
 	}
-	s, err := readState(&buf)
+	s, err := loadState(&buf, r.fsm.opts.Values)
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	f := New(Options{})
+	f := New(Options{Values: r.fsm.opts.Values})
 	f.machine = newMachine(s)
 	f.publish(nil)
 	return f

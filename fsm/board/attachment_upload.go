@@ -75,7 +75,7 @@ func roomForUpload(s *state.State, o *boardpb.UploadBegin) *boardpb.Result {
 	if x.FitsBudget(0) || x.FitsHalfTheReserve(0) && s.HoldsItem(name, o.Principal) {
 		return nil
 	}
-	return overBudget(s.Cluster(), "", x.MemoryWith(0))
+	return overBudget(s.Cluster(), "", x.Shortage(0))
 }
 
 // MayUpload refuses an actor who could attach no file on a board, or returns nil.

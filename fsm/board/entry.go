@@ -327,10 +327,10 @@ func noLarger(e, than *boardpb.Entry) bool {
 		filelist.Bytes(e.Attachments) <= filelist.Bytes(than.Attachments)
 }
 
-// fullBoard refuses what does not fit under the board's cap, or into the cluster's memory budget.
+// fullBoard refuses what does not fit under the board's cap, or into the cluster's budgets.
 func fullBoard(x *state.Txn, key string, need uint64) *boardpb.Result {
 	if !x.FitsBudget(need) {
-		return overBudget(x.Cluster(), key, x.MemoryWith(need))
+		return overBudget(x.Cluster(), key, x.Shortage(need))
 	}
 	return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Key: key, Got: x.LiveBytes() + need, Limit: boardLimit(x)}
 }

@@ -36,7 +36,7 @@ func BoardFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 		return r
 	}
 	if s.Job().GetCommand() != c { // a job that ends is judged by what it has built
-		if r := boardFits(s, s.BoardMemory(o.From)); r != nil {
+		if r := overBudget(s.Cluster(), "", s.ShortageForCopy(s, o.From)); r != nil {
 			return r
 		}
 	}

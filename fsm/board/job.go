@@ -26,9 +26,7 @@ func runAsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 	if j := s.Job(); j == nil {
 		c = proto.CloneOf(c)
 		c.IdempotencyKey = cmp.Or(c.IdempotencyKey, fmt.Sprintf("job:%016x", c.Entropy)) // the answer needs a place
-		s.PutJob(&boardpb.Job{Id: s.Applied(), Command: c,
-			Cluster: &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores,
-				MemoryBudgetBytes: jobBudget(s)}})
+		s.PutJob(&boardpb.Job{Id: s.Applied(), Command: c, Cluster: jobCluster(s)})
 		s.Budget().Spend(s.Budget().Whole()) // a fork copies its source as this entry leaves it, so no cancel may begin there
 	} else if j.Command != c {
 		return behindJob(j.Command)
@@ -46,7 +44,7 @@ func buildAsJob(s *state.State, c *boardpb.Command, name string) *boardpb.Result
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	if refused := cmp.Or(eventsFit(s, name, scratch.BeginTxn(name, c).Settings()), builtFits(s, c, name, scratch.BoardMemory(name))); refused != nil {
+	if refused := cmp.Or(eventsFit(s, name, scratch.BeginTxn(name, c).Settings()), builtFits(s, scratch, c, name)); refused != nil {
 		return refused
 	}
 	s.Adopt(name)

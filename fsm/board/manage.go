@@ -76,7 +76,7 @@ func BoardCreate(s *state.State, c *boardpb.Command, o *boardpb.BoardCreate) *bo
 		return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARDS, Got: uint64(n), Limit: state.MaxBoards}
 	}
 	settings := withDefaults(s, o.Settings)
-	if r := cmp.Or(eventsFit(s, o.Name, settings), boardFits(s, state.EmptyBoardMemory(settings))); r != nil {
+	if r := cmp.Or(eventsFit(s, o.Name, settings), overBudget(s.Cluster(), "", s.ShortageForBoard(settings))); r != nil {
 		return r
 	}
 	makeBoard(s, o.Name, c.Entropy, settings)

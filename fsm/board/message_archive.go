@@ -75,7 +75,7 @@ func explainArchive(r *boardpb.Result) {
 		r.Hint = "keep what you saved, and run {transcript-archive-again} again with a new file"
 	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && isMessage:
 		r.Hint = hintArchive + "; or " + r.Hint
-	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && r.Field != boardpb.FieldMemoryBudget:
+	case r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && !namesBudget(r):
 		r.Hint += "; or " + hintArchive
 	}
 }

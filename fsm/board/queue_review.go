@@ -129,7 +129,7 @@ func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 // checkGrowth refuses the staged reviews and pointers if they take more memory than before, and more than fits.
 func checkGrowth(x *state.Txn, key string, fits func(need uint64) bool) *boardpb.Result {
 	if x.ReviewGrowth() > 0 && !fits(0) {
-		return overBudget(x.Cluster(), key, x.MemoryWith(0))
+		return overBudget(x.Cluster(), key, x.Shortage(0))
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func RestorePart(s *state.State, c *boardpb.Command, o *boardpb.RestorePart) *bo
 	if err := x.AddPart(o); err != nil {
 		dropParts(s, c)
 		if over, is := errors.AsType[*state.BudgetError](err); is {
-			return overBudget(s.Cluster(), "", over.Memory)
+			return overBudget(s.Cluster(), "", over)
 		}
 		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "data",
 			Message: fmt.Sprintf("restore %s is not a saved board: %v", o.Restore, err), Hint: "begin the restore again, from a file that is whole"}
@@ -96,7 +96,7 @@ func BoardRestore(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *
 	} else {
 		r = buildRestored(s, c, o)
 	}
-	if r.Outcome == boardpb.Outcome_OUTCOME_OK || r.Field == boardpb.FieldMemoryBudget {
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK || namesBudget(r) {
 		dropParts(s, c)
 	}
 	return r
@@ -112,7 +112,7 @@ func dropParts(s *state.State, c *boardpb.Command) {
 func buildRestored(s *state.State, c *boardpb.Command, o *boardpb.BoardRestore) *boardpb.Result {
 	if err := s.Restore(o.Name, incarnationOf(c.Entropy), o.Rev, o.Digest); err != nil {
 		if over := new(state.BudgetError); errors.As(err, &over) {
-			return overBudget(s.Cluster(), "", over.Memory)
+			return overBudget(s.Cluster(), "", over)
 		}
 		if errors.Is(err, state.ErrLevel) {
 			return hint.Set(&boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "digest", Message: fmt.Sprintf("board %s cannot be restored: %v", o.Name, err)},

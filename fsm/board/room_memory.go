@@ -9,49 +9,61 @@ import (
 	"raftboard/fsm/state"
 )
 
-// hintBudget names the ways to make room in the cluster.
+// hintBudget names the ways to make room in the cluster. The node that answers makes it exact, because only that
+// knows which boards the caller may see.
 const hintBudget = "{status} shows which boards use it; save what you need, then remove finished items with {purge-done '**'}, " +
-	"drop earlier versions with {board-compact REV}, or delete a board; an operator can raise it with {memory-budget}"
+	"drop earlier versions with {board-compact REV}, or delete a board; an operator can raise it with "
 
-// overBudget refuses what would take the cluster to so much memory.
-func overBudget(c *boardpb.ClusterRecord, key string, memory uint64) *boardpb.Result {
-	return &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Field: boardpb.FieldMemoryBudget, Key: key,
-		Got: memory, Limit: state.BudgetOf(c).Bytes}
+// overBudget is the refusal for a shortage, or nil for nil.
+func overBudget(c *boardpb.ClusterRecord, key string, short *state.BudgetError) *boardpb.Result {
+	if short == nil {
+		return nil
+	}
+	r := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Key: key}
+	if short.Disk > 0 {
+		r.Field, r.Got, r.Limit = boardpb.FieldDiskBudget, short.Disk, state.DiskBudgetOf(c).Bytes
+	} else {
+		r.Field, r.Got, r.Limit = boardpb.FieldMemoryBudget, short.Memory, state.BudgetOf(c).Bytes
+	}
+	return r
+}
+
+func namesBudget(r *boardpb.Result) bool {
+	return r.Field == boardpb.FieldMemoryBudget || r.Field == boardpb.FieldDiskBudget
 }
 
 func explainBudget(r *boardpb.Result) (message, hint string) {
-	return fmt.Sprintf("the cluster's memory budget of %s has no room for this: the boards would take at least %s",
-		mebibytes(r.Limit), mebibytes(r.Got)), hintBudget
-}
-
-// boardFits refuses a new board that counts so much memory, if the budget has no room for it.
-func boardFits(s *state.State, memory uint64) *boardpb.Result {
-	if total := s.MemoryUsed() + memory; s.AtLevel(state.Level3) && total > state.BudgetOf(s.Cluster()).Bytes {
-		return overBudget(s.Cluster(), "", total)
+	kind, hint := "memory", hintBudget+"{memory-budget}"
+	if r.Field == boardpb.FieldDiskBudget {
+		kind, hint = "disk", hintBudget+"{disk-budget}"
 	}
-	return nil
+	return fmt.Sprintf("the cluster's %s budget of %s has no room for this: the boards would take at least %s",
+		kind, mebibytes(r.Limit), mebibytes(r.Got)), hint
 }
 
-// builtFits refuses the board that a job has built, if the budget has no room for it any more. A restored
+// builtFits refuses the board that a job has built, if a budget has no room for it any more. A restored
 // board may use the reserve, because it may have been saved when it did.
-func builtFits(s *state.State, c *boardpb.Command, name string, memory uint64) *boardpb.Result {
-	if c.GetBoardFork() != nil {
-		return boardFits(s, memory)
+func builtFits(s, scratch *state.State, c *boardpb.Command, name string) *boardpb.Result {
+	var short *state.BudgetError
+	switch {
+	case c.GetBoardFork() != nil:
+		short = s.ShortageForCopy(scratch, name)
+	case c.GetBoardRestore() != nil:
+		short, _ = errors.AsType[*state.BudgetError](s.PreparedRestoreFits(name))
 	}
-	if c.GetBoardRestore() != nil {
-		if over, is := errors.AsType[*state.BudgetError](s.PreparedRestoreFits(name)); is {
-			return overBudget(s.Cluster(), "", over.Memory)
-		}
-	}
-	return nil
+	return overBudget(s.Cluster(), "", short)
 }
 
-// jobBudget gives the scratch state of a job the budget that holds when the job starts.
-func jobBudget(s *state.State) uint64 {
-	if !s.AtLevel(state.Level3) {
-		return 0
+// jobCluster is the cluster's record for the scratch state of a job, with the budgets that hold when the job starts.
+func jobCluster(s *state.State) *boardpb.ClusterRecord {
+	c := &boardpb.ClusterRecord{TMs: s.T(), WallMs: s.Wall(), Level: s.Cluster().Level, Restores: s.Cluster().Restores}
+	if s.AtLevel(state.Level3) {
+		c.MemoryBudgetBytes = state.BudgetOf(s.Cluster()).Bytes
 	}
-	return state.BudgetOf(s.Cluster()).Bytes
+	if disk := state.DiskBudgetOf(s.Cluster()).Bytes; disk > 0 {
+		c.DiskBudgetBytes, c.Nodes = disk, []*boardpb.Node{{VolumeBytes: disk}} // without a volume, the setting would not count
+	}
+	return c
 }
 
 // upgradeFloor is the least default budget of a cluster that rises to feature level 3: what it holds, and

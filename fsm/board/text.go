@@ -342,7 +342,7 @@ func explainIdentity(r *boardpb.Result) (message, hint string) {
 	case boardpb.Code_CODE_LIMIT_LEASES:
 		return fmt.Sprintf("the loop holds %d leases, at most %d", r.Got, r.Limit), "finish some, or open another loop"
 	case boardpb.Code_CODE_LIMIT_BOARD_BYTES:
-		if r.Field == boardpb.FieldMemoryBudget {
+		if namesBudget(r) {
 			return explainBudget(r)
 		}
 		return fmt.Sprintf("the board is full: %d bytes, at most %d", r.Got, r.Limit), hintFull

@@ -35,13 +35,13 @@ type board struct {
 	sum     Sum // of all of these
 	counted Sum // of the head, as it is in the state's sum
 	isStale bool
-	surplus int    // the sum of surplusOfLease
-	memory  uint64 // its price, as it is in the state's total
-	disk    uint64 // what counts against the disk budget
+	surplus int // the sum of surplusOfLease
+	share       // as it is in the state's total
 
-	exempt       uint64 // the part of that which is exempt from the reserve
-	leasesExempt int    // the sum of exemptOfLease
-	unindexed    int    // the price of loaded lease states, until recount has counted them
+	leaseTotals  leaseTotals
+	loading      loadProgress
+	leasesExempt int // the sum of exemptOfLease
+	unindexed    int // the price of loaded lease states, until recount has counted them
 
 	counts    []*boardpb.NamespaceCounts // by namespace; Views hold them, see count
 	uncounted []bool                     // by namespace: nobody was shown its counts yet; nil: all were shown

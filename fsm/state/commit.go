@@ -179,6 +179,8 @@ func (x *Txn) followLease(key string, rec storedLease, old, l *boardpb.Lease) {
 	b, next := x.b, x.b.storedLease(key)
 	b.surplus += surplusOfLease(next, l) - surplusOfLease(rec, old)
 	b.leasesExempt += exemptOfLease(next, l) - exemptOfLease(rec, old)
+	b.leaseTotals.follow(rec, old, -1)
+	b.leaseTotals.follow(next, l, +1)
 	if hasLineage(old) || hasLineage(l) {
 		b.followNeeds(key, old, l)
 		b.followDoneAfter(key, old, l)

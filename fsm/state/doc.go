@@ -27,7 +27,7 @@
 //   - What an item comes from decides what it waits for, what stays for it and what it is told: lineage.go.
 //   - Provenance records who cites and reads what: marks.go, readers.go.
 //   - Phases, messages, files and locks have their own records: phase.go, message.go, file.go, lock.go.
-//   - Limits, a board's cap and the memory budget bound the state: limits.go, room.go, room_memory.go.
+//   - Limits, a board's cap and two budgets bound the state: limits.go, room.go, room_memory.go, room_disk.go.
 //   - Large work is spread over many log entries: job.go, followup.go.
 //   - Snapshots, restores and forks copy whole boards: export.go, load.go, restore.go, fork.go.
 //   - Feature levels decide what is stored, and what an older client's backup holds: level.go, backup.go.

@@ -130,6 +130,7 @@ func (s *State) AbandonPreparation() {
 func (s *State) newScratch() *State {
 	j, scratch := s.Job(), newState(s.garbage, s.meter, s.values)
 	scratch.isScratch, scratch.cluster, scratch.forkSource = true, j.Cluster, s.forkSource
+	scratch.followDiskBudget()
 	from, to := s.boards[ClusterBoard], scratch.boards[ClusterBoard]
 	to.head.generationFloor, to.tables[partTable.position] = from.head.generationFloor, partTable.on(from)
 	if o := j.Command.GetBoardSet(); o != nil {
@@ -148,12 +149,13 @@ func (s *State) Adopt(name string) {
 			s.DropBoard(name)
 		}
 		s.sum = s.sum.plus(b.sum).plus(b.counted)
-		s.memory, s.exempt = s.memory+b.memory, s.exempt+b.exempt
-		s.disk += b.disk
+		s.share = s.share.plus(b.share)
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
 		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])
 		s.SetCluster(func(c *boardpb.ClusterRecord) { c.Restores = max(c.Restores, scratch.cluster.Restores) })
+	} else {
+		b.share = s.boards[name].share // the prices may have changed since it was copied
 	}
 	s.boards[name] = b
 	s.touch(b)

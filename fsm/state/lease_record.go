@@ -183,6 +183,8 @@ func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePee
 	stored := b.storedLease(key)
 	b.unindexed += historyMemory*stored.earlier() + surplusOfLease(stored, l)
 	b.leasesExempt += exemptOfLease(stored, l)
+	b.leaseTotals.follow(stored, l, +1)
+	b.loading.resident += leaseOverhead + pastOverhead*uint64(stored.earlier()) + listBytes(l)
 	return sum
 }
 

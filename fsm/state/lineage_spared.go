@@ -111,7 +111,8 @@ func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	}
 	// What counts against that limit falls only with the next sweep, so it cannot tell when enough has gone.
 	files := b.referredBytes + s.boards[ClusterBoard].store.arriving.of(b.name) + upload
-	return near(b.head.liveBytes, b.maxBytes()) || near(s.memory, BudgetOf(s.cluster).Bytes) || near(files, fileLimit)
+	nearBudget := near(s.memory, BudgetOf(s.cluster).Bytes) || s.hasDiskBudget() && near(s.disk, s.diskBudget)
+	return near(b.head.liveBytes, b.maxBytes()) || nearBudget || near(files, fileLimit)
 }
 
 func (s *State) noteSparedItems(b *board) {

@@ -155,6 +155,7 @@ func (l *Loader) Load(r *boardpb.SnapshotRecord) error {
 	if err := l.enter(r.Board); err != nil {
 		return err
 	}
+	l.last.loading.resident += residentBytes(r)
 	switch v := r.Record.(type) {
 	case *boardpb.SnapshotRecord_Entry:
 		l.gather(kindEntry, l.s.moveValue(l.s.enc.packEntry(r.Board, v.Entry)))
@@ -277,6 +278,7 @@ func (l *Loader) loadHead(h *boardpb.BoardHead) error {
 		},
 		files: fileHeadOf(h.Files),
 	}
+	b.loading.underWay = true
 	b.changes.first, b.changes.next = h.OldestChange, h.OldestChange
 	b.notes.first, b.notes.next = h.OldestNote, h.OldestNote
 	return nil
@@ -344,6 +346,7 @@ func (l *Loader) Finish(h *boardpb.SnapshotHeader) (*State, error) {
 	}
 	s.cluster, s.applied, s.term = h.Cluster, h.Applied, h.Term
 	s.hashRecord()
+	s.followDiskBudget()
 	l.settle()
 	for _, b := range s.boards {
 		if planted.Bug("M18") {

@@ -105,12 +105,14 @@ func (b *board) recountCites() {
 func (b *board) recountLeases(old *replacedList) {
 	var peek leasePeek
 	b.surplus, b.leasesExempt, b.unindexed = 0, 0, 0
+	b.leaseTotals, b.loading = leaseTotals{}, loadProgress{}
 	var followers []*packed // their groups count the items by themselves, so they come last
 	leaseTable.on(b).scan(func(key string, r *Record[storedLease]) bool {
 		rec := r.newest()
 		l := peek.of(rec.now)
 		b.surplus += surplusOfLease(rec, l)
 		b.leasesExempt += exemptOfLease(rec, l)
+		b.leaseTotals.follow(rec, l, +1)
 		rec.eachReplacement(func(by uint64) {
 			b.meter.spend(1)
 			old.add(replaced{by, ofLease, b.keyRef(key)})

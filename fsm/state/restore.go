@@ -170,14 +170,19 @@ func (s *State) folded(name string, records recordSource) (b *Board, count int, 
 			b, err = nil, fmt.Errorf("they are no board: %v", p)
 		}
 	}()
+	var unchecked uint64
 	fold := &Replay{newLoader(newState(new(garbage), s.meter, s.values))}
 	if err := records(func(r *boardpb.SnapshotRecord) error {
 		if err := fold.Take(r); err != nil {
 			return err
 		}
-		if count++; count%1024 != 0 {
+		count++
+		unchecked += residentBytes(r)
+		hasGrownMuch := s.hasDiskBudget() && unchecked > maxRecordBytes // otherwise the upload has fitted into memory
+		if count%1024 != 0 && !hasGrownMuch {
 			return nil
 		}
+		unchecked = 0
 		return s.restoreFits(fold.loader.s.boards[name]) // before it has taken the memory
 	}); err != nil {
 		return nil, count, err

@@ -62,8 +62,8 @@ func (b *board) carry() *boardpb.RestorePart {
 	return p.RestorePart
 }
 
-// uploadMemory is what all parts up to this one count against the budget: never more than was sent.
-func uploadMemory(p *boardpb.RestorePart) uint64 {
+// uploadBytes is what all parts up to this one count against a budget: never more than was sent.
+func uploadBytes(p *boardpb.RestorePart) uint64 {
 	return min(cmp.Or(p.GetStoredBytes(), p.GetTotal()), p.GetTotal())
 }
 
@@ -92,7 +92,7 @@ func (x *Txn) AddPart(o *boardpb.RestorePart) error {
 		}
 		carry = &boardpb.RestorePart{Restore: o.Restore, Part: carryPart, Data: rest, TMs: p.TMs}
 	}
-	if err := x.s.uploadFits(last, p); err != nil {
+	if err := x.s.uploadFits(last, p, carry); err != nil {
 		return err
 	}
 	if carry != nil {

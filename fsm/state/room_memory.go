@@ -10,6 +10,7 @@ import (
 // The memory budget bounds what all boards together take on a node. Every node must refuse the same
 // command, so nothing is measured: a board's memory follows from its records by the prices below. They are
 // rules of feature level 3, and a test holds them at or above what the heap really grows by.
+// room_discount.go has what differs under a disk budget.
 const (
 	boardMemory     = 16 << 10 // an empty board with its tables
 	namespaceMemory = 1 << 10
@@ -43,12 +44,18 @@ const (
 	eventsAtBudget = 1024      // events that a feed may still grow to then
 )
 
-// BudgetError says that a board does not fit into the memory budget.
+// BudgetError says that something does not fit into the memory budget, or into the disk budget. One field is set.
 type BudgetError struct {
 	Memory uint64 // what the cluster would count with it, at least
+	Disk   uint64 // the same for the disk budget
 }
 
-func (*BudgetError) Error() string { return "it does not fit into the memory budget" }
+func (e *BudgetError) Error() string {
+	if e.Disk > 0 {
+		return "it does not fit into the disk budget"
+	}
+	return "it does not fit into the memory budget"
+}
 
 // allocated is the memory that so many bytes take: the allocator rounds a size up by at most a quarter.
 func allocated(bytes uint64) uint64 { return bytes + bytes/4 }
@@ -57,11 +64,11 @@ func allocated(bytes uint64) uint64 { return bytes + bytes/4 }
 // snapshot or restores a board holds two states at once, each with the reserve, and the rest is for garbage.
 func SafeBudget(memory uint64) uint64 { return max((memory-min(memory, processMemory))/3, memory/8) }
 
-// Budget is the memory budget of a cluster, and where it comes from.
+// Budget is the memory or the disk budget of a cluster, and where it comes from.
 type Budget struct {
 	Bytes    uint64
 	Source   string        // one of boardpb's BudgetFrom constants
-	Smallest *boardpb.Node // the member with the least memory, or nil if none has told its own
+	Smallest *boardpb.Node // the member that has the least, or nil if none has told its own
 }
 
 // Reserve is how far the results of finished items may go beyond the budget.
@@ -84,8 +91,22 @@ func BudgetOf(c *boardpb.ClusterRecord) Budget {
 	return b
 }
 
-// priced is what the board counts against the budget now.
-func (b *board) priced() uint64 {
+// share is what a board, or all of them, count against the budgets.
+type share struct {
+	memory, disk       uint64
+	exempt, diskExempt uint64 // the parts of those which are exempt from the reserves
+}
+
+func (a share) plus(b share) share {
+	return share{a.memory + b.memory, a.disk + b.disk, a.exempt + b.exempt, a.diskExempt + b.diskExempt}
+}
+
+func (a share) minus(b share) share {
+	return share{a.memory - b.memory, a.disk - b.disk, a.exempt - b.exempt, a.diskExempt - b.diskExempt}
+}
+
+// priced is what a board, which may belong to another State, counts at the prices of this one.
+func (s *State) priced(b *board) share {
 	var unfinished uint64
 	for _, c := range b.counts {
 		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked + c.Parked + c.Cancelled // a retry needs no more room
@@ -94,8 +115,19 @@ func (b *board) priced() uint64 {
 	indexed := boardMemory + namespaceMemory*len(b.counts) + keyMemory*(entryTable.on(b).len()+floorTable.on(b).len()) +
 		leaseMemory*leaseTable.on(b).len() + historyMemory*(b.old.Len()+b.named.Len()) + b.surplus + recordMemory*records +
 		b.reviewBytes + b.bookkeepingMemory()
-	return uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
-		allocated(b.head.liveBytes+b.changes.bytes+b.notes.bytes) + uploadMemory(b.newestPart()) + b.storeMemory()
+	p := share{disk: b.head.liveBytes, exempt: b.pricedExempt(), diskExempt: pastOverhead * uint64(b.leaseTotals.lastStates)}
+	p.memory = uint64(indexed) + finishMemory*unfinished + eventMemory*(b.changes.len()+b.notes.len()) +
+		s.liveMemory(s.knownLiveBytes(b)+b.changes.bytes+b.notes.bytes, b.head.large) + b.storeMemory()
+	if part := b.newestPart(); part != nil {
+		p.memory += s.uploadMemory(part, b.carry())
+		p.disk += uploadBytes(part)
+	}
+	if s.hasDiskBudget() {
+		p.memory -= min(p.memory, b.discount(unfinished))
+		p.memory += uint64(b.leaseTotals.surcharge)
+		p.exempt += uint64(b.leaseTotals.lostDiscount + b.leaseTotals.surcharge)
+	}
+	return p
 }
 
 // bookkeepingMemory is the price of the records that the budget never refuses. They have limits of their own.
@@ -142,13 +174,9 @@ func surplusOfLease(rec storedLease, l *boardpb.Lease) int {
 
 // reprice brings the state's total up to date after a change of a board.
 func (s *State) reprice(b *board) {
-	was, wasExempt := b.memory, b.exempt
-	b.memory, b.exempt = b.priced(), b.pricedExempt()
-	s.memory += b.memory - was
-	s.exempt += b.exempt - wasExempt
-	s.disk -= b.disk
-	b.disk = b.pricedOnDisk()
-	s.disk += b.disk
+	was := b.share
+	b.share = s.priced(b)
+	s.share = s.share.minus(was).plus(b.share)
 }
 
 // MemoryUsed is what all boards count against the budget, with the parts of a restore that is under way.
@@ -182,25 +210,69 @@ func (s *State) MemoryCeiling() uint64 {
 	return b.Bytes + b.Reserve()
 }
 
-// atBudget tells whether the cluster has used its budget up. Histories then stop growing.
-func (s *State) atBudget() bool { return s.AtLevel(Level3) && s.memory > BudgetOf(s.cluster).Bytes }
+// atBudget tells whether the cluster has used one of its budgets up. Histories then stop growing.
+func (s *State) atBudget() bool {
+	return s.memoryLoad(s.memory, 0) > withinBudget || s.diskLoad(s.disk, 0) > withinBudget
+}
 
 // MemoryWith is what the cluster would count if this Txn committed with need more live bytes. It takes
-// them for a new item, which is the dearest record.
+// them for a new item, which is the dearest record. A large value among them counts whole until it is staged.
 func (x *Txn) MemoryWith(need uint64) uint64 {
-	n := x.s.memory + itemMemory + allocated(x.head.liveBytes+need) - allocated(x.b.head.liveBytes)
-	return n + uint64(keyMemory*len(entryTable.staged(x).list)+(itemMemory-keyMemory)*(len(leaseTable.staged(x).list)-x.relinked)+x.ReviewGrowth())
+	item := itemMemory
+	if x.s.hasDiskBudget() {
+		item = discountedItemMemory
+	}
+	n := x.s.memory + x.s.liveMemory(x.head.liveBytes+need, x.head.large) - x.s.liveMemory(x.b.head.liveBytes, x.b.head.large)
+	return n + uint64(item+keyMemory*len(entryTable.staged(x).list)+(item-keyMemory)*(len(leaseTable.staged(x).list)-x.relinked)+x.ReviewGrowth())
 }
 
-// FitsBudget tells whether the memory budget has room for need more live bytes. Nothing is given up to make
-// that room, because another board may be the one that took it.
-func (x *Txn) FitsBudget(need uint64) bool {
-	return !x.AtLevel(Level3) || x.MemoryWith(need) <= BudgetOf(x.s.cluster).Bytes
+// loadsWith is how far need more live bytes would take the cluster into each budget.
+func (x *Txn) loadsWith(need uint64) (memory, disk load) {
+	return x.s.memoryLoad(x.MemoryWith(need), x.s.exempt), x.s.diskLoad(x.diskWith(need), x.s.diskExempt)
 }
+
+func (x *Txn) fitsWithin(need uint64, most load) bool {
+	memory, disk := x.loadsWith(need)
+	return max(memory, disk) <= most
+}
+
+// FitsBudget tells whether both budgets have room for need more live bytes. Nothing is given up to make
+// that room, because another board may be the one that took it.
+func (x *Txn) FitsBudget(need uint64) bool { return x.fitsWithin(need, withinBudget) }
 
 // FitsBudgetReserve is FitsBudget for what a full cluster still takes.
-func (x *Txn) FitsBudgetReserve(need uint64) bool {
-	return !x.AtLevel(Level3) || x.MemoryWith(need) <= x.s.ceilingWith(x.s.exempt)
+func (x *Txn) FitsBudgetReserve(need uint64) bool { return x.fitsWithin(need, withinReserve) }
+
+// Shortage names the budget that has refused need more live bytes, which is the one that they go further into.
+func (x *Txn) Shortage(need uint64) *BudgetError {
+	if memory, disk := x.loadsWith(need); disk > memory {
+		return &BudgetError{Disk: x.diskWith(need)}
+	}
+	return &BudgetError{Memory: x.MemoryWith(need)}
+}
+
+// ShortageForBoard is nil if the budgets have room for an empty board with these settings.
+func (s *State) ShortageForBoard(settings *boardpb.BoardSettings) *BudgetError {
+	return s.shortageFor(share{memory: EmptyBoardMemory(settings)})
+}
+
+// ShortageForCopy is the same for a board like one of a State, which is this one or the scratch State of a job.
+func (s *State) ShortageForCopy(of *State, name string) *BudgetError {
+	b := of.boards[name]
+	if of.hasDiskBudget() != s.hasDiskBudget() { // the prices have changed during the job
+		return s.shortageFor(s.priced(b))
+	}
+	return s.shortageFor(b.share)
+}
+
+func (s *State) shortageFor(added share) *BudgetError {
+	switch total := s.share.plus(added); {
+	case s.memoryLoad(total.memory, 0) > withinBudget:
+		return &BudgetError{Memory: total.memory}
+	case s.diskLoad(total.disk, 0) > withinBudget:
+		return &BudgetError{Disk: total.disk}
+	}
+	return nil
 }
 
 // Room is how many more live bytes fit under the board's cap, and how many under the memory budget.

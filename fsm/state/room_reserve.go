@@ -16,6 +16,7 @@ const (
 	shortEventMemory = 2 * eventMemory                  // a feed that keeps its length may trade these for longer ones
 
 	restoreMarginShare = 16 // a restore may go beyond the reserve by this fraction of the budget, for what it adds itself
+	diskMarginShare    = 8  // the same for the disk budget, which also differs a little between equal volumes
 )
 
 // exemptOfLease is how much of its price a lease can have gained while the cluster was at its budget.
@@ -44,45 +45,83 @@ func (b *board) pricedExempt() uint64 {
 	return uint64(b.bookkeepingMemory()+b.leasesExempt) + tombstoneMemory*(keys-min(keys, b.head.keys)) + exemptOfFeed(&b.changes) + exemptOfFeed(&b.notes)
 }
 
-// ceilingWith is the most that a cluster with so much exempt memory may count when it takes a result.
-func (s *State) ceilingWith(exempt uint64) uint64 {
-	if !s.AtLevel(Level4) {
-		return s.MemoryCeiling()
+// load is how far a cluster has gone into one of its budgets.
+type load int
+
+const (
+	withinBudget load = iota
+	withinHalfTheReserve
+	withinReserve
+	beyondReserve
+)
+
+func loadOf(used, exempt uint64, budget Budget) load {
+	switch ceiling := budget.Bytes + budget.Reserve() + exempt; {
+	case used <= budget.Bytes:
+		return withinBudget
+	case used+budget.Reserve()/2 <= ceiling:
+		return withinHalfTheReserve
+	case used <= ceiling:
+		return withinReserve
 	}
-	return s.MemoryCeiling() + exempt
+	return beyondReserve
 }
 
-// FitsHalfTheReserve tells whether need more live bytes leave half of the cluster's reserve.
-func (x *Txn) FitsHalfTheReserve(need uint64) bool {
-	return x.MemoryWith(need)+BudgetOf(x.s.cluster).Reserve()/2 <= x.s.ceilingWith(x.s.exempt)
+// memoryLoad is how far so much memory, of which a part is exempt from the reserve, goes into the memory budget.
+func (s *State) memoryLoad(memory, exempt uint64) load {
+	if !s.AtLevel(Level3) {
+		return withinBudget
+	}
+	if !s.AtLevel(Level4) {
+		exempt = 0
+	}
+	return loadOf(memory, exempt, BudgetOf(s.cluster))
 }
 
-// restoreAllows refuses a restore that takes the cluster to so much memory, of which a part is exempt.
-func (s *State) restoreAllows(memory, exempt uint64) error {
-	if s.AtLevel(Level3) && memory > s.ceilingWith(exempt+BudgetOf(s.cluster).Bytes/restoreMarginShare) {
-		return &BudgetError{Memory: memory}
+// FitsHalfTheReserve tells whether need more live bytes leave half of each reserve of the cluster.
+func (x *Txn) FitsHalfTheReserve(need uint64) bool { return x.fitsWithin(need, withinHalfTheReserve) }
+
+// restoreAllows refuses a restore with which the cluster would count so much.
+func (s *State) restoreAllows(total share) error {
+	if s.memoryLoad(total.memory, total.exempt+BudgetOf(s.cluster).Bytes/restoreMarginShare) == beyondReserve {
+		return &BudgetError{Memory: total.memory}
+	}
+	if s.diskLoad(total.disk, total.diskExempt+s.diskBudget/diskMarginShare) == beyondReserve {
+		return &BudgetError{Disk: total.disk}
 	}
 	return nil
 }
 
-// uploadFits refuses the part p, which follows last, if the budget and its reserve have no room for it.
-func (s *State) uploadFits(last, p *boardpb.RestorePart) error {
-	return s.restoreAllows(s.memory-uploadMemory(last)+uploadMemory(p), s.exempt+min(p.BookkeepingBytes, BudgetOf(s.cluster).Bytes))
+// uploadFits refuses the part p and its carry, if the budgets and their reserves have no room for them.
+func (s *State) uploadFits(last, p, carry *boardpb.RestorePart) error {
+	total, bookkeeping := s.share, min(p.BookkeepingBytes, BudgetOf(s.cluster).Bytes)
+	total.memory += s.uploadMemory(p, carry) - s.uploadMemory(last, s.boards[ClusterBoard].carry())
+	total.exempt += bookkeeping
+	total.disk += uploadBytes(p) - uploadBytes(last)
+	// A backup also has records without live bytes, such as deleted keys and reviews. Only the memory budget bounds those.
+	memoryLeft := s.MemoryCeiling() - min(s.MemoryCeiling(), s.memory)
+	total.diskExempt += bookkeeping + memoryLeft
+	return s.restoreAllows(total)
 }
 
-// restoreFits refuses a board, whole or still being folded, that the budget and its reserve have no room for.
+// restoreFits refuses a board, whole or still being folded, that the budgets and their reserves have no room for.
 func (s *State) restoreFits(b *board) error {
 	if b == nil {
 		return nil
 	}
-	memory, exempt := s.MemoryBeside(b.name)+b.priced(), s.exempt+b.pricedExempt()-s.boards[ClusterBoard].exempt
+	cluster := s.boards[ClusterBoard] // the upload goes when the board comes
+	total := s.share.plus(s.priced(b)).minus(cluster.share)
+	total.memory += cluster.storeMemory()
 	if replaced := s.boards[b.name]; replaced != nil {
-		exempt -= replaced.exempt
+		total = total.minus(replaced.share)
 	}
 	if s.AtLevel(Level4) {
-		memory += uint64(b.unindexed)
+		total.memory += uint64(b.unindexed)
 	}
-	return s.restoreAllows(memory, exempt)
+	if b.loading.underWay { // its head counts the states of leases before they are known to be exempt
+		total.disk -= b.head.liveBytes
+	}
+	return s.restoreAllows(total)
 }
 
 // PreparedRestoreFits is restoreFits for the board that the running job has built.

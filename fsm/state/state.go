@@ -21,9 +21,8 @@ type State struct {
 	values  values.Store           // nil: all values stay in memory
 
 	applied, term uint64
-	memory        uint64 // what all boards count against the budget
-	exempt        uint64 // the part of that which is exempt from the reserve
-	disk          uint64 // what they count against the disk budget
+	share                // of all boards
+	diskBudget    uint64 // as the cluster's record gives it; 0: there is none
 	deadlines     *schedule
 	grants        newGrants
 	delays        *schedule  // those of the kinds DeadlineDelay, DeadlineWait and DeadlineRate once more
@@ -119,6 +118,7 @@ func (s *State) SetCluster(change func(c *boardpb.ClusterRecord)) {
 	change(c)
 	s.cluster = c
 	s.hashRecord()
+	s.followDiskBudget()
 }
 
 // SetTime moves board time forward, never backwards (SPEC F-3), and wall time as nextWall says.
@@ -232,8 +232,7 @@ func (s *State) DropBoard(name string) {
 	s.sortGrants()
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
-	s.memory, s.exempt = s.memory-b.memory, s.exempt-b.exempt
-	s.disk -= b.disk
+	s.share = s.share.minus(b.share)
 	s.deadlines.replace(name, nil)
 	s.delays.replace(name, nil)
 	s.usedUpRates.replace(name, nil)

@@ -60,7 +60,7 @@ var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_LIMIT_LEASES:           {8, 409, codes.ResourceExhausted, "ErrLimitLeases", "Error", "The loop holds too many leases."},
 	boardpb.Code_CODE_LIMIT_TXN:              {8, 400, codes.ResourceExhausted, "ErrLimitTxn", "Error", "The transaction or claim has too many parts."},
 	boardpb.Code_CODE_LIMIT_CITES:            {8, 400, codes.ResourceExhausted, "ErrLimitCites", "Error", "The write cites too many records."},
-	boardpb.Code_CODE_LIMIT_BOARD_BYTES:      {8, 409, codes.ResourceExhausted, "ErrLimitBoardBytes", "Error", "The board is full, or the cluster's memory budget is used up."},
+	boardpb.Code_CODE_LIMIT_BOARD_BYTES:      {8, 409, codes.ResourceExhausted, "ErrLimitBoardBytes", "Error", "The board is full, or the cluster's memory or disk budget is used up."},
 	boardpb.Code_CODE_LIMIT_BOARDS:           {8, 409, codes.ResourceExhausted, "ErrLimitBoards", "Error", "The cluster has too many boards."},
 	boardpb.Code_CODE_LIMIT_NAMESPACES:       {8, 409, codes.ResourceExhausted, "ErrLimitNamespaces", "Error", "The schema has too many namespaces."},
 	boardpb.Code_CODE_LIMIT_FILES:            {8, 409, codes.ResourceExhausted, "ErrLimitFiles", "Error", "Shared files or members have reached the limit that `field` names."},

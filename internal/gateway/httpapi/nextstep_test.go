@@ -89,7 +89,7 @@ func TestTheRouteOfEveryActionExists(t *testing.T) {
 			known[parameter.ReplaceAllString(route, "*")] = true
 		}
 		for name, action := range hint.Actions {
-			routes := named.FindAllStringSubmatch(action.Route, -1)
+			routes := named.FindAllStringSubmatch(strings.ReplaceAll(action.Route, "[/v1/boards/$2]", ""), -1)
 			if len(routes) == 0 && action.Command != "" && action.Route != "" {
 				t.Errorf("%s: %q is no route", name, action.Route)
 			}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/values"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -23,7 +24,20 @@ func room(b *state.Board) *wirepb.Room {
 	if !b.AtLevel(state.Level3) {
 		return &wirepb.Room{BoardBytes: underCap}
 	}
-	return &wirepb.Room{BoardBytes: underCap, BudgetBytes: &underBudget, ItemBytes: state.ItemBytes}
+	disk := b.DiskRoom()
+	if disk == nil {
+		return &wirepb.Room{BoardBytes: underCap, BudgetBytes: &underBudget, ItemBytes: state.ItemBytes}
+	}
+	return &wirepb.Room{BoardBytes: underCap, BudgetBytes: new(roomForOlderClients(underBudget, disk)), ItemBytes: disk.ItemBytes,
+		MemoryBytes: underBudget, DiskBytes: &disk.Left, LargeValueBytes: values.LargeBytes, ReferenceBytes: disk.ReferenceBytes}
+}
+
+// roomForOlderClients puts both budgets into the one number that a client up to 0.5.0 compares with the whole size of
+// its items. No number is right for all sizes, so it is right for a usual prompt.
+func roomForOlderClients(memory uint64, disk *state.DiskRoom) uint64 {
+	const prompt, rest = 8 << 10, 400 // the live bytes of an item
+	asCounted := prompt + rest + disk.ItemBytes
+	return min(memory*asCounted/(disk.ReferenceBytes+rest+disk.ItemBytes), disk.Left*asCounted/(prompt+rest))
 }
 
 func roomUses(b *state.Board, q *wirepb.StatsQuery) (out []*wirepb.RoomUse) {

@@ -1,0 +1,134 @@
+package state
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
+)
+
+// A cluster with a disk budget has lower prices in its memory budget. Large values lie on disk, and once they do, the
+// generous prices of an item would decide how many fit. These are rules of feature level 6.
+const (
+	referenceMemory = 160  // a large value: its place in the file, and the runtime's record that frees that place
+	partMemory      = 2048 // a part of an upload, whose data stays in memory only if it is short
+
+	eventDiscount        = 32
+	unfinishedDiscount   = 384 // of finishMemory
+	discountedItemMemory = itemMemory - unfinishedDiscount - eventDiscount
+
+	// The states of an item that was done at its first attempt are small, but each repeats the item's texts.
+	doneDiscount      = 672
+	doneStateDiscount = 224 // for each of the ready and the held state, while it is kept
+	resultDiscount    = 224
+	textCopies        = 4
+	maxDoneDiscount   = doneDiscount + 2*doneStateDiscount + resultDiscount
+
+	// With longer names than this, those states may be messages instead, which cost more than the usual price.
+	longNamesBytes  = 192
+	longNamesMemory = 1024
+)
+
+// leaseTotals is what the leases of a board add up to under a disk budget. It is kept without one too, so that a
+// change of the prices needs no walk.
+type leaseTotals struct {
+	discount     int
+	surcharge    int // for long names
+	lostDiscount int // by items that were sent back, which is never refused
+	lastStates   int // earlier states that the leases keep even at a budget
+}
+
+// follow adds a lease, whose newest state l may be nil, or with sign -1 takes it out.
+func (t *leaseTotals) follow(rec storedLease, l *boardpb.Lease, sign int) {
+	states := min(rec.earlier(), statesAtBudget)
+	t.lastStates += sign * states
+	switch isDoneAtOnce := isDone(l) && len(l.Previous) == 1; {
+	case !l.GetPosted():
+	case isDoneAtOnce && nameBytes(l) > longNamesBytes:
+		t.surcharge += sign * longNamesMemory
+	case isDoneAtOnce:
+		t.discount += sign * discountOfDone(l, states)
+	case isDone(l) || l.Retried.GetRev() > 0:
+		t.lostDiscount += sign * maxDoneDiscount
+	}
+}
+
+func nameBytes(l *boardpb.Lease) int {
+	return len(l.Key) + len(l.Owner) + len(l.Loop) + len(l.Assignee) + len(l.Poster) + len(l.Execution)
+}
+
+// discountOfDone is that of a done item with one attempt, and so many earlier states.
+func discountOfDone(l *boardpb.Lease, states int) int {
+	attempt := l.Previous[0]
+	lists := textBytes(l.Needs) + textBytes(l.After) + textBytes(attempt.PartialRefs) + textBytes(attempt.OutdatedRefs)
+	texts := nameBytes(l) + lists + len(l.Reason) + len(attempt.InputRef)
+	discount := doneDiscount + doneStateDiscount*states - textCopies*texts
+	if l.ResultRef != "" {
+		discount += resultDiscount - len(l.ResultRef)
+	}
+	return max(0, discount)
+}
+
+// discount is how much less the records of a board cost under a disk budget, beside their live bytes.
+func (b *board) discount(unfinished uint64) uint64 {
+	return uint64(b.leaseTotals.discount) + unfinishedDiscount*unfinished + eventDiscount*(b.changes.len()+b.notes.len())
+}
+
+// liveMemory is the price of so many live bytes, which include these large values.
+func (s *State) liveMemory(liveBytes uint64, large values.Totals) uint64 {
+	if !s.hasDiskBudget() {
+		return allocated(liveBytes)
+	}
+	return allocated(liveBytes-min(liveBytes, large.Bytes)) + referenceMemory*large.Count
+}
+
+// uploadMemory is the price of all parts up to p, which may be nil. Only the carry stays in memory under a disk budget.
+func (s *State) uploadMemory(p, carry *boardpb.RestorePart) uint64 {
+	if !s.hasDiskBudget() {
+		return uploadBytes(p)
+	}
+	return partMemory*p.GetPart() + allocated(uint64(len(carry.GetData())))
+}
+
+// loadProgress belongs to a board whose head has been loaded, but not yet all its records.
+type loadProgress struct {
+	underWay bool
+	resident uint64 // the sum of residentBytes so far
+}
+
+// knownLiveBytes leaves out what a board that is being loaded still lacks. Its head does not say how much of that is
+// large values, and a restore must neither refuse those nor run out of memory with others.
+func (s *State) knownLiveBytes(b *board) uint64 {
+	if b.loading.underWay && s.hasDiskBudget() {
+		return b.loading.resident + b.head.large.Bytes
+	}
+	return b.head.liveBytes
+}
+
+// residentBytes is at most what a record adds to the live bytes that stay in memory under a disk budget.
+// loadLease adds those of leases.
+func residentBytes(r *boardpb.SnapshotRecord) uint64 {
+	beside := func(value []byte, all uint64) uint64 {
+		if len(value) > values.LargeBytes {
+			return all - min(all, uint64(len(value)))
+		}
+		return all
+	}
+	switch v := r.Record.(type) {
+	case *boardpb.SnapshotRecord_Entry:
+		return beside(v.Entry.Value, EntryBytes(v.Entry))
+	case *boardpb.SnapshotRecord_Spared:
+		return beside(v.Spared.Value, EntryBytes(v.Spared))
+	case *boardpb.SnapshotRecord_JobStep:
+		return beside(v.JobStep.Value, jobStepBytes(storedStep{JobStep: v.JobStep}))
+	case *boardpb.SnapshotRecord_Posted:
+		return MessageBytes(v.Posted)
+	case *boardpb.SnapshotRecord_PhaseData:
+		return PhaseBytes(v.PhaseData)
+	case *boardpb.SnapshotRecord_PastPhase:
+		return PastPhaseBytes(v.PastPhase)
+	case *boardpb.SnapshotRecord_File:
+		return FileBytes(v.File)
+	case *boardpb.SnapshotRecord_FileChange:
+		return FileChangeBytes(v.FileChange)
+	}
+	return 0
+}
