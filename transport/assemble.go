@@ -19,7 +19,6 @@ import (
 	"raftboard/transport/internal/member"
 	"raftboard/transport/internal/monitor"
 	"raftboard/transport/internal/peer"
-	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/service"
 	"raftboard/transport/internal/watch"
 	"raftboard/transport/metrics"
@@ -63,7 +62,7 @@ func (s *Server) assembleAPI() (err error) {
 		return sessions.Inside.Load(), watchers.Inside.Load() + together.Inside.Load(), refused
 	}
 	s.monitor = &monitor.Monitor{Member: s.member, Links: s.enlist.Links, Wire: s.wire, Load: load, Timing: cfg.Timing,
-		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Memory: cfg.Memory, HTTPURL: s.httpURL(), Started: time.Now(), Indexes: query.NewIndexes(cfg.Memory)}
+		Exposed: cfg.exposed(), DataDir: cfg.DataDir, Memory: cfg.Memory, HTTPURL: s.httpURL(), Started: time.Now(), Indexes: s.newIndexes()}
 	if s.metrics, err = metrics.New(cfg.Metrics, cfg.Version, s.monitor.Now); err != nil {
 		return err
 	}

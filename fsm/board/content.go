@@ -3,6 +3,7 @@ package board
 import (
 	"bytes"
 	"encoding/json"
+	"math"
 	"strings"
 	"unicode/utf8"
 
@@ -23,7 +24,7 @@ type ContentQuery struct {
 	FromByte, ToByte uint64 // the first byte is 0, ToByte is the first one left out; 0: to the end
 	LimitBytes       uint32 // 0: 16 KiB; at most 256 KiB
 	Itemized         bool   // fill in Content.Items, and end the part where their labels reach 16 KiB
-	Sparse           bool   // Entries gets only the newest version and those with a mark
+	Sparse           bool   // Entries gets only the newest version and those with a mark, which may lack their values
 }
 
 // Content is a part of what a key says: the bytes From up to To of all Bytes there are. A part
@@ -40,6 +41,10 @@ type Content struct {
 	Count    int // of the versions that it is made of
 
 	items state.Entries // those versions, unless Entries has the only one
+
+	// The part begins in or behind this version, which begins at this byte. Those before it need not be read again.
+	first   int
+	firstAt uint64
 }
 
 // read is one of the versions, in a message that the caller uses again.
@@ -97,10 +102,9 @@ const labelBytes = 64
 // itemize splits Text by item. Labels can be far longer than their items, so they have a budget of their own.
 func (c *Content) itemize() {
 	c.Shown = nil
-	start, labels := uint64(0), 0
-	var scratch boardpb.Entry
-	for i := range c.Count {
-		e := c.read(i, &scratch)
+	start, labels := c.firstAt, 0
+	for i := c.first; i < c.Count; i++ {
+		e := c.read(i, new(boardpb.Entry))
 		end := start + uint64(len(textOf(e.Value)))
 		from, to := max(start, c.From), min(end, c.To)
 		// An empty item belongs to the part that has the line break after it, or else to the last part.
@@ -110,7 +114,7 @@ func (c *Content) itemize() {
 				return
 			}
 			labels += labelBytes + len(e.Key) + len(e.Author) + len(e.Source) + len(e.Summary)
-			c.Shown, c.Items = append(c.Shown, c.items.At(i)), append(c.Items, c.Text[from-c.From:to-c.From])
+			c.Shown, c.Items = append(c.Shown, e), append(c.Items, c.Text[from-c.From:to-c.From])
 		}
 		if start = end + 1; start > c.To {
 			return
@@ -137,23 +141,32 @@ func (c *Content) find(b *state.Board, ref state.Ref, sparse bool) *boardpb.Resu
 	}
 	c.items = b.Key(ref.Key).Items(space)
 	c.Count = c.items.Len()
-	var scratch boardpb.Entry
+	if c.Count == 1 {
+		c.Entries, c.items = []*boardpb.Entry{c.items.At(0)}, state.Entries{}
+		return nil
+	}
+	header := new(boardpb.Entry)
 	for i := range c.Count {
-		if !sparse || i == c.Count-1 || b.Invalidations() > 0 && b.Mark(c.read(i, &scratch)) != nil {
+		switch isNewest := i == c.Count-1; {
+		case !sparse:
 			c.Entries = append(c.Entries, c.items.At(i))
+		case isNewest || b.Invalidations() > 0:
+			if c.items.ReadHeader(i, header); isNewest || b.Mark(header) != nil {
+				c.Entries, header = append(c.Entries, header), new(boardpb.Entry)
+			}
 		}
 	}
 	return nil
 }
 
-// each calls fn with every piece of the whole content, where it begins and whose it is: the
+// each calls fn with every piece from the first version up to a byte, where it begins and whose it is: the
 // texts, and the line breaks between them. A piece is part of what is stored: it is not changed.
-func (c *Content) each(fn func(at uint64, piece []byte, entry int)) {
-	at, lineBreak := uint64(0), []byte{'\n'}
+func (c *Content) each(end uint64, fn func(at uint64, piece []byte, entry int)) {
+	at, lineBreak := c.firstAt, []byte{'\n'}
 	var scratch boardpb.Entry
-	for i := range c.Count {
+	for i, first := c.first, c.first; i < c.Count && at < end; i++ {
 		e := c.read(i, &scratch)
-		if i > 0 {
+		if i > first {
 			fn(at, lineBreak, i-1)
 			at++
 		}
@@ -167,7 +180,10 @@ func (c *Content) each(fn func(at uint64, piece []byte, entry int)) {
 func (c *Content) measure(q ContentQuery) (from, to uint64) {
 	from, to = q.FromByte, q.ToByte
 	line, last := uint64(1), byte(0) // the line that the next byte is of; the last byte
-	c.each(func(at uint64, piece []byte, _ int) {
+	c.each(math.MaxUint64, func(at uint64, piece []byte, entry int) {
+		if isBefore := line < q.FromLine || at <= from; isBefore && entry > c.first {
+			c.first, c.firstAt = entry, at
+		}
 		c.Bytes = at + uint64(len(piece))
 		for i := bytes.IndexByte(piece, '\n'); i >= 0; {
 			if line == q.ToLine {
@@ -201,7 +217,7 @@ func (c *Content) take(from, to, limit uint64) {
 	end := min(to, from+limit)
 	var out strings.Builder
 	first, last := c.Count, 0
-	c.each(func(at uint64, piece []byte, entry int) {
+	c.each(end, func(at uint64, piece []byte, entry int) {
 		lo, hi := max(from, at), min(end, at+uint64(len(piece)))
 		if lo < hi {
 			out.Write(piece[lo-at : hi-at])

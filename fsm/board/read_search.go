@@ -27,7 +27,7 @@ type SearchFilter struct {
 	After       string
 }
 
-// Match is a key that Search found. It has an entry, a lease or both.
+// Match is a key that Search found. It has an entry, a lease or both. Its entries come without their values.
 type Match struct {
 	Key   string
 	Entry *boardpb.Entry
@@ -118,6 +118,7 @@ type search struct {
 	b       *state.Board
 	pattern state.Pattern
 	status  boardpb.ItemStatus
+	matched *boardpb.Entry // what hasText found last, so that match need not read it again
 }
 
 func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool, review func(*boardpb.ItemReview) bool) (s *search, r *boardpb.Result) {
@@ -184,25 +185,36 @@ func (s *search) stalled(l *boardpb.Lease) bool {
 func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }
 
 func (s *search) hasText(key string, k *state.Key) bool {
-	return s.contains(key) || s.versionWithText(key, k) != nil
+	if s.contains(key) {
+		return true
+	}
+	s.matched = s.versionWithText(key, k)
+	return s.matched != nil
 }
 
-func (s *search) versionWithText(key string, k *state.Key) (found *boardpb.Entry) {
+// versionWithText returns a header.
+func (s *search) versionWithText(key string, k *state.Key) *boardpb.Entry {
+	e := new(boardpb.Entry)
+	says := func(versions state.Entries, i int) bool {
+		versions.Read(i, e)
+		found := s.says(e)
+		e.Value = nil
+		return found
+	}
 	if k != nil {
-		var e boardpb.Entry
 		for i := k.History().Len() - 1; i >= 0; i-- {
-			if k.History().Read(i, &e); s.says(&e) {
-				return k.History().At(i)
+			if says(k.History(), i) {
+				return e
 			}
 		}
 	}
-	s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool {
-		if s.says(e) {
-			found = e
+	spared := s.b.SparedVersions(key, k.NewestVersion())
+	for i := range spared.Len() {
+		if says(spared, i) {
+			return e
 		}
-		return found == nil
-	})
-	return found
+	}
+	return nil
 }
 
 func (s *search) says(e *boardpb.Entry) bool {
@@ -228,7 +240,9 @@ func (s *search) match(key string) Match {
 	l := s.b.Lease(key)
 	m := Match{Key: key, LeaseRow: leaseRow(s.b, l), Stalled: s.stalled(l)}
 	if k := s.b.Key(key); k.Live() {
-		if m.Entry = k.Newest(); s.Text != "" {
+		if m.Entry = k.NewestHeader(); s.matched.GetKey() == key {
+			m.Matched = s.matched
+		} else if s.Text != "" {
 			m.Matched = s.versionWithText(key, k)
 		}
 	}

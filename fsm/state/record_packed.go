@@ -26,7 +26,9 @@ type packed struct {
 const (
 	listsCites = 1 << iota
 	listsFiles
-	isApart // no list, but this byte has room
+	isApart      // no list, but this byte has room
+	copiedReason // see Board.Copied
+	copiedValue
 )
 
 const packedHeader = unsafe.Sizeof(packed{})
@@ -93,6 +95,7 @@ func (p *packed) apart() *apart {
 
 // packApart takes the header of the whole entry, and removes the value from v.
 func (e *encoder) packApart(header packed, v *boardpb.Entry, value *values.Ref) *packed {
+	header.noteCopied(v)
 	v.Value = nil
 	e.writeEntry("", v)
 	header.size, header.lists = 0, header.lists|isApart

@@ -9,18 +9,29 @@ import (
 )
 
 // A Ranker picks the most relevant entries, the best first, and counts all that are relevant. It may walk them several
-// times, and must not keep one.
+// times, and must not keep one. Only the first walk has their values.
 type Ranker func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int)
 
 // rank replaces the newest items that are not pinned with the most relevant ones.
 func (p *plan) rank(b *state.Board, c *found) {
+	walks := 0
 	best, matches := p.ranker(func(each func(*boardpb.Entry) bool) {
 		var e boardpb.Entry
-		p.walk(b, func(cur *state.Current, pin int) bool { return pin >= 0 || each(cur.Peek(&e)) })
+		walks++
+		p.walk(b, func(cur *state.Current, pin int) bool {
+			switch {
+			case pin >= 0:
+				return true
+			case walks == 1:
+				return each(cur.Peek(&e))
+			}
+			cur.PeekHeader(&e)
+			return each(&e)
+		})
 	}, p.mostLines()+1)
 	c.rest.items, c.rest.count = nil, matches
 	for _, ref := range best {
-		c.rest.items = append(c.rest.items, &item{board: b, entry: b.EntryAt(ref.Key, ref.Number)})
+		c.rest.items = append(c.rest.items, &item{board: b, entry: b.HeaderAt(ref.Key, ref.Number)})
 	}
 }
 

@@ -13,7 +13,8 @@ const shortestLine = 40
 // whole is the item's line in full.
 func (it *item) whole() rendered {
 	if it.full == nil {
-		line := join(plain(it.lead()+": "), harmlessJSON(it.entry.Value))
+		it.loaded = it.board.EntryAt(it.entry.Key, it.entry.Version)
+		line := join(plain(it.lead()+": "), harmlessJSON(it.loaded.Value))
 		it.full = &line
 	}
 	return *it.full
@@ -49,6 +50,9 @@ func rests(m *boardpb.Mark) string {
 	return ""
 }
 
+// keptBytes is the longest value that an item keeps once it was cut. A view can have hundreds of stubs.
+const keptBytes = 16 << 10
+
 // stubChars is how much of a value a stub shows at least.
 const stubChars = 40
 
@@ -57,7 +61,11 @@ const stubChars = 40
 // value can say it falsely; then what the writer says of it in a line, if there is room (SPEC
 // BB-5). A line that cutting does not shorten is left whole.
 func (p *plan) shorten(it *item, most int) rendered {
-	e, whole := it.entry, it.whole()
+	whole := it.whole()
+	e := it.loaded
+	if len(e.Value) > keptBytes {
+		it.full, it.loaded = nil, nil
+	}
 	value := harmlessJSON(e.Value)
 	note := func(removed int) string {
 		return fmt.Sprintf("%s [cut: %d of %d characters, rest in %s@%d]: ", it.lead(), removed, value.chars, e.Key, e.Version)

@@ -14,7 +14,7 @@ import (
 // View is what a worker is shown of a board.
 type View struct {
 	Text        string           // "" when there is nothing to show
-	Shown       []*boardpb.Entry // in the order of the text, also those that were cut
+	Shown       []*boardpb.Entry // in the order of the text, also those that were cut, but without their values
 	NotShown    int              // items that would have been, but for the budget
 	MissingPins int              // those of them that are pinned
 
@@ -87,10 +87,11 @@ var footerAdvice = hint.Shell(hint.New("see {list}, get, history"))
 
 // item is one entry that may be shown, and its text in full once it was asked for.
 type item struct {
-	board *state.Board
-	entry *boardpb.Entry
-	place int // in the walk: newest first
-	full  *rendered
+	board  *state.Board
+	entry  *boardpb.Entry // a header: most items are not shown, and their values stay unread
+	place  int            // in the walk: newest first
+	full   *rendered
+	loaded *boardpb.Entry // set together with full
 }
 
 // bucket is the newest items of one kind: as many as a view can hold at all, and the number
@@ -103,9 +104,15 @@ type bucket struct {
 
 func (k *bucket) add(b *state.Board, cur *state.Current, place, most int) {
 	if k.count++; len(k.items) <= most {
-		k.items = append(k.items, &item{board: b, entry: cur.Load(), place: place})
+		k.items = append(k.items, &item{board: b, entry: headerOf(cur), place: place})
 	}
 	k.oldest = *cur
+}
+
+func headerOf(cur *state.Current) *boardpb.Entry {
+	e := new(boardpb.Entry)
+	cur.PeekHeader(e)
+	return e
 }
 
 // found is what a request matches, in the order of selection.
@@ -195,7 +202,7 @@ func (p *plan) past(b *state.Board) (out []state.Current) {
 		var e boardpb.Entry
 		items := k.Items(space)
 		for i := range items.Len() {
-			if items.Read(i, &e); e.Author != p.name || p.mine {
+			if items.ReadHeader(i, &e); e.Author != p.name || p.mine {
 				out = append(out, items.Item(i, space))
 			}
 		}
@@ -255,7 +262,7 @@ func (p *plan) fill(c *found, room, budget int) *selection {
 		shown++
 	}
 	if s.missing = c.rest.count - shown; s.missing > 0 {
-		s.miss(c.rest.items[shown].entry, c.rest.oldest.Load())
+		s.miss(c.rest.items[shown].entry, headerOf(&c.rest.oldest))
 	}
 	return s
 }
@@ -277,7 +284,8 @@ func (p *plan) fillPins(c *found, s *selection, half int) {
 		later = append(later, c.pins[i].items[taken:]...)
 		if c.pins[i].count > len(c.pins[i].items) {
 			s.missingPins += c.pins[i].count - len(c.pins[i].items)
-			s.miss(c.pins[i].oldest.Load(), c.pins[i].oldest.Load())
+			oldest := headerOf(&c.pins[i].oldest)
+			s.miss(oldest, oldest)
 		}
 	}
 	slices.SortFunc(later, func(x, y *item) int { return x.place - y.place })

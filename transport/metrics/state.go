@@ -32,6 +32,7 @@ type Now struct {
 	AttachmentsLost uint64
 	RecentElections uint32 // in the last hour
 
+	SearchDiskBytes  uint64
 	SearchIndexBytes uint64
 	Searches         map[string]uint64 // by the way in which they were answered
 }
@@ -92,6 +93,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	o.backups(now.Backups, now.BackupFailures)
 	o.attachments(now.Attachments, now.AttachmentsLost)
 	o.gauge("raftboard_search_index_bytes", "The memory of this node's search indexes.", float64(now.SearchIndexBytes))
+	o.gauge("raftboard_search_index_disk_bytes", "The size of the files of this node's search indexes.", float64(now.SearchDiskBytes))
 	for way, n := range now.Searches {
 		o.counter("raftboard_searches_total", "Searches and ranked views, by whether they used an index or why they scanned.", n, "way", way)
 	}

@@ -122,6 +122,7 @@ func (s *Monitor) Now() metrics.Now {
 		LogBytes: platform.DirBytes(filepath.Join(s.DataDir, "raft")), CertExpires: s.Wire.Expires(),
 		Backups: s.Backups.State(), BackupFailures: s.Backups.Failures(),
 		Attachments: s.storeForMetrics(), AttachmentsLost: s.Attachments.Lost(), SearchIndexBytes: indexBytes, Searches: searches,
+		SearchDiskBytes: s.Indexes.DiskBytes(),
 		NameOf: func(id string) string {
 			if known := s.Member.NodeByID(id); known != nil {
 				return known.Name

@@ -89,7 +89,7 @@ func (s *scan) spend(bytes int) bool {
 		if runtime.Gosched(); s.eachTurn != nil {
 			s.eachTurn(s.spent)
 		}
-		s.spent, s.stopped = 0, s.ctx.Err() != nil
+		s.spent, s.stopped = 0, s.stopped || s.ctx.Err() != nil
 	}
 	return !s.stopped
 }
@@ -98,11 +98,11 @@ func (s *scan) spend(bytes int) bool {
 func (s *scan) text(r record) []byte {
 	if s.member != "" {
 		var members map[string]json.RawMessage
-		_ = json.Unmarshal(r.entry.GetValue(), &members) // what is no object has no members
+		_ = json.Unmarshal(r.whole().GetValue(), &members) // what is no object has no members
 		return s.decoder.Value(members[s.member], "")
 	}
 	if r.entry != nil {
-		return s.decoder.Value(r.entry.Value, r.entry.Source)
+		return s.decoder.Value(r.whole().Value, r.entry.Source)
 	}
 	s.buffer = append(s.buffer[:0], cmp.Or(r.message.GetContent(), r.file.GetText())...)
 	return s.decoder.Plain(s.buffer)
@@ -173,20 +173,26 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 
 // page ranks the records, and returns some hits with a function that visits their records.
 func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch func(each func(place int, r record))) {
-	if s.index == nil {
-		all.walk("", func(r record) bool {
-			s.noteLandmark(r.entry.GetKey())
-			more := s.read(r)
-			s.End(s.Matched() && all.isDemoted(r))
-			return more
-		})
-		best = s.Best(offset + limit)
-		best = best[min(offset, len(best)):]
-		return best, func(each func(int, record)) { s.fetch(best, all.walk, each) }
+	if s.index != nil {
+		if best, fetch = s.pageByIndex(all, offset, limit); s.index.damage == nil {
+			return best, fetch
+		}
 	}
+	all.walk("", func(r record) bool {
+		s.noteLandmark(r.entry.GetKey())
+		more := s.read(r)
+		s.End(s.Matched() && all.isDemoted(r))
+		return more
+	})
+	best = s.Best(offset + limit)
+	best = best[min(offset, len(best)):]
+	return best, func(each func(int, record)) { s.fetch(best, all.walk, each) }
+}
+
+func (s *scan) pageByIndex(all *records, offset, limit int) (best []rank.Hit, fetch func(each func(place int, r record))) {
 	x := s.index
 	defer x.release() // snippets of long texts take time
-	best = s.Search(x.words, x.selection(all), offset+limit, x.walkOrder)
+	best, x.damage = s.Search(&x.words, x.selection(all), offset+limit, x.walkOrder)
 	best = best[min(offset, len(best)):]
 	found := make([]record, len(best))
 	for place, hit := range best {
@@ -194,7 +200,11 @@ func (s *scan) page(all *records, offset, limit int) (best []rank.Hit, fetch fun
 	}
 	return best, func(each func(int, record)) {
 		for place := 0; place < len(found) && !s.stopped; place++ {
-			each(place, found[place])
+			r := found[place]
+			if r.entry != nil {
+				r.entry = all.b.EntryAt(r.entry.Key, r.entry.Version)
+			}
+			each(place, r)
 		}
 	}
 }

@@ -32,15 +32,20 @@ func TestARecordIsFoundByItsWordsWithTheIndexAndWithout(t *testing.T) {
 	} {
 		for want, queries := range [][]string{c.misses, c.finds} {
 			for _, query := range queries {
-				scanning, indexing, index := newScan(t.Context(), query), newScan(t.Context(), query), rank.NewIndex()
+				scanning, indexing, index := newScan(t.Context(), query), newScan(t.Context(), query), new(rank.Index)
 				scanning.read(c.record)
 				scanning.End(false)
-				indexing.into = index.Read
+				writer := index.Writer(rank.Storage{}, nil) // which makes a segment of each document
+				indexing.into = writer.Read
 				indexing.read(c.record)
-				index.End()
+				if err := writer.End(); err != nil {
+					t.Fatal(err)
+				}
 				var all rank.Selection
 				all.Set(index, 0, rank.Searched)
-				indexing.Search(index, &all, 1, func(a, b int) int { return a - b })
+				if _, err := indexing.Search(index, &all, 1, func(a, b int) int { return a - b }); err != nil {
+					t.Fatal(err)
+				}
 				if scanning.Matches != want || indexing.Matches != want {
 					t.Errorf("%s: %q has %d hits by a scan and %d by the index, want %d", name, query, scanning.Matches, indexing.Matches, want)
 				}

@@ -12,9 +12,9 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
-// record reads a document from the board. It is empty if the board no longer has it.
+// record reads a document from the board, an entry without its value. It is empty if the board no longer has it.
 func (x *index) record(all *records, d document) (r record, searched bool) {
-	name := x.sources[d.source].name
+	name := x.names.At(d.source)
 	if id, is := strings.CutPrefix(name, messageNames); is {
 		p := all.b.Message(binary.BigEndian.Uint64([]byte(id)))
 		return record{message: p.GetMessage()}, p.GetArchived() == nil
@@ -27,7 +27,7 @@ func (x *index) record(all *records, d document) (r record, searched bool) {
 		if i, found := slices.BinarySearchFunc(all.files, binary.BigEndian.Uint64([]byte(id)), byNumber); found {
 			return record{file: all.files[i]}, !all.files[i].Deleted
 		}
-	} else if e := all.b.EntryAt(name, d.version); e != nil {
+	} else if e := all.b.HeaderAt(name, d.version); e != nil {
 		return all.recordOf(e, all.isCurrent(state.Ref{Key: name, Number: d.version}))
 	}
 	return r, false
@@ -41,8 +41,8 @@ func (x *index) selection(all *records) *rank.Selection {
 		return &x.everything
 	}
 	within, scope := make([]bool, len(x.sources)), all.b.Scope()
-	for i := range x.sources {
-		switch name := x.sources[i].name; {
+	for i := range uint32(len(x.sources)) {
+		switch name := x.names.At(i); {
 		case strings.HasPrefix(name, messageNames):
 			within[i] = messages
 		case strings.HasPrefix(name, fileNames):
@@ -58,7 +58,7 @@ func (x *index) selection(all *records) *rank.Selection {
 		case d.isArchived():
 			all.archived++
 		default:
-			selected.Set(x.words, uint32(id), d.part(within[d.cause], d.flags&docTriggered != 0 && x.withholds(scope, *d)))
+			selected.Set(&x.words, uint32(id), d.part(within[d.cause], d.flags&docTriggered != 0 && x.withholds(scope, *d)))
 		}
 	}
 	return selected
@@ -79,14 +79,14 @@ func (d *document) part(causeSearched, causeWithheld bool) rank.Part {
 
 // withholds tells whether a reader gets the input of a triggered item without what its cause says.
 func (x *index) withholds(scope *state.KeyScope, d document) bool {
-	return scope != nil && (strings.HasPrefix(x.sources[d.cause].name, messageNames) || !scope.Reaches(x.sources[d.cause].name))
+	return scope != nil && (strings.HasPrefix(x.names.At(d.cause), messageNames) || !scope.Reaches(x.names.At(d.cause)))
 }
 
 // walkOrder compares two documents as a walk orders them.
 func (x *index) walkOrder(a, b int) int {
 	first, second := x.documents[a], x.documents[b]
 	if first.source != second.source {
-		return strings.Compare(x.sources[first.source].name, x.sources[second.source].name)
+		return strings.Compare(x.names.At(first.source), x.names.At(second.source))
 	}
 	if max(first.version, second.version) < x.sources[first.source].oldest { // of spared versions, the newest comes first
 		return cmp.Compare(second.version, first.version)
@@ -101,36 +101,41 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 		if !hides(cur) {
 			return false
 		}
-		id, _ := x.find(x.sources[x.byName[cur.Ref().Key]].documents, cur.Ref().Number)
+		n, _ := x.names.Find(cur.Ref().Key)
+		id, _ := x.find(x.sources[n].documents, cur.Ref().Number)
 		hidden[id] = true
 		return true
 	}
-	q.Ranker = func(_ func(func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
+	q.Ranker = func(entries func(func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int) {
 		defer x.release()
 		within, selected := make([]bool, len(x.sources)), new(rank.Selection)
 		for n, text := range slices.Concat(q.Subscribe, q.Pinned) {
 			pattern, _ := state.ParsePattern(text) // the view has checked it
-			for i := range x.sources {
-				if pattern.Match(x.sources[i].name) {
+			for i := range uint32(len(x.sources)) {
+				if pattern.Match(x.names.At(i)) {
 					within[i] = n < len(q.Subscribe)
 				}
 			}
 		}
-		viewer, hasWritten := x.byName[q.Viewer]
+		viewer, hasWritten := x.names.Find(q.Viewer)
 		for id, d := range x.documents {
 			if d.flags&(docViewed|docRemoved|docWithheld) == docViewed && within[d.source] && !hidden[id] && (q.Mine || !hasWritten || d.author != viewer) {
 				if d.flags&docTriggered != 0 && x.withholds(scope, d) {
 					id++
 				}
-				selected.Set(x.words, uint32(id), rank.Searched)
+				selected.Set(&x.words, uint32(id), rank.Searched)
 			}
 		}
 		newestFirst := func(a, b int) int {
 			return cmp.Or(cmp.Compare(x.documents[b].rev, x.documents[a].rev), x.walkOrder(b, a))
 		}
-		for _, hit := range s.Search(x.words, selected, most, newestFirst) {
+		var hits []rank.Hit
+		if hits, x.damage = s.Search(&x.words, selected, most, newestFirst); x.damage != nil {
+			return s.rankEntries(entries, most)
+		}
+		for _, hit := range hits {
 			d := x.documents[hit.ID]
-			best = append(best, state.Ref{Key: x.sources[d.source].name, Number: d.version})
+			best = append(best, state.Ref{Key: x.names.At(d.source), Number: d.version})
 		}
 		return best, s.Matches
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -20,6 +21,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/fsm/transcript"
+	"raftboard/internal/fsm/journal"
+	"raftboard/internal/testing/memfile"
+	"raftboard/transport/internal/rank"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -32,9 +36,29 @@ type searchRig struct {
 }
 
 func newSearchRig(t testing.TB, machine *fsm.FSM, board string) *searchRig {
-	r := &searchRig{t, machine, NewIndexes(0), board}
+	host := Host{Installing: func() bool { return false }, Create: IndexFilesIn(t.TempDir()), Spare: func() int { return math.MaxInt },
+		Grew: func(int64) {}, Warn: func(message string, pairs ...any) { t.Log(message, pairs) }}
+	r := &searchRig{t, machine, NewIndexes(host), board}
+	t.Cleanup(r.close)
 	r.indexes.Survives = func(do func() *boardpb.Result) *boardpb.Result { return do() }
 	return r
+}
+
+func (r *searchRig) close() {
+	ended, end := context.WithCancel(context.Background())
+	end()
+	r.indexes.Run(ended, r.machine.View)
+}
+
+// whenReady waits for the index of a large board, as the service does.
+func (r *searchRig) whenReady(actor *boardpb.Actor, request *wirepb.ReadRequest, read func(context.Context, *state.View)) {
+	for {
+		build := r.indexes.Search(r.t.Context(), r.machine.View, actor, request, read)
+		if build == nil {
+			return
+		}
+		<-build.Done
+	}
 }
 
 func (r *searchRig) must(err error) {
@@ -78,10 +102,10 @@ func (r *searchRig) answer(ctx context.Context, view *state.View, actor *boardpb
 
 // search compares the node's answer with that of a scan, and tells whether the index was searched.
 func (r *searchRig) search(actor *boardpb.Actor, request *wirepb.ReadRequest) (got *wirepb.ReadResponse, indexed bool) {
-	r.indexes.Search(r.t.Context(), r.machine.View, actor, request, func(ctx context.Context, view *state.View) {
+	r.whenReady(actor, request, func(ctx context.Context, view *state.View) {
 		if held, is := ctx.Value(heldIndexKey{}).(*heldIndex); is {
 			release := held.release
-			held.release = func() { indexed = true; release() }
+			held.release = func() { indexed = held.damage == nil; release() }
 		}
 		got = r.answer(ctx, view, actor, request)
 		if want := r.answer(r.t.Context(), view, actor, request); !proto.Equal(got, want) {
@@ -301,10 +325,31 @@ func (w *searchWalk) question() (kind string, request *wirepb.ReadRequest) {
 	return kind, w.request(`view {about: %q %s}`, w.words(), w.pick(`mine:true limit_tokens:200 pinned:"plan/*" subscribe:["claims/**","plan/*"]`))
 }
 
+// oneRound takes each index a short way, as if the board changed during a long update. Before the first, it loses the journal or everything.
+func (w *searchWalk) oneRound(isFirst bool) {
+	losesAll := w.IntN(2) == 0
+	for _, s := range w.indexes.slots {
+		if isFirst && losesAll {
+			s.index.clear()
+		} else if isFirst {
+			s.index.at = journal.Position{}
+		}
+		u := update{index: &s.index, all: allOf(w.now()), scan: &scan{ctx: s.ctx, member: s.name.member}, roundBytes: 100}
+		u.run(w.indexes.storage(s, w.machine.View))
+		w.must(u.err)
+	}
+}
+
 func TestTheIndexAnswersAsTheScanDoes(t *testing.T) {
 	seen, last := map[string]int{}, map[string]*boardpb.Result{}
 	for seed := range uint64(12) {
 		w := &searchWalk{searchRig: newSearchRig(t, fsm.New(fsm.Options{}), "b"), Rand: rand.New(rand.NewPCG(seed, 0))}
+		inFiles := seed%2 == 1
+		if inFiles {
+			w.machine = fsm.New(fsm.Options{Values: memfile.NewStore()})
+			w.indexes.host.Create = func() (rank.File, error) { return new(memfile.File), nil }
+			w.indexes.sizes.batch, w.indexes.sizes.smallSegment = 1000, 0
+		}
 		w.apply(&boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Level{Level: &boardpb.Level{Level: fsm.MaxLevel}}})
 		for i, keys := range []string{`"claims/**"`, `"claims/**", "findings/a", "plan/*"`} {
 			w.manage(`credential_put {credential {id: "aaaaaaa%d" secret_sum: "%032[1]d" principal: "bob" roles: ROLE_WORKER keys: [%s]}}`, i+1, keys)
@@ -321,6 +366,10 @@ func TestTheIndexAnswersAsTheScanDoes(t *testing.T) {
 				seen[kind]++
 			}
 			w.apply(&boardpb.Command{Actor: board.SystemActor(), Op: &boardpb.Command_Tick{Tick: &boardpb.Tick{}}})
+			if inFiles && step%50 >= 35 {
+				w.oneRound(step%50 == 35)
+				continue
+			}
 			if w.IntN(3) == 0 {
 				continue
 			}

@@ -12,7 +12,7 @@ import (
 
 func addPreviews(b *state.Board, actor *boardpb.Actor, m board.Match, row *wirepb.SearchRow) {
 	if m.Lease == nil {
-		row.Value = valuePreview(b, cmp.Or(m.Matched, m.Entry), false)
+		row.Value = valuePreview(b, b.EntryAt(m.Key, cmp.Or(m.Matched, m.Entry).GetVersion()), false)
 		return
 	}
 	item := m.Values(b)

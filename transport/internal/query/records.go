@@ -7,7 +7,6 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
-	"raftboard/internal/fsm/triggerinput"
 )
 
 // A record is what a search ranks. One of the first three fields is set, and holds until the walk goes on.
@@ -17,6 +16,20 @@ type record struct {
 	file     *boardpb.File
 	replaced bool // it was appended to a key that has been set since
 	current  bool // its key holds it now
+
+	// In a walk, the entry is a header until whole reads it from this place.
+	among state.Entries
+	place int
+}
+
+func (r record) isEmpty() bool { return r.entry == nil && r.message == nil && r.file == nil }
+
+// whole returns the entry with its value, or nil.
+func (r record) whole() *boardpb.Entry {
+	if r.among.Len() > 0 && r.entry.Value == nil {
+		r.among.Read(r.place, r.entry)
+	}
+	return r.entry
 }
 
 // records are those of a board that a search may look at. Each walk has the same order: keys, messages, files.
@@ -66,8 +79,7 @@ const prefetched = 16
 
 // walkKey visits what a key holds, and those of its older versions that were appended or that an item names.
 func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(record) bool) (more bool) {
-	return s.versions(key, k, 0, e, func(e *boardpb.Entry, current bool) bool {
-		r, searched := s.recordOf(e, current)
+	return s.versions(key, k, 0, e, func(r record, searched bool) bool {
 		return !searched || s.isCopy(e) || s.copiesDeleted(e) || each(r)
 	})
 }
@@ -78,18 +90,26 @@ func (s *records) recordOf(e *boardpb.Entry, current bool) (r record, searched b
 }
 
 // versions visits those since a key was last deleted, from one on. From 0, the spared ones come first.
-func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Entry, visit func(e *boardpb.Entry, current bool) bool) (more bool) {
+func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Entry, each func(r record, searched bool) bool) (more bool) {
+	visit := func(among state.Entries, place int, current bool) bool {
+		among.ReadHeader(place, e)
+		r, searched := s.recordOf(e, current)
+		r.among, r.place = among, place
+		return each(r, searched)
+	}
 	space, versions := s.b.Schema().Find(key), k.SinceDelete()
 	older := versions.Len() - k.Items(space).Len()
 	if more = true; from == 0 && (space == nil || space.Mode != boardpb.Mode_MODE_APPEND) {
-		s.b.Spared(key, k.NewestVersion(), func(e *boardpb.Entry) bool { more = visit(e, false); return more })
+		spared := s.b.SparedVersions(key, k.NewestVersion())
+		for i := 0; more && i < spared.Len(); i++ {
+			more = visit(spared, i, false)
+		}
 	}
 	for i := versions.Find(from); more && i < versions.Len(); i++ {
 		if i%prefetched == 0 {
 			versions.Slice(i, min(i+prefetched, versions.Len())).Prefetch()
 		}
-		versions.Read(i, e)
-		more = visit(e, i >= older)
+		more = visit(versions, i, i >= older)
 	}
 	return more
 }
@@ -103,7 +123,11 @@ func (s *records) isCopy(e *boardpb.Entry) bool {
 		return s.has(boardpb.Surface_SURFACE_TRANSCRIPT) && s.b.Message(number) != nil && s.b.Message(number).Archived == nil
 	}
 	cause, _ := state.ParseRef(e.Cites[0])
-	return cause.Kind == state.RefKey && s.hasKey(cause.Key) && !triggerinput.HasCopiedReason(e.Value) && s.isCurrent(cause)
+	if cause.Kind != state.RefKey || !s.hasKey(cause.Key) || !s.isCurrent(cause) {
+		return false
+	}
+	saysMore, _ := s.b.Copied(e)
+	return !saysMore
 }
 
 func (s *records) isCurrent(ref state.Ref) bool {
@@ -119,14 +143,17 @@ func (s *records) copiesDeleted(e *boardpb.Entry) bool {
 
 // copiesReplaced tells the input of a triggered item whose key has another value by now.
 func (s *records) copiesReplaced(e *boardpb.Entry) bool {
-	if !e.Triggered || !triggerinput.HasCopiedValue(e.Value) {
+	if !e.Triggered {
 		return false
 	}
 	cause, _ := state.ParseRef(e.Cites[0])
 	if cause.Kind != state.RefKey || s.b.Key(cause.Key) == nil || s.isCurrent(cause) {
 		return false
 	}
-	original := s.b.EntryAt(cause.Key, cause.Number)
+	if _, hasValue := s.b.Copied(e); !hasValue {
+		return false
+	}
+	original := s.b.HeaderAt(cause.Key, cause.Number)
 	return original == nil || s.roleOf(original) == kindEntry
 }
 

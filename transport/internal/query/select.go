@@ -3,13 +3,14 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonmatch"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -20,7 +21,6 @@ const maxSelectedBytes, maxOrderPaths, maxOrderParts = 1 << 20, 16, 128
 type candidate struct {
 	id      int // in the ranking
 	ref     string
-	value   []byte // the board's own bytes
 	order   excerpt
 	repeats bool // it sorts equal to the one before it
 }
@@ -37,31 +37,30 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	var turn largeTurn
 	defer turn.release()
 	var rows []*candidate
-	order := sorter{scan: s, paths: q.Select.Order}
-	for after, more, cost := "", true, len(strings.Join(q.Select.Where, "")); more; {
-		entries, _, next, refused := board.Dump(all.b, q.Pattern, maxHits, after)
-		if refused != nil {
-			return refused
+	order := sorter{scan: s, board: all.b, paths: q.Select.Order}
+	cost := len(strings.Join(q.Select.Where, ""))
+	looksInside := len(q.Select.Where)+len(q.Select.Order) > 0
+	for r, length := range all.currentValues() {
+		isLarge := s.Documents == manyValues || length > largeValueBytes
+		if isLarge && !turn.take(s.ctx) {
+			return SearchTooSlow()
 		}
-		for _, e := range entries {
-			isLarge := s.Documents == manyValues || len(e.Value) > largeValueBytes
-			if isLarge && !turn.take(s.ctx) {
-				return SearchTooSlow()
-			}
-			if value := jsonmatch.Decode(e.Value); matches(value) {
-				members := order.members(value)
-				if partsOf(members) > maxOrderParts {
-					return refusal.BadField("order", fmt.Sprintf("in %s, the paths of order lead to over %d values", refOf(e), maxOrderParts),
-						"sort by texts, numbers or short lists")
-				}
-				rows = append(rows, &candidate{id: s.Documents, ref: refOf(e), value: e.Value, order: order.excerpt(members)})
-			}
-			if !s.spend(cost+len(e.Value)) || q.Text != "" && !s.read(record{entry: e}) {
-				return SearchTooSlow()
-			}
-			s.End(s.Matched() && all.isDemoted(record{entry: e}))
+		var value any
+		if looksInside {
+			value = jsonmatch.Decode(r.whole().Value)
 		}
-		after, more = next, next != ""
+		if matches(value) {
+			members := order.members(value)
+			if partsOf(members) > maxOrderParts {
+				return refusal.BadField("order", fmt.Sprintf("in %s, the paths of order lead to over %d values", refOf(r.entry), maxOrderParts),
+					"sort by texts, numbers or short lists")
+			}
+			rows = append(rows, &candidate{id: s.Documents, ref: refOf(r.entry), order: order.excerpt(members)})
+		}
+		if !s.spend(cost+length) || q.Text != "" && !s.read(r) {
+			return SearchTooSlow()
+		}
+		s.End(s.Matched() && all.isDemoted(r))
 	}
 	order.sort(rows)
 	if s.stopped {
@@ -84,6 +83,25 @@ func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.Rea
 	}
 	answer.Answer = &wirepb.ReadResponse_Find{Find: out}
 	return nil
+}
+
+// currentValues visits what the keys of the pattern hold, each with the length of its value.
+func (s *records) currentValues() iter.Seq2[record, int] {
+	return func(yield func(record, int) bool) {
+		prefix, e := s.pattern.Prefix(), new(boardpb.Entry)
+		s.b.Keys(prefix, func(key string, k *state.Key) bool {
+			if !s.pattern.Match(key) {
+				return strings.HasPrefix(key, prefix)
+			}
+			items := k.Items(s.b.Schema().Find(key))
+			for i := range items.Len() {
+				if length := items.ReadHeader(i, e); !yield(record{entry: e, among: items, place: i}, length) {
+					return false
+				}
+			}
+			return true
+		})
+	}
 }
 
 // partsOf counts the values within a decoded one, at any depth.

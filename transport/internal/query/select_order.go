@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonmatch"
 )
 
@@ -31,6 +32,7 @@ func excerptOf(key, pivot []byte) (e excerpt) {
 // A sorter orders candidates with a fixed amount of memory for each. Decoded values would take many times the size of the board.
 type sorter struct {
 	scan       *scan
+	board      *state.Board
 	paths      []string
 	key, pivot []byte
 }
@@ -71,12 +73,13 @@ func (o *sorter) sort(rows []*candidate) {
 
 // breakTie reads the values again, with one of them as the pivot. That skips whatever they share, however long it is.
 func (o *sorter) breakTie(rows []*candidate) {
-	o.pivot = jsonmatch.AppendKey(o.pivot[:0], o.members(jsonmatch.Decode(rows[len(rows)/2].value)))
+	o.pivot = jsonmatch.AppendKey(o.pivot[:0], o.members(jsonmatch.Decode(o.board.EntryByRef(rows[len(rows)/2].ref).Value)))
 	for _, row := range rows {
-		if !o.scan.spend(len(row.value)) {
+		value := o.board.EntryByRef(row.ref).Value
+		if !o.scan.spend(len(value)) {
 			return
 		}
-		row.order = o.excerpt(o.members(jsonmatch.Decode(row.value)))
+		row.order = o.excerpt(o.members(jsonmatch.Decode(value)))
 	}
 	o.sort(rows)
 }

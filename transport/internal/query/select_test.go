@@ -18,12 +18,13 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonmatch"
+	"raftboard/internal/testing/memfile"
 	wirepb "raftboard/transport/pb"
 )
 
 // boardOfMembers appends an object to facts/a for each value, which it has in the member v.
 func boardOfMembers(values []string) *state.Board {
-	machine, scout := fsm.New(fsm.Options{}), &boardpb.Actor{Principal: "scout", Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}
+	machine, scout := fsm.New(fsm.Options{Values: memfile.NewStore()}), &boardpb.Actor{Principal: "scout", Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}
 	for n, value := range values {
 		op := &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/a", Value: []byte(`{"v":` + value + `}`)}}
 		data, _ := proto.Marshal(&boardpb.Batch{Format: state.Format, Stamp: &boardpb.Stamp{Term: 1, TMs: 1},
@@ -31,6 +32,11 @@ func boardOfMembers(values []string) *state.Board {
 		machine.ApplyBatch([]*raft.Log{{Index: uint64(n + 1), Term: 1, Data: data}})
 	}
 	return machine.View().Board("default")
+}
+
+func allOf(b *state.Board) *records {
+	everything, _ := state.ParsePattern("**")
+	return &records{b: b, pattern: everything}
 }
 
 func orderByMember(distinct bool) *wirepb.FindQuery {
@@ -50,7 +56,7 @@ func TestASelectionKeepsNoCopyOfWhatItSortsBy(t *testing.T) {
 	before, most := liveBytes(), 0
 	s.eachTurn = func(int) { most = max(most, liveBytes()-before) }
 	var answer wirepb.ReadResponse
-	if refused := selectValues(&records{b: b}, s, orderByMember(false), &answer); answer.GetFind().GetTotal() != count {
+	if refused := selectValues(allOf(b), s, orderByMember(false), &answer); answer.GetFind().GetTotal() != count {
 		t.Fatal(refused, answer.GetFind().GetTotal())
 	}
 	if most > count*size/5 {
@@ -67,7 +73,7 @@ func TestOnlyALargeSelectionWaitsForAnother(t *testing.T) {
 			defer cancel()
 			q := orderByMember(false)
 			q.Pattern = "**"
-			return selectValues(&records{b: b}, newScan(ctx, ""), q, new(wirepb.ReadResponse))
+			return selectValues(allOf(b), newScan(ctx, ""), q, new(wirepb.ReadResponse))
 		}
 		turns <- struct{}{}
 		if refused := run(small); refused != nil {
@@ -114,7 +120,7 @@ func TestASelectionHasTheOrderOfTheWholeValues(t *testing.T) {
 			want = slices.CompactFunc(want, func(a, b int) bool { return jsonmatch.Compare(decoded[a], decoded[b]) == 0 })
 		}
 		var answer wirepb.ReadResponse
-		refused := selectValues(&records{b: b}, newScan(t.Context(), ""), orderByMember(distinct), &answer)
+		refused := selectValues(allOf(b), newScan(t.Context(), ""), orderByMember(distinct), &answer)
 		var got []int
 		for _, hit := range answer.GetFind().GetHits() {
 			got = append(got, int(hit.Entry.Version)-1)

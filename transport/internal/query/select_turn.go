@@ -13,13 +13,17 @@ func WithLargeTurns(ctx context.Context, turns chan struct{}) context.Context {
 	return context.WithValue(ctx, largeTurnsKey{}, turns)
 }
 
-// largeTurn is the place of one selection among the large ones.
+// largeTurn is the place of one selection, or one update of an index, among the large ones.
 type largeTurn struct{ heldIn chan struct{} }
 
 // take waits for the turn unless it is held already. It returns false if ctx ends first.
 func (t *largeTurn) take(ctx context.Context) bool {
 	turns, limited := ctx.Value(largeTurnsKey{}).(chan struct{})
-	if !limited || t.heldIn != nil {
+	return !limited || t.takeIn(ctx, turns)
+}
+
+func (t *largeTurn) takeIn(ctx context.Context, turns chan struct{}) bool {
+	if t.heldIn != nil {
 		return true
 	}
 	select {
@@ -34,5 +38,6 @@ func (t *largeTurn) take(ctx context.Context) bool {
 func (t *largeTurn) release() {
 	if t.heldIn != nil {
 		<-t.heldIn
+		t.heldIn = nil
 	}
 }

@@ -73,7 +73,13 @@ func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
 func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
 	others, author, e := request.Hides, b.Author(job.name), new(boardpb.Entry)
 	request.Viewer = ""
-	request.Hides = func(cur *state.Current) bool { return cur.Author == author && job.wrote(cur.Peek(e)) || others(cur) }
+	request.Hides = func(cur *state.Current) bool {
+		if cur.Author != author {
+			return others(cur)
+		}
+		cur.PeekHeader(e)
+		return job.wrote(e) || others(cur)
+	}
 }
 
 // hidesCopies leaves out the input of a triggered item if the view has its cause too, or if that cause no longer stands.
@@ -84,12 +90,12 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 			viewed = append(viewed, &records{b: b, pattern: pattern, keysOnly: true})
 		}
 	}
-	all, scratch := &records{b: b}, new(boardpb.Entry)
+	all, e := &records{b: b}, new(boardpb.Entry)
 	return func(cur *state.Current) bool {
 		if !cur.HasCites() {
 			return false
 		}
-		e := cur.Peek(scratch)
+		cur.PeekHeader(e)
 		if !e.Triggered {
 			return false
 		}

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"runtime"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -19,19 +20,44 @@ type searchTurns chan struct{}
 
 func newSearchTurns() searchTurns { return make(searchTurns, max(1, runtime.GOMAXPROCS(0)/2)) }
 
-// searchInTurn answers a search that has passed its fence. It takes the newest View only when its turn comes, so
-// the searches that wait keep no old state in memory.
-func (s *Service) searchInTurn(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest) (answer *wirepb.ReadResponse) {
+// A search waits for an index for at most longestIndexWait, and says how far that has got in time for its caller to hear it.
+const longestIndexWait, indexAnswerEarly = 30 * time.Second, 500 * time.Millisecond
+
+// searchInTurn answers a search that has passed its fence. While it waits for an index, it leaves its turn to others.
+func (s *Service) searchInTurn(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
+	for began := time.Now(); ; {
+		answer, build := s.trySearch(ctx, n, actor, request)
+		if build == nil {
+			return answer
+		}
+		wait := longestIndexWait - time.Since(began)
+		if deadline, set := ctx.Deadline(); set {
+			wait = min(wait, time.Until(deadline)-indexAnswerEarly)
+		}
+		select {
+		case <-build.Done:
+		case <-time.After(wait):
+			return s.FailedRead(build.Unfinished())
+		case <-ctx.Done():
+			return s.FailedRead(build.Unfinished())
+		case <-s.member.Draining:
+			return s.FailedRead(s.member.NotDraining())
+		}
+	}
+}
+
+// trySearch takes the newest View only when its turn comes, so the searches that wait keep no old state in memory.
+func (s *Service) trySearch(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest) (answer *wirepb.ReadResponse, build *query.Build) {
 	select {
 	case s.searchTurns <- struct{}{}:
 		defer func() { <-s.searchTurns }()
-		s.Indexes.Search(query.WithLargeTurns(ctx, s.largeSelections), n.View, actor, request, func(ctx context.Context, view *state.View) {
+		build = s.Indexes.Search(query.WithLargeTurns(ctx, s.largeSelections), n.View, actor, request, func(ctx context.Context, view *state.View) {
 			answer = s.ReadView(ctx, view, s.member.Leader(), actor, request)
 		})
-		return answer
+		return answer, build
 	case <-ctx.Done():
-		return s.FailedRead(query.SearchTooSlow())
+		return s.FailedRead(query.SearchTooSlow()), nil
 	case <-s.member.Draining:
-		return s.FailedRead(s.member.NotDraining())
+		return s.FailedRead(s.member.NotDraining()), nil
 	}
 }

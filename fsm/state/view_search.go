@@ -1,0 +1,53 @@
+package state
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/triggerinput"
+)
+
+// SparedVersions lists the spared versions of a key below one, the newest first. Unlike Spared, it leaves the values unread.
+func (b *Board) SparedVersions(key string, below uint64) (spared Entries) {
+	table := sparedTable.in(b.published)
+	if table.len() == 0 {
+		return spared
+	}
+	table.descend(sparedKey(key, below-1), b.at, func(_ string, p *packed) bool {
+		if p.key() != key {
+			return false
+		}
+		if b.showsSpared(p) {
+			spared.list = append(spared.list, b.withhold(p))
+		}
+		return true
+	})
+	return spared
+}
+
+// Copied tells what a trigger has copied into an input, of which e may be the header. Each view asks that of every such
+// input, so a record whose value lies on disk remembers the answer.
+func (b *Board) Copied(e *boardpb.Entry) (reason, value bool) {
+	if e.Value == nil {
+		p := b.packedAt(e.Key, e.Version)
+		if p.apart() != nil {
+			return p.lists&copiedReason != 0, p.lists&copiedValue != 0
+		}
+		e = p.entry()
+	}
+	return triggerinput.HasCopiedReason(e.Value), triggerinput.HasCopiedValue(e.Value)
+}
+
+// noteCopied prepares a record for Copied.
+func (p *packed) noteCopied(e *boardpb.Entry) {
+	if e.Triggered && triggerinput.HasCopiedReason(e.Value) {
+		p.lists |= copiedReason
+	}
+	if e.Triggered && triggerinput.HasCopiedValue(e.Value) {
+		p.lists |= copiedValue
+	}
+}
+
+// Replaced is the board that a running restore will replace, or nil. Until then, a node holds both.
+func (v *View) Replaced() *Board {
+	job, _ := jobTable.in(v.clusterBoard().published).get(jobKey, v.clusterBoard().at)
+	return v.Board(job.GetCommand().GetBoardRestore().GetName())
+}

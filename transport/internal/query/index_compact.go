@@ -1,0 +1,83 @@
+package query
+
+import "raftboard/transport/internal/rank"
+
+// An index is compacted when one in so many of its documents, or of their words, has been removed.
+const removedShare = 5
+
+// A weight is an amount of documents.
+type weight struct{ documents, words int }
+
+func (w *weight) add(words int) { w.documents, w.words = w.documents+1, w.words+words }
+
+// compact frees the memory and the disk space of removed documents, if they are many. It reads no value.
+func (u *update) compact() {
+	isDue := u.removed.documents*removedShare > u.added.documents || u.removed.words*removedShare > u.added.words
+	if !isDue || u.scan.stopped {
+		return
+	}
+	ids := renumber(len(u.documents), func(id int) bool { return u.documents[id].flags&docRemoved == 0 })
+	if u.check(u.writer.Renumber(ids)); u.err != nil {
+		return
+	}
+	u.documents = rank.Remaining(u.documents, ids)
+	sources := u.compactSources(ids)
+	u.added, u.removed, u.everything = weight{}, weight{}, rank.Selection{}
+	for id := range uint32(len(u.documents)) {
+		d := &u.documents[id]
+		d.source, d.cause, d.author = sources[d.source], sources[d.cause], sources[d.author]
+		u.added.add(u.words.Length(id))
+		u.everything.Set(&u.words, id, d.part(true, false))
+	}
+}
+
+// compactSources keeps the sources that the remaining documents need, and returns their new numbers.
+func (x *index) compactSources(ids []uint32) (numbers []uint32) {
+	needed := make([]bool, len(x.sources))
+	for _, d := range x.documents {
+		needed[d.source], needed[d.cause], needed[d.author] = true, true, true
+	}
+	for n, list := range x.dependents {
+		x.dependents[n] = translate(list, ids)
+		needed[n] = needed[n] || len(x.dependents[n]) > 0
+	}
+	numbers = renumber(len(needed), func(n int) bool { return needed[n] })
+	names, dependents := x.names, x.dependents
+	x.names, x.dependents, x.listed = new(rank.Names), nil, 0
+	for n := range uint32(len(needed)) {
+		if !needed[n] {
+			continue
+		}
+		x.names.Add([]byte(names.At(n)))
+		x.sources[n].documents = translate(x.sources[n].documents, ids)
+		x.listed += cap(x.sources[n].documents)
+		for _, id := range dependents[n] {
+			x.addDependent(numbers[n], id)
+		}
+	}
+	x.sources = rank.Remaining(x.sources, numbers)
+	return numbers
+}
+
+// renumber counts those of some numbers that stay, from 0.
+func renumber(count int, stays func(int) bool) []uint32 {
+	numbers, next := make([]uint32, count), uint32(0)
+	for n := range numbers {
+		if numbers[n] = rank.Removed; stays(n) {
+			numbers[n] = next
+			next++
+		}
+	}
+	return numbers
+}
+
+// translate overwrites a list of documents with the new ids of those that stay.
+func translate(list, ids []uint32) []uint32 {
+	kept := list[:0]
+	for _, id := range list {
+		if ids[id] != rank.Removed {
+			kept = append(kept, ids[id])
+		}
+	}
+	return kept
+}

@@ -1,0 +1,64 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/fsm/view"
+	wirepb "raftboard/transport/pb"
+)
+
+const (
+	narrowShare = 16 // a search of less than this share of a board builds no index
+	bytesPerKey = 16 // passing a key takes about as long as reading so much text
+
+	// With a pattern, an index takes a little time for every record: about as much as a scan of this share of its memory.
+	patternShare = 4
+)
+
+// beatsScan tells that a narrow search has so much to read that an index which exists already is quicker.
+func (c *Indexes) beatsScan(name slotName, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest) bool {
+	cost := 0
+	c.mu.Lock()
+	if s := c.slots[name]; s != nil && s.lacks.way == "" {
+		cost = s.bytes / patternShare
+	}
+	c.mu.Unlock()
+	return cost > 0 && c.isLarge(b) && !readsAtMost(cost, b, actor, request)
+}
+
+// readsAtMost estimates the text that a scan would read, from the sizes of a few values.
+func readsAtMost(bytes int, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest) bool {
+	patterns, reader := request.GetView().GetSubscribe(), b.For(actor)
+	if text := cmp.Or(request.GetFind().GetPattern(), "**"); text != "**" {
+		patterns = []string{text}
+	} else if len(patterns) == 0 {
+		patterns = readablePatterns(reader, actor)
+	}
+	if slices.Contains(patterns, "**") {
+		return b.Implicit()
+	}
+	left, keys, size := bytes, 0, 0
+	var header boardpb.Entry
+	for _, text := range patterns[:min(len(patterns), view.MaxPatterns)] {
+		pattern, why := state.ParsePattern(text)
+		if why != "" {
+			return true // the read refuses it
+		}
+		prefix := pattern.Prefix()
+		b.Keys(prefix, func(key string, k *state.Key) bool {
+			if left -= bytesPerKey; pattern.Match(key) && reader.Scope().Reaches(key) {
+				if keys++; keys%16 == 1 {
+					size = k.History().ReadHeader(k.History().Len()-1, &header)
+					size += int(state.EntryBytes(&header))
+				}
+				left -= size * k.SinceDelete().Len()
+			}
+			return left >= 0 && strings.HasPrefix(key, prefix)
+		})
+	}
+	return left >= 0
+}

@@ -1,0 +1,195 @@
+package query
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/journal"
+)
+
+// follow refreshes the source that a record belongs to, and tells whether the update goes on.
+func (u *update) follow(table journal.Table, id string) bool {
+	switch {
+	case !u.scan.spend(0):
+		return false
+	case table == journal.Messages:
+		u.refresh(messageNames+id, false)
+	case table == journal.Files:
+		u.refresh(fileNames+id, false)
+	case table == journal.Invalidations:
+		u.refresh(nameOfRef(id), false)
+	default:
+		key, _, _ := strings.Cut(id, "\x00") // a spared version has its number there
+		u.refresh(key, table == journal.Entries)
+	}
+	return true
+}
+
+func (u *update) sourceOf(name string) uint32 {
+	n, isNew := u.names.Add([]byte(name))
+	if isNew {
+		u.sources = append(u.sources, source{})
+	}
+	return n
+}
+
+func (x *index) addDependent(source, id uint32) {
+	if x.dependents == nil {
+		x.dependents = map[uint32][]uint32{}
+	}
+	x.listed -= cap(x.dependents[source])
+	x.dependents[source] = append(x.dependents[source], id)
+	x.listed += cap(x.dependents[source])
+}
+
+// refresh reads a source again. If only its versions have changed, and only by appending, it reads just the new ones.
+func (u *update) refresh(name string, onlyVersions bool) {
+	k, isKey := u.all.b.Key(name), !strings.HasPrefix(name, messageNames) && !strings.HasPrefix(name, fileNames)
+	if _, known := u.names.Find(name); !known && isKey && !k.Live() {
+		return
+	}
+	n := u.sourceOf(name)
+	var now []uint32
+	was, dependents, from := u.sources[n], u.dependents[n], uint64(0)
+	if onlyVersions && k.Live() && k.OldestVersion() == was.oldest && len(was.documents) > 0 {
+		if last := u.documents[was.documents[len(was.documents)-1]].version; u.all.isCurrent(state.Ref{Key: name, Number: last}) {
+			now, from = was.documents, last+1
+			was, dependents = source{}, nil
+		}
+	}
+	for _, id := range was.documents {
+		u.setFlags(id, u.documents[id].flags|docRemoved) // unless it is judged below
+	}
+	if kept := len(now); k.Live() {
+		u.sources[n].oldest = k.OldestVersion()
+		u.all.versions(name, k, from, &u.entry, func(r record, searched bool) bool {
+			if e := r.entry; searched || e.ForClaim != nil { // its item may yet name it
+				id, known := u.find(was.documents, e.Version)
+				if !known {
+					id = u.addEntry(n, r.whole())
+				}
+				now = append(now, id)
+				u.judge(id, r, searched)
+			}
+			return u.scan.spend(0)
+		})
+		slices.SortFunc(now[kept:], func(a, b uint32) int { return cmp.Compare(u.documents[a].version, u.documents[b].version) })
+	} else if !isKey {
+		now = u.addOther(n, was.documents)
+	}
+	u.listed += cap(now) - cap(u.sources[n].documents)
+	u.sources[n].documents = now
+	for _, id := range was.documents {
+		if flags := u.documents[id].flags; flags&docRemoved != 0 {
+			if u.removed.add(u.words.Length(id)); flags&docTriggered != 0 {
+				u.setFlags(id+1, docRemoved)
+				u.removed.add(u.words.Length(id + 1))
+			}
+		}
+	}
+	u.judgeAgain(dependents)
+}
+
+// find looks for a version among the documents of a source.
+func (x *index) find(ids []uint32, version uint64) (id uint32, found bool) {
+	i, found := slices.BinarySearchFunc(ids, version, func(id uint32, v uint64) int { return cmp.Compare(x.documents[id].version, v) })
+	if !found {
+		return 0, false
+	}
+	return ids[i], true
+}
+
+func (u *update) add(d document, r record) uint32 {
+	id := uint32(len(u.documents))
+	u.scan.read(r)
+	u.read += len(r.entry.GetValue())
+	u.check(u.writer.End())
+	u.documents = append(u.documents, d)
+	u.added.add(u.words.Length(id))
+	return id
+}
+
+// addEntry also notes which other sources judge looks at for this entry.
+func (u *update) addEntry(n uint32, e *boardpb.Entry) uint32 {
+	id := u.add(document{version: e.Version, rev: e.Rev, source: n, author: u.sourceOf(e.Author)}, record{entry: e})
+	others := []string{e.ForClaim.GetKey()}
+	if e.Triggered {
+		others = append(others, nameOfRef(e.Cites[0]), u.all.b.HeaderByRef(e.Cites[0]).GetForClaim().GetKey())
+		u.documents[id].cause = u.sourceOf(others[1])
+		u.add(u.documents[id], record{entry: new(state.KeyScope).Shown(e)})
+	}
+	for _, name := range others {
+		if name != "" && name != e.Key {
+			u.addDependent(u.sourceOf(name), id)
+		}
+	}
+	return id
+}
+
+// addOther adds a message or a file, if the board has it. One with the same text keeps its document.
+func (u *update) addOther(n uint32, was []uint32) []uint32 {
+	d := document{source: n}
+	r, searched := u.record(u.all, d)
+	if r.isEmpty() {
+		return nil
+	}
+	sum := sha256.Sum256([]byte(r.file.GetPath() + "\x00" + r.file.GetText() + r.message.GetContent()))
+	d.version = binary.BigEndian.Uint64(sum[:])
+	id, known := u.find(was, d.version)
+	if !known {
+		id = u.add(d, r)
+	}
+	if u.judge(id, r, searched); r.message != nil {
+		state.EachSuperseded(u.all.b.Message(r.message.Sequence), func(earlier uint64) {
+			if other, known := u.names.Find(messageName(earlier)); known {
+				u.judgeAgain(u.sources[other].documents)
+			}
+		})
+	}
+	return []uint32{id}
+}
+
+func (u *update) judgeAgain(ids []uint32) {
+	for _, id := range ids {
+		if d := u.documents[id]; d.flags&docRemoved == 0 && u.scan.spend(0) {
+			if r, searched := u.record(u.all, d); !r.isEmpty() { // otherwise this update will remove it
+				u.judge(id, r, searched)
+			}
+		}
+	}
+}
+
+// judge sets the flags of a document, by the rules of the scan.
+func (u *update) judge(id uint32, r record, searched bool) {
+	flags := flagIf(!searched, docHidden) | flagIf(!searched && r.message != nil, docArchived)
+	flags |= flagIf(r.current && (u.all.b.Invalidations() == 0 || u.all.b.Invalidation(state.EntryRef(r.entry)) == nil), docViewed)
+	if e := r.entry; e.GetTriggered() {
+		flags |= docTriggered | flagIf(u.all.isCopy(e), docCopy) | flagIf(u.all.copiesDeleted(e), docCauseDeleted)
+		withheld := record{entry: new(state.KeyScope).Shown(e), replaced: r.replaced}
+		u.setFlags(id+1, flags|docWithheld|flagIf(u.all.isDemoted(withheld), docDemoted))
+	}
+	u.setFlags(id, flags|flagIf(u.all.isDemoted(r), docDemoted))
+}
+
+func (u *update) setFlags(id uint32, flags uint16) {
+	d := &u.documents[id]
+	if d.isArchived() {
+		u.archived--
+	}
+	if d.flags = flags; d.isArchived() {
+		u.archived++
+	}
+	u.everything.Set(&u.words, id, d.part(true, false))
+}
+
+func flagIf(is bool, flag uint16) uint16 {
+	if is {
+		return flag
+	}
+	return 0
+}

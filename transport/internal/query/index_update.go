@@ -1,0 +1,105 @@
+package query
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/journal"
+	"raftboard/transport/internal/rank"
+)
+
+// An update brings an index towards the state of a board. It is one round of a build, or all of a short catch-up.
+// Each round gets the newest View, because an old one keeps all that was replaced since in memory and on disk.
+// If its scan stops, the index is of no further use.
+type update struct {
+	*index
+	all    *records
+	scan   *scan
+	writer *rank.Writer
+	entry  boardpb.Entry
+
+	roundBytes int // of values, after which the round ends with the current key
+	read       int
+	err        error // of the writer
+}
+
+// mergeSpeed is how many bytes are merged in the time that one byte of text is indexed.
+const mergeSpeed = 2
+
+func (u *update) run(storage rank.Storage) {
+	b := u.all.b
+	if u.origin.journal != b.Journal().Of {
+		u.clear()
+		u.names = new(rank.Names)
+	}
+	u.writer = u.words.Writer(storage, func(bytes int) bool { return u.scan.spend(bytes / mergeSpeed) })
+	u.scan.into = u.writer.Read
+	u.trimJournal(b)
+	if u.origin != originOf(b) || u.at.Of == nil && !u.walking {
+		u.beginWalk()
+	}
+	if u.walking {
+		u.walk()
+	} else {
+		u.catchUp()
+	}
+	if u.compact(); !u.scan.stopped {
+		u.check(u.writer.Flush())
+	}
+}
+
+func (u *update) check(err error) {
+	if err != nil && u.err == nil {
+		u.err, u.scan.stopped = err, true
+	}
+}
+
+// beginWalk prepares to compare the index with the whole board, which reads only the values that it lacks.
+// What has gone is removed first, so that it makes room for what is new.
+func (u *update) beginWalk() {
+	b := u.all.b
+	u.origin, u.at, u.walking, u.nextKey = originOf(b), b.Journal(), true, ""
+	for n := 0; n < len(u.sources) && u.scan.spend(0); n++ {
+		if name := u.names.At(uint32(n)); !b.Key(name).Live() {
+			u.refresh(name, false)
+		}
+	}
+	u.compact()
+}
+
+// walk goes on with the keys. What changes between its rounds is in the journal, or is found by another walk.
+func (u *update) walk() {
+	u.walking = false
+	u.all.b.Keys(u.nextKey, func(key string, _ *state.Key) bool {
+		if u.read >= u.roundBytes {
+			u.walking, u.nextKey = true, strings.Clone(key)
+			return false
+		}
+		u.refresh(key, false)
+		return u.scan.spend(0)
+	})
+	if !u.walking {
+		u.all.b.TextIDs(func(table journal.Table, id string) bool { return table != journal.Entries && u.follow(table, id) })
+	}
+}
+
+// catchUp follows each changed record once, in the order of a new index. If that is too much for a round, a walk does the rest.
+func (u *update) catchUp() {
+	changed := map[string]bool{}
+	u.at.Until(u.all.b.Journal(), func(table journal.Table, id []byte) {
+		if u.scan.spend(0) {
+			changed[string(rune(table))+string(id)] = true
+		}
+	})
+	u.at = u.all.b.Journal()
+	for _, record := range slices.Sorted(maps.Keys(changed)) {
+		if u.read >= u.roundBytes {
+			u.at = journal.Position{}
+			return
+		}
+		u.follow(journal.Table(record[0]), record[1:])
+	}
+}

@@ -1,0 +1,102 @@
+package rank
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+)
+
+// A batch gathers the words of the documents of a new segment. It has no allocation for each word.
+type batch struct {
+	words   Names
+	tallies []tally  // by the number of a word
+	current []uint32 // the words of the document that has not ended
+	log     []byte   // for each word of each document, a posting with the word's number in place of a gap
+	ends    []int    // of each document in the log
+
+	postingBytes int
+}
+
+type tally struct {
+	count uint32 // in the current document
+	last  uint32 // the last document that had the word
+	size  uint32 // of its postings
+}
+
+func (b *batch) add(word []byte) {
+	n, isNew := b.words.Add(word)
+	if isNew {
+		b.tallies = append(b.tallies, tally{})
+	}
+	if b.tallies[n].count++; b.tallies[n].count == 1 {
+		b.current = append(b.current, n)
+	}
+}
+
+func (b *batch) endDocument() {
+	var scratch [2 * binary.MaxVarintLen32]byte
+	id := uint32(len(b.ends))
+	for _, n := range b.current {
+		t := &b.tallies[n]
+		size := len(appendPosting(scratch[:0], id-t.last, t.count))
+		b.log = appendPosting(b.log, n, t.count)
+		b.postingBytes += size
+		*t = tally{last: id, size: t.size + uint32(size)}
+	}
+	b.ends, b.current = append(b.ends, len(b.log)), b.current[:0]
+}
+
+// bytes is the memory of the batch, with what writeTo will need.
+func (b *batch) bytes() int {
+	const perWord = 12 + 8 + 4 // its tally, its place in the order, and the end of its postings
+	return b.words.Bytes() + perWord*cap(b.tallies) + 4*cap(b.current) + cap(b.log) + 8*cap(b.ends) + b.postingBytes
+}
+
+// segmentBytes is about the size of its segment.
+func (b *batch) segmentBytes() int {
+	const perEntry = 6
+	return b.words.text.Len() + perEntry*b.words.Len() + b.postingBytes
+}
+
+// invert returns the postings of one word after the other, and where those of each word end.
+func (b *batch) invert() (postings []byte, ends []uint32) {
+	postings, ends = make([]byte, b.postingBytes), make([]uint32, len(b.tallies))
+	start := uint32(0)
+	for n := range b.tallies {
+		ends[n], b.tallies[n].last = start, 0
+		start += b.tallies[n].size
+	}
+	at := 0
+	for id, end := range b.ends {
+		for at < end {
+			var n, count uint32
+			n, count, at = postingAt(b.log, at)
+			ends[n] = uint32(len(appendPosting(postings[:ends[n]], uint32(id)-b.tallies[n].last, count)))
+			b.tallies[n].last = uint32(id)
+		}
+	}
+	return postings, ends
+}
+
+func (b *batch) writeTo(w *segmentWriter) {
+	type place struct{ family, word uint32 }
+	order := make([]place, b.words.Len())
+	for n := range uint32(len(order)) {
+		order[n] = place{familyOf(b.words.At(n)), n}
+	}
+	slices.SortFunc(order, func(x, y place) int {
+		switch {
+		case x.family < y.family:
+			return -1
+		case x.family > y.family:
+			return 1
+		}
+		return strings.Compare(b.words.At(x.word), b.words.At(y.word))
+	})
+	postings, ends := b.invert()
+	for _, p := range order {
+		end := ends[p.word]
+		w.add(entry{p.family, []byte(b.words.At(p.word)), postings[end-b.tallies[p.word].size : end]})
+	}
+	w.documents = len(b.ends)
+}

@@ -1,0 +1,180 @@
+package rank
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+)
+
+const (
+	// These bound the memory of a search, which scores one segment at a time, and the time and spare space of a merge.
+	segmentDocuments = 32 << 10
+	segmentBytes     = 64 << 20
+	mergedAtOnce     = 32
+
+	// Segments are merged when they have this many times the size of their largest, so a posting is rewritten only a few times.
+	mergeGrowth = 4
+)
+
+// Removed stands in place of the new id of a document that goes.
+const Removed = ^uint32(0)
+
+func totalOf(segments []*segment) (size, documents, largest int) {
+	for _, s := range segments {
+		size, documents, largest = size+s.size, documents+s.documents, max(largest, s.size)
+	}
+	return size, documents, largest
+}
+
+func (w *Writer) fitInOne(segments []*segment) bool {
+	most := segmentBytes
+	if w.storage.Create == nil {
+		most = w.storage.BatchBytes
+	}
+	size, documents, _ := totalOf(segments)
+	return size <= most && documents <= segmentDocuments && len(segments) <= mergedAtOnce
+}
+
+// mergeNewest merges as many of the last segments as are worth it.
+func (w *Writer) mergeNewest() error {
+	all := w.index.segments
+	for from := max(0, len(all)-mergedAtOnce); from < len(all)-1; from++ {
+		if size, _, largest := totalOf(all[from:]); size >= mergeGrowth*largest && w.fitInOne(all[from:]) {
+			return w.merge(from, len(all), nil)
+		}
+	}
+	return nil
+}
+
+// Renumber gives each document a new id, or removes it. The others must keep their order and leave no gaps.
+// Words that only removed documents had go with them.
+func (w *Writer) Renumber(ids []uint32) error {
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	x := w.index
+	for from, rest := 0, ids; from < len(x.segments); from++ {
+		to := from + 1
+		for to < len(x.segments) && w.fitInOne(x.segments[from:to+1]) {
+			to++
+		}
+		_, documents, _ := totalOf(x.segments[from:to])
+		if to > from+1 || slices.Contains(rest[:documents], Removed) {
+			if err := w.merge(from, to, rest[:documents]); err != nil {
+				return err
+			}
+		}
+		rest = rest[documents:]
+	}
+	x.segments = slices.DeleteFunc(x.segments, func(s *segment) bool { return s.documents == 0 })
+	x.lengths = Remaining(x.lengths, ids)
+	return nil
+}
+
+// Remaining returns the elements whose ids are not Removed. It overwrites the list.
+func Remaining[T any](list []T, ids []uint32) []T {
+	kept := list[:0]
+	for i, id := range ids {
+		if id != Removed {
+			kept = append(kept, list[i])
+		}
+	}
+	return append([]T(nil), kept...)
+}
+
+// A mergeInput is a segment with the ids that its documents get in the merged one.
+type mergeInput struct {
+	segmentReader
+	ids []uint32
+}
+
+// merge replaces some segments with one. It leaves out the documents that are Removed in ids, which may be nil.
+func (w *Writer) merge(from, to int, ids []uint32) error {
+	var inputs []*mergeInput
+	seen, kept, size := 0, 0, 0
+	for _, s := range w.index.segments[from:to] {
+		in := &mergeInput{segmentReader{of: s, to: len(s.pages)}, make([]uint32, s.documents)}
+		keptBefore := kept
+		for i := range in.ids {
+			if in.ids[i] = Removed; ids == nil || ids[seen+i] != Removed {
+				in.ids[i] = uint32(kept)
+				kept++
+			}
+		}
+		if seen += s.documents; kept > keptBefore {
+			inputs, size = append(inputs, in), size+s.size
+		}
+	}
+	out, err := w.newSegment(size)
+	if err != nil {
+		return err
+	}
+	out.documents = kept
+	w.mergeEntries(inputs, out)
+	merged, err := out.finish()
+	if err != nil {
+		return err
+	}
+	for _, s := range w.index.segments[from:to] {
+		s.close()
+	}
+	w.index.segments = slices.Replace(w.index.segments, from, to, merged)
+	return nil
+}
+
+// mergeEntries leaves any error in out.
+func (w *Writer) mergeEntries(inputs []*mergeInput, out *segmentWriter) {
+	hasEnded := func(in *mergeInput) bool {
+		if in.next() {
+			return false
+		}
+		out.err = cmp.Or(out.err, in.err)
+		return true
+	}
+	inputs = slices.DeleteFunc(inputs, hasEnded)
+	var e entry
+	for unpaced := 0; len(inputs) > 0 && out.err == nil; {
+		first := slices.MinFunc(inputs, func(a, b *mergeInput) int { return a.compare(&b.entry) })
+		e = entry{first.family, append(e.word[:0], first.word...), e.postings[:0]}
+		last := uint32(0)
+		for i := 0; i < len(inputs); i++ {
+			if in := inputs[i]; in.compare(&e) == 0 {
+				e.postings, last = in.appendPostings(e.postings, last)
+				if unpaced += len(in.word) + len(in.postings); hasEnded(in) {
+					inputs = slices.Delete(inputs, i, i+1)
+					i--
+				}
+			}
+		}
+		if len(e.postings) > 0 {
+			out.add(e)
+		}
+		if unpaced >= chunkBytes {
+			if !w.pace(unpaced) {
+				out.err = context.Canceled
+			}
+			unpaced = 0
+		}
+	}
+}
+
+func (e *entry) compare(other *entry) int {
+	if e.family != other.family {
+		return cmp.Compare(e.family, other.family)
+	}
+	return bytes.Compare(e.word, other.word)
+}
+
+// appendPostings adds those of the current entry to a list that ends with the document last.
+func (in *mergeInput) appendPostings(to []byte, last uint32) (_ []byte, newLast uint32) {
+	var old, gap, count uint32
+	for at := 0; at < len(in.postings); {
+		gap, count, at = postingAt(in.postings, at)
+		old += gap
+		if id := in.ids[old]; id != Removed {
+			to, last = appendPosting(to, id-last, count), id
+		}
+	}
+	return to, last
+}

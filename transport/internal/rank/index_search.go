@@ -1,0 +1,200 @@
+package rank
+
+import (
+	"bytes"
+	"math/bits"
+	"slices"
+)
+
+// A search passes the postings twice: for the weights, and for the scores. It keeps up to keptBytes of them in
+// between, and reads the others again.
+const keptBytes, bytesPerList = 1 << 20, 48
+
+// A lookup finds the postings of a query's stems. The number of a stem is half that of its terms.
+type lookup struct {
+	query    *query
+	families [][]uint32 // for each stem
+	reader   segmentReader
+	kept     map[stemIn][]list
+	room     int // for more of those
+}
+
+type stemIn struct {
+	segment *segment
+	stem    int
+}
+
+// A list has the postings of one word.
+type list struct {
+	term     int
+	postings []byte
+}
+
+func newLookup(q *query) *lookup {
+	l := &lookup{query: q, families: make([][]uint32, len(q.terms)), kept: map[stemIn][]list{}, room: keptBytes}
+	for stem, term := range q.terms { // sqlite3 is its own stem, and lies with sqlite
+		l.families[term/2] = slices.Compact([]uint32{hashOf(stem), familyOf(stem)})
+	}
+	return l
+}
+
+// each visits the words of a segment that count for a stem.
+func (l *lookup) each(s *segment, stem int, visit func(list)) {
+	lists, isKept := l.kept[stemIn{s, stem}]
+	if isKept {
+		for _, one := range lists {
+			visit(one)
+		}
+		return
+	}
+	r := &l.reader
+	for _, family := range l.families[stem] {
+		for r.seek(s, family); r.next() && r.family <= family; {
+			if r.family != family {
+				continue
+			}
+			if term := l.query.termOf(r.word); term>>1 == stem {
+				visit(list{term, r.postings})
+				if l.room -= bytesPerList + len(r.postings); l.room > 0 {
+					lists = append(lists, list{term, bytes.Clone(r.postings)})
+				}
+			}
+		}
+	}
+	if l.room -= bytesPerList; l.room > 0 {
+		l.kept[stemIn{s, stem}] = lists
+	}
+}
+
+// Search does what reading the selected documents and Best would do. order compares the ids of equal hits.
+// An error means that the Index is damaged. The Ranking is then as new, so it can read the documents instead.
+func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b int) int) ([]Hit, error) {
+	if selected.documents == 0 {
+		return nil, nil
+	}
+	r.Documents, r.words = selected.documents, selected.words
+	words, best := newLookup(r.query), leaders{n: n, order: order}
+	most := r.countDocuments(x, words, selected.parts)
+	sheet := scoreSheet{weights: r.weights(), average: float64(r.words) / float64(r.Documents), places: make([]uint16, min(len(x.lengths), segmentDocuments)),
+		notes: make([]note, 0, most), found: make([]uint16, 0, most)}
+	from := 0
+	for _, s := range x.segments {
+		sheet.parts, sheet.lengths = selected.parts[from:], x.lengths[from:]
+		for stem := range words.families { // in the order in which Best adds them up
+			words.each(s, stem, sheet.count)
+			sheet.addScores(stem)
+		}
+		r.Matches += len(sheet.notes)
+		sheet.moveTo(&best, from)
+		from += s.documents
+	}
+	if err := words.reader.err; err != nil {
+		r.Documents, r.Matches, r.words = 0, 0, 0
+		clear(r.documentsOf)
+		return nil, err
+	}
+	return best.sorted(), nil
+}
+
+// countDocuments counts the searched documents that have each term. No segment has more than most matches.
+func (r *Ranking) countDocuments(x *Index, words *lookup, parts []Part) (most int) {
+	var seen [2][segmentDocuments / 64]uint64 // for both terms of a stem, a bit for each document
+	for _, s := range x.segments {
+		matches := 0
+		for stem := range words.families {
+			words.each(s, stem, func(l list) { markDocuments(seen[l.term%2][:], l.postings, parts) })
+			for i := range seen {
+				n := takeMarks(seen[i][:(s.documents+63)/64])
+				r.documentsOf[2*stem+i] += n
+				matches += n
+			}
+		}
+		parts, most = parts[s.documents:], max(most, min(matches, s.documents))
+	}
+	return most
+}
+
+func markDocuments(seen []uint64, postings []byte, parts []Part) {
+	var id, gap uint32
+	for at := 0; at < len(postings); {
+		gap, _, at = postingAt(postings, at)
+		id += gap
+		seen[id/64] |= uint64(parts[id]/Searched) << (id % 64)
+	}
+}
+
+// takeMarks counts the bits, and clears them.
+func takeMarks(seen []uint64) (n int) {
+	for _, some := range seen {
+		n += bits.OnesCount64(some)
+	}
+	clear(seen)
+	return n
+}
+
+// A scoreSheet has the matches of one segment.
+type scoreSheet struct {
+	weights []float64
+	average float64
+	parts   []Part
+	lengths []uint32
+
+	places []uint16 // of each document among the notes, plus one
+	notes  []note
+	found  []uint16 // the notes that have the current stem
+}
+
+type note struct {
+	score  float64
+	counts [2]uint32 // of both terms of the current stem
+	id     uint16
+	exact  Part
+}
+
+func (s *scoreSheet) count(l list) {
+	var id, gap, count uint32
+	for at := 0; at < len(l.postings); {
+		gap, count, at = postingAt(l.postings, at)
+		if id += gap; s.parts[id] == 0 {
+			continue
+		}
+		if s.places[id] == 0 {
+			s.notes = append(s.notes, note{id: uint16(id)})
+			s.places[id] = uint16(len(s.notes))
+		}
+		place := s.places[id] - 1
+		d := &s.notes[place]
+		if d.counts == [2]uint32{} {
+			s.found = append(s.found, place)
+		}
+		d.counts[l.term&1] += count
+	}
+}
+
+func (s *scoreSheet) addScores(stem int) {
+	for _, place := range s.found {
+		d := &s.notes[place]
+		length := float64(s.lengths[d.id])
+		if d.counts[0] > 0 {
+			d.score += score(s.weights[2*stem], float64(d.counts[0]), length, s.average)
+			d.exact = exact
+		}
+		if d.counts[1] > 0 {
+			d.score += score(s.weights[2*stem+1], float64(d.counts[1]), length, s.average)
+		}
+		d.counts = [2]uint32{}
+	}
+	s.found = s.found[:0]
+}
+
+// moveTo empties the sheet. from is the id of the segment's first document.
+func (s *scoreSheet) moveTo(best *leaders, from int) {
+	for i := range s.notes {
+		d := &s.notes[i]
+		if hit := (Hit{from + int(d.id), d.score, uint64(s.parts[d.id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {
+			best.add(hit)
+		}
+		s.places[d.id] = 0
+	}
+	s.notes = s.notes[:0]
+}

@@ -1,0 +1,212 @@
+package rank
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"slices"
+	"sort"
+)
+
+const (
+	pageBytes  = 4 << 10  // a page is longer only if it has a single word
+	chunkBytes = 64 << 10 // of pages are written, or read in order, with one call
+
+	bytesPerSegment, bytesPerPage = 320, 12 // of memory
+)
+
+// A File holds one segment of an Index. Closing it frees its space.
+type File interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+}
+
+// A segment has the words of consecutive documents, which it numbers from 0. It never changes.
+// Its bytes are entries, ordered by family and word.
+type segment struct {
+	documents int
+	size      int
+	pages     []page
+	file      File
+	data      []byte // in place of a file
+}
+
+// A page is some whole entries. Its checksum stays in memory, so no damage to a file can pass for an entry.
+type page struct{ lastFamily, end, checksum uint32 }
+
+// An entry is stored as four bytes of family, and then the word and the postings, each behind its length.
+type entry struct {
+	family   uint32
+	word     []byte
+	postings []byte
+}
+
+// familyOf is the same for all words that have a stem or add a version to it, so a search finds them in one place.
+// Other words may have it too.
+func familyOf(word string) uint32 {
+	if name := nameBeforeVersion([]byte(word)); name != "" {
+		word = name
+	}
+	return hashOf(stemOf(word))
+}
+
+// hashOf is FNV-1a.
+func hashOf(stem string) uint32 {
+	hash := uint32(2166136261)
+	for i := range len(stem) {
+		hash = (hash ^ uint32(stem[i])) * 16777619
+	}
+	return hash
+}
+
+// appendPosting says that a document has a word so many times. gap is its id minus that of the posting before it.
+func appendPosting(to []byte, gap, count uint32) []byte {
+	if count == 1 {
+		return binary.AppendUvarint(to, uint64(gap)<<1)
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(to, uint64(gap)<<1|1), uint64(count))
+}
+
+// postingAt reads a posting, and returns the place of the next.
+func postingAt(postings []byte, at int) (gap, count uint32, next int) {
+	gap, next = varintAt(postings, at)
+	if count = 1; gap&1 != 0 {
+		count, next = varintAt(postings, next)
+	}
+	return gap >> 1, count, next
+}
+
+func varintAt(data []byte, at int) (n uint32, next int) {
+	for shift := 0; ; shift += 7 {
+		b := data[at]
+		at++
+		if n |= uint32(b&0x7f) << (shift & 31); b < 0x80 {
+			return n, at
+		}
+	}
+}
+
+func (s *segment) close() {
+	if s.file != nil {
+		_ = s.file.Close() // nothing in it is needed any more
+	}
+}
+
+func (s *segment) startOf(page int) int {
+	if page == 0 {
+		return 0
+	}
+	return int(s.pages[page-1].end)
+}
+
+// A segmentWriter takes entries in their order.
+type segmentWriter struct {
+	*segment
+	lastFamily uint32
+	written    int // to the file; data has the rest
+	err        error
+}
+
+func (w *segmentWriter) add(e entry) {
+	if w.size-w.startOf(len(w.pages))+len(e.word)+len(e.postings) > pageBytes {
+		w.endPage()
+		if len(w.data) >= chunkBytes {
+			w.write()
+		}
+	}
+	w.data = binary.LittleEndian.AppendUint32(w.data, e.family)
+	w.data = append(binary.AppendUvarint(w.data, uint64(len(e.word))), e.word...)
+	w.data = append(binary.AppendUvarint(w.data, uint64(len(e.postings))), e.postings...)
+	w.size, w.lastFamily = w.written+len(w.data), e.family
+}
+
+func (w *segmentWriter) endPage() {
+	if content := w.data[w.startOf(len(w.pages))-w.written:]; len(content) > 0 {
+		w.pages = append(w.pages, page{w.lastFamily, uint32(w.size), crc32.ChecksumIEEE(content)})
+	}
+}
+
+func (w *segmentWriter) write() {
+	if w.file == nil {
+		return
+	}
+	if w.err == nil {
+		_, w.err = w.file.WriteAt(w.data, int64(w.written))
+	}
+	w.written, w.data = w.size, w.data[:0]
+}
+
+// finish closes the file after an error.
+func (w *segmentWriter) finish() (*segment, error) {
+	w.endPage()
+	if w.write(); w.err != nil {
+		w.close()
+		return nil, w.err
+	}
+	w.data = append([]byte(nil), w.data...) // without the spare capacity
+	return w.segment, nil
+}
+
+// A segmentReader goes through the entries of some pages.
+type segmentReader struct {
+	entry // holds until the next call of next
+	err   error
+
+	of       *segment
+	from, to int // the pages that are left
+	unread   []byte
+	buffer   []byte
+}
+
+// seek turns to the pages that can have a family.
+func (r *segmentReader) seek(s *segment, family uint32) {
+	r.of, r.unread = s, nil
+	r.from = sort.Search(len(s.pages), func(i int) bool { return s.pages[i].lastFamily >= family })
+	r.to = r.from
+	for r.to < len(s.pages) && s.pages[r.to].lastFamily == family {
+		r.to++
+	}
+	r.to = min(r.to+1, len(s.pages))
+}
+
+// next returns false at the end, and after an error.
+func (r *segmentReader) next() bool {
+	if len(r.unread) == 0 {
+		if r.from == r.to || r.err != nil {
+			return false
+		}
+		if r.unread, r.err = r.readPages(); r.err != nil {
+			return false
+		}
+	}
+	data := r.unread
+	length, at := varintAt(data, 4)
+	r.family, r.word = binary.LittleEndian.Uint32(data), data[at:at+int(length)]
+	length, at = varintAt(data, at+int(length))
+	r.postings, r.unread = data[at:at+int(length)], data[at+int(length):]
+	return true
+}
+
+func (r *segmentReader) readPages() ([]byte, error) {
+	s, first := r.of, r.from
+	start := s.startOf(first)
+	for r.from < r.to && s.startOf(r.from)-start < chunkBytes {
+		r.from++
+	}
+	size := s.startOf(r.from) - start
+	if s.file == nil {
+		return s.data[start : start+size], nil
+	}
+	r.buffer = slices.Grow(r.buffer[:0], size)[:size]
+	if n, err := s.file.ReadAt(r.buffer, int64(start)); n < size {
+		return nil, err
+	}
+	for i := first; i < r.from; i++ {
+		if crc32.ChecksumIEEE(r.buffer[s.startOf(i)-start:s.startOf(i+1)-start]) != s.pages[i].checksum {
+			return nil, errors.New("a file of the index has changed since it was written")
+		}
+	}
+	return r.buffer, nil
+}

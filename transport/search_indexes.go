@@ -1,0 +1,33 @@
+package transport
+
+import (
+	"math"
+	"path/filepath"
+
+	"raftboard/internal/system/platform"
+	"raftboard/transport/internal/query"
+)
+
+// indexMargin lies between the search indexes and the free space that a node requires, so that they go before writes stop.
+const indexMargin = 64 << 20
+
+// newIndexes may run before the node is open, since nothing is searched until then.
+func (s *Server) newIndexes() *query.Indexes {
+	host := query.Host{
+		Memory:     s.cfg.Memory,
+		Installing: func() bool { return s.member.Node.Load().Installing() },
+		Grew:       func(bytes int64) { s.member.Node.Load().Scratch.Add(bytes) },
+		Warn:       s.cfg.Logger.Named("search").Warn,
+		Spare: func() int {
+			free, required, known := s.member.Node.Load().Space()
+			if !known {
+				return math.MaxInt
+			}
+			return int(free) - int(required) - indexMargin
+		},
+	}
+	if !platform.IsInMemory(s.cfg.DataDir) {
+		host.Create = query.IndexFilesIn(filepath.Join(s.cfg.DataDir, "raft"))
+	}
+	return query.NewIndexes(host)
+}
