@@ -7,6 +7,8 @@
 //	go run -C cmd/peerbench . --earlier "$(RELEASE=0.4.0 tools/compat.sh binary)" --workloads search,set:earlier
 //	go run -C cmd/peerbench . --from /tmp/nats.json --chart /tmp/nats.svg
 //
+// Jobs of a real size, from Go, Python and TypeScript and beside BullMQ, have their own command in jobs/, which tools/jobs.sh runs.
+//
 // One figure says little: the same machine differs by a fifth from one minute to the next. So the
 // systems run beside each other, three nodes each with their data on one disk, and take turns. In each
 // round raftboard does a work once, between the peers that do it too, and the next round reverses the
