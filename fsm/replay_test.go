@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"errors"
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
@@ -18,8 +19,16 @@ type fataler interface {
 func everyBoardReplays(t fataler, v *state.View) {
 	t.Helper()
 	olderSnapshotsRestore(t, v) // first, so that the digests below show if it changed the state
+	var tally state.Tally
+	digest := v.Digest()
+	if err := errors.Join(v.Export(tally.Take), tally.Check(&boardpb.SnapshotHeader{Applied: v.Applied(), Cluster: v.Cluster(), Digest: digest[:]})); err != nil {
+		t.Fatalf("the tally of all records: %v", err)
+	}
 	for _, name := range v.BoardNames() {
 		b := v.Board(name)
+		if tally.Digest(name) != b.Digest() {
+			t.Fatalf("the tally of board %s is %x, and its digest %x", name, tally.Digest(name), b.Digest())
+		}
 		var all []*boardpb.SnapshotRecord
 		if err := b.Export(func(r *boardpb.SnapshotRecord) error { all = append(all, r); return nil }); err != nil {
 			t.Fatalf("export of %s: %v", name, err)

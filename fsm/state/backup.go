@@ -28,12 +28,20 @@ type Backup interface {
 // and leaves out the bookkeeping of the higher levels. The error names data that the level cannot hold.
 // It walks the board once, and its items twice, and keeps no copy.
 func (b *Board) BackupAt(level uint32) (Backup, error) {
-	return newOlderBackup(b.view, b, level)
+	if b.implicit {
+		return b, nil
+	}
+	return newOlderBackup(b.view, b, level, b.published)
 }
 
 // BackupAt does the same for all boards. It also returns the cluster record that belongs to the digest.
 func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
-	backup, err := newOlderBackup(v, v, level)
+	var boards []*published
+	boardsOf(v).Scan(func(_ string, p *published) bool {
+		boards = append(boards, p)
+		return true
+	})
+	backup, err := newOlderBackup(v, v, level, boards...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -65,35 +73,46 @@ type olderBackup struct {
 	level4  *fieldFilter
 	level5  *fieldFilter
 	level6  *fieldFilter
-	items   map[string]*level2Items                  // by board
-	spared  map[keyOfBoard][]*boardpb.SnapshotRecord // converted, oldest first
+	items   map[string]*level2Items      // by board
+	spared  map[keyOfBoard][]wholeRecord // oldest first
 	sum     Sum
 	applied uint64 // set if the source is a View
 }
 
 type keyOfBoard struct{ board, key string }
 
-// newOlderBackup hashes only the records that change, because a digest is a sum over records.
-func newOlderBackup(v *View, source Backup, level uint32) (*olderBackup, error) {
+// newOlderBackup reads and hashes only the records that change, because a digest is a sum over records.
+func newOlderBackup(v *View, source Backup, level uint32, boards ...*published) (*olderBackup, error) {
 	digest := source.Digest()
 	b := &olderBackup{view: v, source: source, level: level,
 		level3: newFieldFilter(isLevel3Field), level4: newFieldFilter(isLevel4Field),
 		level5: newFieldFilter(isLevel5Field), level6: newFieldFilter(isLevel6Field),
-		items: map[string]*level2Items{}, spared: map[keyOfBoard][]*boardpb.SnapshotRecord{}, sum: sumOf(digest[:])}
+		items: map[string]*level2Items{}, spared: map[keyOfBoard][]wholeRecord{}, sum: sumOf(digest[:])}
 	var e encoder
-	err := source.Export(func(r *boardpb.SnapshotRecord) error {
-		converted, err := b.convert(r)
-		if err != nil || converted == r {
+	account := func(header *boardpb.SnapshotRecord, whole wholeRecord) error {
+		converted, err := b.convert(header)
+		if err != nil || converted == header {
 			return err
+		}
+		r := whole()
+		if r != header {
+			if converted, err = b.convert(r); err != nil {
+				return err
+			}
 		}
 		b.sum = b.sum.minus(e.record(r)).plus(e.record(converted))
 		if spared := r.GetSpared(); spared != nil && level < Level3 {
 			at := keyOfBoard{r.Board, spared.Key}
-			b.spared[at] = append(b.spared[at], converted)
+			b.spared[at] = append(b.spared[at], whole)
 		}
 		return nil
-	})
-	return b, err
+	}
+	for _, p := range boards {
+		if err := p.outline(account); err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
 }
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
@@ -158,6 +177,13 @@ func (b *olderBackup) Digest() [16]byte { return b.sum.Bytes() }
 
 func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
 	var last keyOfBoard
+	put := func(r *boardpb.SnapshotRecord) error {
+		converted, err := b.convert(r)
+		if converted == nil {
+			return err
+		}
+		return each(converted)
+	}
 	return b.source.Export(func(r *boardpb.SnapshotRecord) error {
 		switch v := r.Record.(type) {
 		case *boardpb.SnapshotRecord_Digest:
@@ -174,17 +200,13 @@ func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
 			if at := (keyOfBoard{r.Board, v.Entry.Key}); at != last {
 				last = at
 				for _, spared := range b.spared[at] {
-					if err := each(spared); err != nil {
+					if err := put(spared()); err != nil {
 						return err
 					}
 				}
 			}
 		}
-		converted, err := b.convert(r)
-		if converted == nil {
-			return err
-		}
-		return each(converted)
+		return put(r)
 	})
 }
 

@@ -71,8 +71,13 @@ func partsDeadline(b *board, p *boardpb.RestorePart) Deadline {
 // recordSource calls each for the records of a board, and stops at the first error.
 type recordSource func(each func(*boardpb.SnapshotRecord) error) error
 
-// brought reads the records that the parts hold, one at a time. Each is of the board name.
-func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) error {
+// foldedRecords has an element for each record of a fold: its stored form if it is an entry, and otherwise nil. Entries are most
+// of a board's bytes, and a restore does not change them, so the new board takes them over as they are.
+type foldedRecords []*packed
+
+// brought reads the records that the parts hold, one at a time. Each is of the board name. It does not decode a
+// record, counted from 0, that skip has dealt with.
+func (s *State) brought(name string, skip func(i int) bool, each func(*boardpb.SnapshotRecord) error) error {
 	total := int64(s.boards[ClusterBoard].newestPart().GetTotal())
 	in := bufio.NewReaderSize(s.boards[ClusterBoard].uploaded(), 64<<10)
 	for n := 1; ; n++ {
@@ -80,8 +85,14 @@ func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) e
 		if len(next) == 0 {
 			return nil
 		}
-		size, _ := binary.Uvarint(next)
+		size, width := binary.Uvarint(next)
 		s.meter.spend(3 + int(min(size, MaxValueBytes))/bytesPerWork)
+		if skip(n - 1) {
+			if _, err := in.Discard(width + int(size)); err != nil {
+				return err
+			}
+			continue
+		}
 		r := &boardpb.SnapshotRecord{}
 		if err := (protodelim.UnmarshalOptions{MaxSize: total}).UnmarshalFrom(in, r); err != nil {
 			return fmt.Errorf("they end within record %d, or it is none", n)
@@ -102,12 +113,12 @@ func (s *State) brought(name string, each func(*boardpb.SnapshotRecord) error) e
 // new incarnation. Deadlines of the cluster the board was saved in mean nothing here: see
 // timeShift and rebase. Nothing was kept in the future. What was held is still held, by loops that
 // live, and what waited waits: to end them is up to the caller, before anything else runs. If the
-// parts do not add up to the digest at the rev, nothing is made and the error says why. It costs
-// what the board holds, three times: an operator's act.
+// parts do not add up to the digest at the rev, nothing is made and the error says why.
 func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) error {
 	defer s.shareValues()() // each pass brings the same ones
-	records := recordSource(func(each func(*boardpb.SnapshotRecord) error) error { return s.brought(name, each) })
-	saved, brought, err := s.folded(name, records)
+	saved, brought, err := s.folded(name, func(each func(*boardpb.SnapshotRecord) error) error {
+		return s.brought(name, func(int) bool { return false }, each)
+	})
 	if err != nil {
 		return err
 	}
@@ -117,19 +128,23 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	// Whoever wrote the file may have written anything. What is made of it must be what a node
 	// would write of it again, or the next snapshot would be refused by every node.
 	exported := 0
-	_ = saved.Export(func(*boardpb.SnapshotRecord) error { // which never fails by itself
+	_ = saved.outline(func(*boardpb.SnapshotRecord, wholeRecord) error { // which never fails by itself
 		s.meter.spend(2)
 		exported++
 		return nil
 	})
 	// A job loads them into a scratch State, so it needs this proof only if a record replaced another.
-	proves := !s.isScratch || exported != brought
+	proves := !s.isScratch || exported != len(brought)
 	if proves {
 		if again, _, err := s.folded(name, saved.Export); err != nil || again.Digest() != saved.Digest() {
 			return errors.Join(errors.New("they are no board that a node would have saved"), err)
 		}
 	}
 	// Otherwise the parts are read a second time, so that the folded board is garbage while the new one grows.
+	loader := newLoader(s)
+	records := recordSource(func(each func(*boardpb.SnapshotRecord) error) error {
+		return s.brought(name, func(i int) bool { return loader.takeOver(name, brought[i]) }, each)
+	})
 	if proves || !s.AtLevel(Level3) {
 		records = saved.Export
 	}
@@ -142,7 +157,7 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	s.SetCluster(func(c *boardpb.ClusterRecord) {
 		c.Restores = min(max(c.Restores, saved.head.restores), math.MaxUint64/RestoredGenerations-1) + 1
 	})
-	loader, shift := newLoader(s), s.shiftFrom(saved)
+	shift := s.shiftFrom(saved)
 	if err := records(func(r *boardpb.SnapshotRecord) error {
 		if s.AtLevel(Level4) {
 			shift.apply(r)
@@ -162,9 +177,18 @@ func (s *State) Restore(name, incarnation string, rev uint64, digest []byte) err
 	return nil
 }
 
-// folded is the board that records add up to, and how many they were. Where they are so wrong that the fold panics, that
+// takeOver loads an element of foldedRecords, and tells whether it has.
+func (l *Loader) takeOver(board string, entry *packed) bool {
+	if entry == nil || l.enter(board) != nil {
+		return false
+	}
+	l.gather(kindEntry, entry)
+	return true
+}
+
+// folded is the board that records add up to. Where they are so wrong that the fold panics, that
 // is an error: nothing of it is kept.
-func (s *State) folded(name string, records recordSource) (b *Board, count int, err error) {
+func (s *State) folded(name string, records recordSource) (b *Board, taken foldedRecords, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			b, err = nil, fmt.Errorf("they are no board: %v", p)
@@ -176,16 +200,20 @@ func (s *State) folded(name string, records recordSource) (b *Board, count int, 
 		if err := fold.Take(r); err != nil {
 			return err
 		}
-		count++
+		var entry *packed
+		if gathered := fold.loader.gathered; r.GetEntry() != nil {
+			entry = gathered[len(gathered)-1]
+		}
+		taken = append(taken, entry)
 		unchecked += residentBytes(r)
 		hasGrownMuch := s.hasDiskBudget() && unchecked > maxRecordBytes // otherwise the upload has fitted into memory
-		if count%1024 != 0 && !hasGrownMuch {
+		if len(taken)%1024 != 0 && !hasGrownMuch {
 			return nil
 		}
 		unchecked = 0
 		return s.restoreFits(fold.loader.s.boards[name]) // before it has taken the memory
 	}); err != nil {
-		return nil, count, err
+		return nil, nil, err
 	}
 	if b, err = fold.Board(name); err == nil && b == nil {
 		err = errors.New("there is no head of the board among them")
@@ -193,7 +221,7 @@ func (s *State) folded(name string, records recordSource) (b *Board, count int, 
 	if err == nil {
 		err = cmp.Or(fold.Sound(name), s.restoreFits(fold.loader.s.boards[name]))
 	}
-	return b, count, err
+	return b, taken, err
 }
 
 // rebase changes a record from the time of the cluster it was saved in to this one's, which

@@ -1,0 +1,84 @@
+package state
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// Tally adds up the digests of saved boards as a Loader would, but keeps only their heads. So it checks a backup of
+// any size in little memory. Its zero value has taken nothing.
+type Tally struct{ heads *Loader }
+
+func (t *Tally) loader() *Loader {
+	if t.heads == nil {
+		t.heads = NewLoader()
+	}
+	return t.heads
+}
+
+// Take takes one record.
+func (t *Tally) Take(r *boardpb.SnapshotRecord) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil { // a file's checksum comes after its records
+			err = fmt.Errorf("a record is incomplete: %v", cause)
+		}
+	}()
+	l := t.loader()
+	switch v := r.Record.(type) {
+	case nil:
+		return errors.New("a record of a kind this binary does not know: upgrade it")
+	case *boardpb.SnapshotRecord_Digest, *boardpb.SnapshotRecord_ForkSource: // no digest covers these
+		return nil
+	case *boardpb.SnapshotRecord_Head:
+		return l.loadHead(v.Head)
+	}
+	if err := l.enter(r.Board); err != nil {
+		return err
+	}
+	e := &l.s.enc
+	switch v := r.Record.(type) {
+	case *boardpb.SnapshotRecord_Event:
+		if r.Note {
+			l.last.notes.next++
+		} else {
+			l.last.changes.next++
+		}
+		l.account(e.event(r.Board, v.Event))
+	case *boardpb.SnapshotRecord_Phase:
+		l.account(e.phase(r.Board, v.Phase))
+	case *boardpb.SnapshotRecord_PhaseState:
+		l.account(e.phaseState(r.Board, e.phase(r.Board, v.PhaseState)))
+	case *boardpb.SnapshotRecord_PhaseData:
+		l.account(e.phaseData(r.Board, v.PhaseData))
+	default:
+		l.account(e.record(r))
+	}
+	return nil
+}
+
+// Digest is that of a board whose head it has taken.
+func (t *Tally) Digest(name string) [16]byte {
+	b := t.loader().s.boards[name]
+	return b.sum.plus(b.headSum()).Bytes()
+}
+
+// Check proves that the records are all of the snapshot with this header.
+func (t *Tally) Check(h *boardpb.SnapshotHeader) error {
+	if h.Cluster == nil {
+		return errors.New("the snapshot has no cluster record")
+	}
+	s := t.loader().s
+	s.cluster = h.Cluster
+	s.hashRecord()
+	sum := s.clusterSum()
+	for _, b := range s.boards {
+		sum = sum.plus(b.sum).plus(b.headSum())
+	}
+	if got := sum.Bytes(); h.Applied > 0 && !bytes.Equal(got[:], h.Digest) {
+		return fmt.Errorf("the snapshot at index %d does not add up to its digest: it was written by a broken node or binary", h.Applied)
+	}
+	return nil
+}
