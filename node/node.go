@@ -243,7 +243,7 @@ func (n *Node) startRaft() (err error) {
 	if err := n.cuts.scan.expect(n.cuts.inner, n.startIndex); err != nil {
 		return storeError(n.stores.Where, err)
 	}
-	n.raft, err = raft.NewRaft(config, n.restores, n.cachedLog, n.stores.Stable, n.stores.Snapshots, n.transport)
+	n.raft, err = raft.NewRaft(config, n.restores, n.paced(n.cachedLog), n.stores.Stable, n.stores.Snapshots, n.transport)
 	if err != nil {
 		return storeError(n.stores.Where, fmt.Errorf("start raft: %w", err))
 	}

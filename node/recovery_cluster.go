@@ -14,6 +14,7 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/system/platform"
 )
 
@@ -48,6 +49,10 @@ func Replaces(clusterID, otherID string) bool {
 
 // recoverAt calls moment after each change on the disk.
 func (s *Survivor) recoverAt(now time.Time, moment func()) (clusterID, keptIn string, err error) {
+	defer values.Recover(&err)
+	if s.fatal != nil {
+		return "", "", s.fatal
+	}
 	d, identity := s.dir, s.Identity
 	origin, previous := splitClusterID(identity.ClusterID)
 	recoveredMs := max(now.UnixMilli(), previous+1)
@@ -114,7 +119,12 @@ func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
 	if err != nil {
 		return err
 	}
-	return s.fsm.Restore(written)
+	content.Release() // so that the proof needs no room for a second state
+	if s.fatal = s.beginState(); s.fatal != nil {
+		return errors.Join(s.fatal, written.Close())
+	}
+	s.fatal = s.fsm.Restore(written)
+	return s.fatal
 }
 
 // finishRecovery completes a committed recovery, if there is one. Each of its steps can be repeated.

@@ -13,7 +13,9 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/values"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/system/valuefile"
 )
 
 // Survivor is all that a stopped node has: its newest readable snapshot, and every log entry after it. Nobody
@@ -24,8 +26,10 @@ type Survivor struct {
 	Voters      []*boardpb.Node // of the lost cluster
 	Skipped     []string        // newer snapshots that cannot be read
 
-	dir *Dir
-	fsm *fsm.FSM
+	dir    *Dir
+	fsm    *fsm.FSM
+	values *valuefile.Store // of fsm; nil in a directory in memory
+	fatal  error            // why fsm is not the survivor's state
 }
 
 const otherSurvivorHint = "try another node's data directory, or restore a backup into a new cluster (docs/backup.md)"
@@ -39,8 +43,11 @@ func OpenSurvivor(path string) (*Survivor, error) {
 	s := &Survivor{dir: d, Identity: d.Identity()}
 	if err := s.read(); err != nil {
 		// The usual advice is to rejoin with an empty directory. That needs a healthy cluster.
-		var dirErr *DirError
-		if errors.As(err, &dirErr) && !errors.Is(err, fsm.ErrNewer) && !errors.Is(err, os.ErrPermission) {
+		switch dirErr, is := errors.AsType[*DirError](err); {
+		case !is, errors.Is(err, fsm.ErrNewer), errors.Is(err, os.ErrPermission):
+		case values.IsFailure(err):
+			dirErr.Hint = "the data is unchanged; make room for one copy of the boards, or copy the directory to another volume, and try again"
+		default:
 			dirErr.Hint = otherSurvivorHint
 		}
 		return nil, errors.Join(err, s.Close())
@@ -67,11 +74,31 @@ func openExistingDir(path string) (*Dir, error) {
 func (s *Survivor) View() *state.View { return s.fsm.View() }
 
 // Close unlocks the directory.
-func (s *Survivor) Close() error {
+func (s *Survivor) Close() error { return errors.Join(s.closeState(), s.dir.Close()) }
+
+func (s *Survivor) closeState() error {
 	if s.fsm != nil {
 		s.fsm.Close()
 	}
-	return s.dir.Close()
+	store := s.values
+	s.values = nil
+	return store.Close()
+}
+
+// beginState replaces the state with an empty one. Its large values lie outside the Raft folder, which a recovery moves.
+func (s *Survivor) beginState() (err error) {
+	if err := s.closeState(); err != nil {
+		return err
+	}
+	options := fsm.Options{Fatal: func(err error) { s.fatal = err }, Unheard: func() bool { return true }}
+	if !platform.IsInMemory(s.dir.path) {
+		if s.values, err = valuefile.Temporary(s.dir.path); err != nil {
+			return &values.Failure{Cause: err}
+		}
+		options.Values = s.values
+	}
+	s.fsm = fsm.New(options)
+	return nil
 }
 
 func (s *Survivor) read() (err error) {
@@ -83,10 +110,17 @@ func (s *Survivor) read() (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stores.close()) }()
+	defer func() {
+		err = errors.Join(err, stores.close())
+		_ = os.Remove(filepath.Join(s.dir.path, raftDirName, valuesFileName)) // root may just have made it; a node makes its own
+	}()
+	if stores.Values != nil {
+		_ = stores.Values.Trim() // the stopped node's copy makes room for this one, and a lack of room is reported below
+	}
 	stores.Snapshots = sealedSnapshots{stores.Snapshots}
-	var unknownEntry error
-	s.fsm = fsm.New(fsm.Options{Fatal: func(err error) { unknownEntry = err }, Unheard: func() bool { return true }})
+	if err := s.beginState(); err != nil {
+		return storeError(s.dir.path, err)
+	}
 	snap, unreadable, err := checkSnapshots(stores, func(id string) error {
 		_, content, err := stores.Snapshots.Open(id)
 		if err != nil {
@@ -100,8 +134,10 @@ func (s *Survivor) read() (err error) {
 	s.Skipped = skippedSnapshots(stores.Where, snap, unreadable)
 	members, err := s.replay(stores.Log, snap)
 	switch {
-	case unknownEntry != nil:
-		return unknownEntry
+	case values.IsFailure(s.fatal):
+		return storeError(s.dir.path, s.fatal)
+	case s.fatal != nil:
+		return s.fatal
 	case err != nil:
 		return storeError(s.dir.path, err)
 	case s.Index == 0:

@@ -59,8 +59,12 @@ func fitToMemory(cfg *transport.Config, starting func() bool) error {
 	if cfg.Memory >= largePagesFrom {
 		go prefault(largePages(), starting)
 	}
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(min(cfg.Memory, 1<<62) / 5 * 4)) // the rest is for the program's code and the kernel's buffers
-	}
+	limitHeap(cfg.Memory)
 	return nil
+}
+
+func limitHeap(memory uint64) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(int64(min(memory, 1<<62) / 5 * 4)) // the rest is for the program's code and the kernel's buffers
+	}
 }

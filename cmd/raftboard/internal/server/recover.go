@@ -15,6 +15,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	"raftboard/internal/system/platform"
 	"raftboard/node"
 	"raftboard/transport"
 )
@@ -37,6 +38,9 @@ directories. docs/lost-majority.md has all steps.`,
 		Example: `raftboard recover --data-dir /var/lib/raftboard --dry-run`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
+			if memory, err := platform.Memory(); err == nil { // it holds what the node held, often in the same container
+				limitHeap(memory)
+			}
 			survivor, err := node.OpenSurvivor(f.dir)
 			if err != nil {
 				return startError(err)
