@@ -36,6 +36,9 @@ const exportFormat = 1
 // maxExportLine bounds one line: a record holds one value at most.
 const maxExportLine = 16 << 20
 
+// zstdMagic begins a compressed file. This package does not unpack one, so that its users need no further library.
+const zstdMagic = "\x28\xb5\x2f\xfd"
+
 // exportOpening is how long a node may take until an export begins.
 const exportOpening = 10 * time.Second
 
@@ -154,7 +157,7 @@ func (x *exportWriter) record(r *boardpb.SnapshotRecord) {
 }
 
 // exportLine is a record as a line. A value is told apart, as the text it is.
-func exportLine(r *boardpb.SnapshotRecord) (map[string]json.RawMessage, error) {
+func exportLine(r *boardpb.SnapshotRecord) (map[string]any, error) {
 	value, said := r.GetEntry().GetValue(), r
 	if r.GetEntry() != nil {
 		e := proto.CloneOf(r.GetEntry())
@@ -165,14 +168,15 @@ func exportLine(r *boardpb.SnapshotRecord) (map[string]json.RawMessage, error) {
 	if err != nil {
 		return nil, fmt.Errorf("a record that cannot be written as JSON: %w", err)
 	}
-	line := map[string]json.RawMessage{}
-	if err := json.Unmarshal(raw, &line); err != nil {
+	members, line := map[string]json.RawMessage{}, map[string]any{}
+	if err := json.Unmarshal(raw, &members); err != nil {
 		return nil, err
 	}
+	for name, member := range members {
+		line[name] = member
+	}
 	if len(value) > 0 {
-		if line["value"], err = json.Marshal(string(value)); err != nil {
-			return nil, err
-		}
+		line["value"] = string(value)
 	}
 	delete(line, "board") // the first line names it
 	return line, nil
@@ -195,8 +199,7 @@ func withSum(open []byte) []byte {
 
 // intact tells whether a line is as withSum left it.
 func intact(line []byte) bool {
-	const sum = len(`,"sum":"00000000"}`)
-	open := line[:max(len(line)-sum, 0)]
+	open := line[:max(len(line)-exportSumBytes, 0)]
 	return bytes.Equal(withSum(slices.Clip(open)), line)
 }
 
@@ -220,8 +223,11 @@ func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported
 	sum, lines := sha256.New(), bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 0, 64<<10), maxExportLine)
 	for n := 1; lines.Scan() && lines.Err() == nil; n++ { // after a read error the scanner still yields the partial line
-		line := map[string]json.RawMessage{}
-		if err := json.Unmarshal(lines.Bytes(), &line); err != nil {
+		if n == 1 && bytes.HasPrefix(lines.Bytes(), []byte(zstdMagic)) {
+			return head, errors.New("the export is compressed with zstd; read it through a zstd decoder")
+		}
+		line, value, err := splitExportLine(lines.Bytes())
+		if err != nil {
 			return head, fmt.Errorf("%w: line %d is no JSON object", ErrExportDamaged, n)
 		}
 		delete(line, "sum")
@@ -239,7 +245,7 @@ func ReadExport(r io.Reader, each func(*boardpb.SnapshotRecord) error) (Exported
 			head.SHA256 = hex.EncodeToString(sum.Sum(nil))
 			return head, checkEnd(head, line["end"], lines)
 		default:
-			record, err := exportedRecord(line, head.Board)
+			record, err := exportedRecord(line, value, head.Board)
 			if err != nil {
 				return head, fmt.Errorf("%w: line %d: %w", ErrExportDamaged, n, err)
 			}
@@ -278,12 +284,13 @@ func checkEnd(head Exported, raw json.RawMessage, lines *bufio.Scanner) error {
 }
 
 // exportedRecord is the record a line tells of.
-func exportedRecord(line map[string]json.RawMessage, board string) (*boardpb.SnapshotRecord, error) {
-	var value string
+func exportedRecord(line map[string]json.RawMessage, value []byte, board string) (*boardpb.SnapshotRecord, error) {
 	if raw := line["value"]; raw != nil {
-		if err := json.Unmarshal(raw, &value); err != nil {
+		var text string
+		if err := json.Unmarshal(raw, &text); err != nil {
 			return nil, err
 		}
+		value = []byte(text)
 		delete(line, "value")
 	}
 	raw, err := json.Marshal(line)
@@ -295,8 +302,8 @@ func exportedRecord(line map[string]json.RawMessage, board string) (*boardpb.Sna
 		return nil, err
 	}
 	r.Board = board
-	if e := r.GetEntry(); e != nil && value != "" {
-		e.Value = []byte(value)
+	if e := r.GetEntry(); e != nil && len(value) > 0 {
+		e.Value = value
 	}
 	return r, nil
 }

@@ -25,6 +25,9 @@ type Backups struct {
 	Every time.Duration // 0: no backups
 	Keep  int           // how many files the node keeps
 	Dir   string        // "" is the folder backups in the data directory
+
+	// Compress makes the node write zstd files, whose names end in .snap.zst.
+	Compress bool
 }
 
 func (b Backups) validate() error {
@@ -59,7 +62,7 @@ func (c *Config) prepareBackups(member bool) (*backups.Schedule, error) {
 			Hint: "give a directory that the node's user may write, and under systemd list it in ReadWritePaths; --backup-every 0 turns backups off"}
 	}
 	return &backups.Schedule{Every: c.Backups.Every, Keep: c.Backups.Keep, Dir: dir, Logger: c.Logger.Named("backups"),
-		BesideData: platform.SameVolume(dir, c.DataDir)}, nil
+		Compress: c.Backups.Compress, BesideData: platform.SameVolume(dir, c.DataDir)}, nil
 }
 
 // takeBackups runs the schedule until the server stops.

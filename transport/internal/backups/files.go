@@ -16,13 +16,14 @@ import (
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/compressed"
 	"raftboard/internal/system/platform"
 )
 
 const (
 	namePrefix = "raftboard-"
 	timeLayout = "20060102T150405Z"
-	// damagedSuffix takes a file out of the schedule, and out of the *.snap that people copy and restore.
+	// damagedSuffix takes a file out of the schedule, and out of the *.snap and *.snap.zst that people copy and restore.
 	damagedSuffix = ".damaged"
 )
 
@@ -63,14 +64,14 @@ func (s *Schedule) list(ctx context.Context) ([]file, error) {
 	for _, entry := range entries {
 		stamp, _, _ := strings.Cut(strings.TrimPrefix(entry.Name(), namePrefix), "-")
 		taken, err := time.Parse(timeLayout, stamp)
-		if err != nil || entry.Name() != s.nameAt(taken) || !entry.Type().IsRegular() {
+		if err != nil || strings.TrimSuffix(entry.Name(), compressed.Suffix) != s.nameAt(taken) || !entry.Type().IsRegular() {
 			continue
 		}
 		info, err := entry.Info()
 		if err != nil {
 			continue // somebody has just removed it
 		}
-		if header := s.examine(ctx, entry.Name(), fsm.ReadSnapshotHeader); header != nil {
+		if header := s.examine(ctx, entry.Name(), readHeader); header != nil {
 			files = append(files, file{name: entry.Name(), taken: taken, index: header.Applied, bytes: uint64(info.Size())})
 		}
 	}
@@ -79,6 +80,22 @@ func (s *Schedule) list(ctx context.Context) ([]file, error) {
 }
 
 type parser func(io.Reader) (*boardpb.SnapshotHeader, error)
+
+func readHeader(r io.Reader) (header *boardpb.SnapshotHeader, err error) {
+	err = compressed.ReadStart(r, func(plain io.Reader) (err error) {
+		header, err = fsm.ReadSnapshotHeader(plain)
+		return err
+	})
+	return header, err
+}
+
+func verify(r io.Reader) (header *boardpb.SnapshotHeader, err error) {
+	err = compressed.Read(r, func(plain io.Reader) (err error) {
+		header, err = fsm.VerifySnapshot(plain)
+		return err
+	})
+	return header, err
+}
 
 // examine returns nil for a file that does not count as a backup, and logs why. It sets a damaged file aside.
 func (s *Schedule) examine(ctx context.Context, name string, parse parser) *boardpb.SnapshotHeader {
@@ -89,7 +106,7 @@ func (s *Schedule) examine(ctx context.Context, name string, parse parser) *boar
 	case err == nil:
 		return header
 	case ctx.Err() != nil:
-	case errors.As(err, &unreadable), errors.Is(err, fsm.ErrNewer): // the file may well be whole
+	case errors.As(err, &unreadable), errors.Is(err, fsm.ErrNewer), errors.Is(err, compressed.ErrWindow): // the file may well be whole
 		s.Logger.Warn("a backup cannot be read, so it does not count", "file", path, "error", err)
 	default:
 		s.failures.Add(1)

@@ -15,17 +15,17 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"raftboard/fsm"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
 
 const (
-	lookEvery    = time.Minute      // how often a waiting schedule looks at the wall clock and at its newest file
-	firstRetry   = 5 * time.Second  // the pause doubles with each failure to write
-	longestRetry = 5 * time.Minute  // of those pauses
-	startGrace   = time.Minute      // a node that has just started may lack a majority for this long without a warning
-	overdueAfter = 15 * time.Minute // a backup that takes longer is reported, because its disk may hang
+	lookEvery     = time.Minute      // how often a waiting schedule looks at the wall clock and at its newest file
+	firstRetry    = 5 * time.Second  // the pause doubles with each failure to write
+	longestRetry  = 5 * time.Minute  // of those pauses
+	startGrace    = time.Minute      // a node that has just started may lack a majority for this long without a warning
+	overdueAfter  = 15 * time.Minute // a backup that takes longer is reported, because its disk may hang
+	overduePerGiB = 5 * time.Minute  // on top, for each whole GiB of the state
 )
 
 // ErrBehind is the error of Source.CatchUp on a node that is still receiving the log. It is no failure of a backup.
@@ -44,10 +44,11 @@ type Source interface {
 
 // Schedule takes the backups of one node. Set the exported fields before the first call.
 type Schedule struct {
-	Every  time.Duration
-	Keep   int // at least 1
-	Dir    string
-	Logger hclog.Logger
+	Every    time.Duration
+	Keep     int // at least 1
+	Dir      string
+	Compress bool // new files; both kinds count for Keep
+	Logger   hclog.Logger
 
 	BesideData bool // Dir is on the volume of the node's data
 
@@ -60,7 +61,8 @@ type Schedule struct {
 	oldest    file
 	files     int
 	failure   string
-	busySince time.Time // zero while it waits
+	busySince time.Time     // zero while it waits
+	patience  time.Duration // from then until it is overdue
 }
 
 // State describes the backups for the status. It is nil if there is no schedule.
@@ -75,7 +77,7 @@ func (s *Schedule) State() *wirepb.BackupState {
 		state.NewestFile, state.NewestWallMs, state.NewestBytes = s.newest.name, s.newest.taken.UnixMilli(), s.newest.bytes
 		state.OldestFile, state.OldestWallMs = s.oldest.name, s.oldest.taken.UnixMilli()
 	}
-	if busy := time.Since(s.busySince); !s.busySince.IsZero() && busy > overdueAfter {
+	if busy := time.Since(s.busySince); !s.busySince.IsZero() && busy > s.patience {
 		state.Failure = fmt.Sprintf("it is overdue, and has not finished after %d minutes: check that the volume of %s responds",
 			busy/time.Minute, s.Dir)
 	}
@@ -116,18 +118,18 @@ func (s *Schedule) Run(ctx context.Context, src Source, nodeName, clusterID stri
 	}
 }
 
-// busy notes that the schedule uses the disk, until done is called.
-func (s *Schedule) busy() (done func()) {
-	s.update(func() { s.busySince = time.Now() })
+// busy notes that the schedule uses the disk for about so many bytes, until done is called.
+func (s *Schedule) busy(bytes uint64) (done func()) {
+	s.update(func() { s.busySince, s.patience = time.Now(), overdueAfter+time.Duration(bytes>>30)*overduePerGiB })
 	return func() { s.update(func() { s.busySince = time.Time{} }) }
 }
 
 // findNewest looks for the newest file that is whole, from which the schedule then counts.
 func (s *Schedule) findNewest(ctx context.Context, src Source) {
-	defer s.busy()()
+	defer s.busy(src.StateBytes())()
 	_ = os.Remove(s.tempPath()) // a crash left it; the next backup reports it if it stays
 	files, _ := s.list(ctx)     // the next backup, which is then due, reports a fault of the directory
-	for len(files) > 0 && s.examine(ctx, files[0].name, fsm.VerifySnapshot) == nil {
+	for len(files) > 0 && s.examine(ctx, files[0].name, verify) == nil {
 		files = files[1:]
 	}
 	switch {
@@ -152,7 +154,7 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 		if age < 0 || left <= 0 || concurrent.Sleep(ctx, min(left, lookEvery)) != nil {
 			break
 		}
-		done := s.busy()
+		done := s.busy(0)
 		_, err := os.Stat(s.path(s.newest.name))
 		done()
 		if errors.Is(err, fs.ErrNotExist) {
@@ -191,7 +193,7 @@ func (s *Schedule) awaitMajority(ctx context.Context, src Source, started time.T
 }
 
 func (s *Schedule) take(ctx context.Context, src Source) error {
-	defer s.busy()()
+	defer s.busy(src.StateBytes())()
 	began, size := time.Now(), src.StateBytes()
 	made, err := s.write(ctx, src, src.Wall().Truncate(time.Second))
 	if err != nil {

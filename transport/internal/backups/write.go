@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"time"
 
-	"raftboard/fsm"
+	"raftboard/internal/format/compressed"
 	"raftboard/internal/format/units"
 	"raftboard/internal/system/platform"
 )
@@ -16,6 +17,9 @@ import (
 // stepBytes are written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log
 // would wait for all of it.
 const stepBytes = 4 << 20
+
+// hopedRatio is how well text compresses. A backup that turns out larger stops at the step for which there is no room.
+const hopedRatio = 4
 
 // errNoRoom marks a failure whose text has its own next step.
 var errNoRoom = errors.New("there is no room for it") // constant: a sentinel
@@ -29,20 +33,25 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // before the room is measured
 		return file{}, err
 	}
-	if err := s.checkRoom(src, src.StateBytes()); err != nil {
+	made, expected, writeTo := file{name: s.nameAt(taken), taken: taken}, src.StateBytes(), src.WriteSnapshot
+	if s.Compress {
+		made.name += compressed.Suffix
+		expected /= hopedRatio
+		writeTo = func(w io.Writer) error { return compressed.Write(w, src.WriteSnapshot) }
+	}
+	if err := s.checkRoom(src, expected); err != nil {
 		return file{}, err
 	}
-	made := file{name: s.nameAt(taken), taken: taken}
 	fill := func(f *os.File) error {
 		w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, stepBytes) }}
-		if err := src.WriteSnapshot(w); err != nil {
+		if err := writeTo(w); err != nil {
 			return err
 		}
 		made.bytes = w.written
 		return platform.Inherit(f, s.path(made.name))
 	}
 	check := func(temp string) error {
-		header, err := read(ctx, temp, fsm.VerifySnapshot)
+		header, err := read(ctx, temp, verify)
 		if err != nil {
 			return fmt.Errorf("the new file did not pass its check: %w", err)
 		}

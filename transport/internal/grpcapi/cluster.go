@@ -285,7 +285,7 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 		return refusal.StatusOf(refused, f.Member.Leader())
 	}
 	if level, older := service.BackupLevel(ctx, view); older {
-		converted, refused := service.SnapshotAt(view, level)
+		converted, refused := service.SnapshotAt(n, view, level)
 		if refused != nil {
 			return refusal.StatusOf(refused, f.Member.Leader())
 		}

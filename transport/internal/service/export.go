@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,9 +16,8 @@ import (
 )
 
 const (
-	exportBytes  = 256 << 10       // of one message, more only if one record is larger
-	exportPinned = 5 * time.Minute // how long an export may hold its View
-	MaxExports   = 4               // at once on one node
+	exportBytes = 256 << 10 // of one message, more only if one record is larger
+	MaxExports  = 4         // at once on one node
 )
 
 // ServeExport streams one board as a View shows it: the head first, then every record. The
@@ -62,7 +60,7 @@ func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request
 	if refused != nil {
 		return refused
 	}
-	return s.export(b, backup, send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
+	return s.export(b, backup, newExportPace(n), send, func() *boardpb.Result { return board.Holds(n.View().Cluster(), actor) })
 }
 
 func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.Result {
@@ -84,7 +82,7 @@ func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.R
 type exporter struct {
 	s     *Service
 	send  func(*wirepb.ExportResponse) error
-	over  time.Time
+	pace  *exportPace
 	holds func() *boardpb.Result // nil while the caller's credential does
 	cut   *boardpb.Result        // why it goes no further
 	page  []*boardpb.SnapshotRecord
@@ -95,8 +93,8 @@ type exporter struct {
 // errCut ends the walk over the board; the reason is in the exporter.
 var errCut = errors.New("the export goes no further")
 
-func (s *Service) export(b *state.Board, backup state.Backup, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
-	x := &exporter{s: s, send: send, holds: holds, over: time.Now().Add(exportPinned)}
+func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
+	x := &exporter{s: s, send: send, holds: holds, pace: pace}
 	digest := backup.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
 		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.Self.Id}}})
@@ -149,9 +147,9 @@ func (x *exporter) put(m *wirepb.ExportResponse) error {
 	if x.cut = x.holds(); x.cut != nil {
 		return errCut
 	}
-	if time.Now().After(x.over) {
-		x.cut = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v", exportPinned),
-			"write it to a faster disk, or nearer to the node")
+	if err := x.pace.next(); err != nil {
+		x.cut = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v, and %v", exportPinned, err),
+			"write it to a faster disk, or nearer to the node; a snapshot of the whole cluster has no time limit")
 		return errCut
 	}
 	return x.send(m)

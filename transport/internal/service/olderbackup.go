@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/node"
 	"raftboard/transport/internal/query"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -56,19 +56,12 @@ func matchBackupDigest(ctx context.Context, view *state.View, actor *boardpb.Act
 }
 
 // SnapshotAt streams a View as a snapshot of a lower feature level. The caller closes the reader.
-func SnapshotAt(view *state.View, level uint32) (io.ReadCloser, *boardpb.Result) {
+func SnapshotAt(n *node.Node, view *state.View, level uint32) (io.ReadCloser, *boardpb.Result) {
 	write, err := fsm.SnapshotAt(view, level)
 	if err != nil {
 		return nil, clientTooOld(err)
 	}
 	r, w := io.Pipe()
-	go func() {
-		// A View keeps replaced records in memory, so a stalled reader must not hold it for ever.
-		stalled := time.AfterFunc(exportPinned, func() {
-			w.CloseWithError(fmt.Errorf("an older client must fetch it within %v; the new binary has no such limit", exportPinned))
-		})
-		defer stalled.Stop()
-		w.CloseWithError(write(w))
-	}()
+	go func() { w.CloseWithError(write(pacedPipe{w, newExportPace(n)})) }()
 	return r, nil
 }

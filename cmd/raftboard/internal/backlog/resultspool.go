@@ -11,7 +11,7 @@ import (
 )
 
 // spoolMemory is how much a resultSpool holds before it moves to a temporary file.
-const spoolMemory = 64 << 20
+const spoolMemory = 8 << 20
 
 // resultSpool keeps results for output that cannot begin before the last one has been read.
 type resultSpool struct {

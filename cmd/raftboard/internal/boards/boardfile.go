@@ -1,7 +1,6 @@
 package boards
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,12 +15,13 @@ import (
 	"raftboard/cmd/raftboard/internal/userfile"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/compressed"
 )
 
 func (a *app) boardSnapshotCommand() *cobra.Command {
 	var to string
+	var compress compression
 	c := cli.Leaf(cli.Verb{Use: "snapshot [NAME]", Short: "Save one board as JSON Lines (roles operator and backup)",
 		Long: `The file has history, leases, loops and events, and ends with a checksum. It holds every
 acknowledged write, so it needs a majority of nodes; --consistency stale takes what one node has. An
@@ -30,6 +30,9 @@ existing file is never replaced.`,
 raftboard board snapshot vega --to vega.jsonl`,
 		Args: cobra.MaximumNArgs(1),
 		Run: func(ctx context.Context, args []string) error {
+			if err := compress.decide(a.console, to); err != nil {
+				return err
+			}
 			b, err := a.boardOf(ctx, args)
 			if err != nil {
 				return err
@@ -38,17 +41,10 @@ raftboard board snapshot vega --to vega.jsonl`,
 			if a.staleBackup() {
 				export = b.ExportStale
 			}
-			if userfile.IsStdout(to) { // without the replay, which holds the whole board in memory
-				refs := references{}
-				defer a.noteReferences(refs, nil)
-				return a.console.Save(to, "", userfile.Content{Write: a.exportOf(ctx, export, nil).Write, Check: func(r io.Reader) error {
-					_, err := client.ReadExport(r, refs.take)
-					return exportError(err)
-				}})
-			}
-			return a.saveExport(ctx, export, to)
+			return a.saveExport(ctx, export, to, &compress)
 		}})
 	c.Flags().StringVar(&to, "to", "-", "write to this file, or - for standard output")
+	compress.declare(c)
 	c.ValidArgsFunction = a.completer.Boards
 	return c
 }
@@ -61,37 +57,37 @@ func replayHint(path string) string {
 // exporter is Export or ExportStale of a board.
 type exporter func(context.Context, io.Writer) (client.Exported, error)
 
-// savedBoard is what a replay learns of an export.
-type savedBoard struct {
-	client.Exported
-	files references
-}
-
-// exportOf is a board as the content of a file. Its check replays the export and fills in head.
+// exportOf is a board as the content of a file. Its check proves the digest and fills in head.
 func (a *app) exportOf(ctx context.Context, export exporter, head *savedBoard) userfile.Content {
 	return userfile.Content{Write: func(w io.Writer) error {
 		_, err := export(ctx, w)
 		return exportError(err)
-	}, Check: func(r io.Reader) (err error) {
-		_, *head, err = a.replayExport("the copy", r)
-		return err
+	}, Check: func(r io.Reader) error {
+		if err := head.prove(r); err != nil {
+			return a.noExport("the copy", err)
+		}
+		return nil
 	}}
 }
 
-// saveExport writes a board to a new file, folded once before it counts.
-func (a *app) saveExport(ctx context.Context, export exporter, path string) error {
+// saveExport writes a board to a new file, which is checked before it counts, or to standard output.
+func (a *app) saveExport(ctx context.Context, export exporter, path string, compress *compression) error {
 	var head savedBoard
-	if err := a.console.Save(path, replayHint(path), a.exportOf(ctx, export, &head)); err != nil {
+	if err := a.console.Save(path, replayHint(path), compress.of(a.exportOf(ctx, export, &head))); err != nil {
 		return err
+	}
+	if userfile.IsStdout(path) {
+		a.noteReferences(head.files, nil)
+		return nil
 	}
 	return a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "saved"))
 }
 
 // closeBoard cannot be undone, so it saves the open board first. The final state then replaces that copy.
 // Standard output can be written only once, which must be after the last write to the board.
-func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string) error {
+func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string, compress *compression) error {
 	var head savedBoard
-	export, toFile := a.exportOf(ctx, c.Board(name).Export, &head), !userfile.IsStdout(path)
+	export, toFile := compress.of(a.exportOf(ctx, c.Board(name).Export, &head)), !userfile.IsStdout(path)
 	if toFile {
 		if err := userfile.Create(path, replayHint(path), export); err != nil {
 			return err
@@ -123,6 +119,7 @@ func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path strin
 
 func (a *app) boardCloseCommand() *cobra.Command {
 	var to string
+	var compress compression
 	var yes cli.ConfirmFlags
 	c := cli.Leaf(cli.Verb{Use: "close NAME", Short: "Save a board to a file and make it read-only for good (operators only)",
 		Long: `If the file cannot be written, the board stays open. With --to -, the board is closed first.`,
@@ -133,6 +130,12 @@ raftboard board close skylab --yes`,
 			name := args[0]
 			if to == "" {
 				to = name + ".jsonl"
+				if compress.on {
+					to += compressed.Suffix
+				}
+			}
+			if err := compress.decide(a.console, to); err != nil {
+				return err
 			}
 			if ok, err := a.console.Confirm(yes, "close board "+name+": it will take no writes"); !ok {
 				return err
@@ -142,9 +145,10 @@ raftboard board close skylab --yes`,
 			if err != nil {
 				return err
 			}
-			return a.closeBoard(ctx, c, name, to)
+			return a.closeBoard(ctx, c, name, to, &compress)
 		}})
 	c.Flags().StringVar(&to, "to", "", "write to this file, or - for standard output (default: NAME.jsonl)")
+	compress.declare(c)
 	yes.Declare(c.Flags())
 	c.ValidArgsFunction = a.completer.Boards
 	return c
@@ -202,47 +206,17 @@ raftboard board close lyra --yes
 raftboard board replay lyra.jsonl`,
 		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
-			_, head, err := a.replayed(args[0])
+			file, err := a.openExport(args[0])
 			if err != nil {
+				return err
+			}
+			defer file.Close()
+			var head savedBoard
+			if err := file.Read(head.prove, file.damaged); err != nil {
 				return err
 			}
 			return a.console.Out.Print(render.View{Object: a.exportObject(args[0], head), Names: args, Text: exportLine(args[0], head, "replayed")})
 		}})
-}
-
-// replayed is the board that an export holds. The digest of what it comes to is the one its
-// first line names, or it is refused.
-func (a *app) replayed(path string) (*state.Board, savedBoard, error) {
-	f, err := a.console.In.OpenBackup(path)
-	if err != nil {
-		return nil, savedBoard{}, err
-	}
-	defer func() { _ = f.Close() }()
-	return a.replayExport(userfile.Label(path), userfile.Decoded(f))
-}
-
-func (a *app) replayExport(label string, r io.Reader) (*state.Board, savedBoard, error) {
-	bad := func(format string, args ...any) error {
-		return &exitcode.Error{Status: exitcode.Unacceptable, Msg: label + ": " + fmt.Sprintf(format, args...),
-			Hint: a.console.Hint("{board-snapshot NAME --to FILE} makes a new one; a file of all boards is for {snapshot-restore}")}
-	}
-	fold, refs := state.NewReplay(), references{}
-	exported, err := client.ReadExport(r, func(r *boardpb.SnapshotRecord) error { return cmp.Or(refs.take(r), fold.Take(r)) })
-	head := savedBoard{exported, refs}
-	if err != nil {
-		return nil, head, bad("%v", err)
-	}
-	b, err := fold.Board(head.Board)
-	switch {
-	case err != nil:
-		return nil, head, bad("%v", err)
-	case b == nil:
-		return nil, head, bad("it holds no head of board %q", head.Board)
-	}
-	if got := fmt.Sprintf("%x", b.Digest()); got != head.Digest || b.Rev() != head.Rev {
-		return nil, head, bad("it comes to digest %s at rev %d, its first line says %s at rev %d", got, b.Rev(), head.Digest, head.Rev)
-	}
-	return b, head, nil
 }
 
 func (a *app) exportObject(path string, h savedBoard) render.Object {

@@ -1,8 +1,6 @@
 package boards
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,17 +8,14 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/node"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -45,31 +40,33 @@ raftboard snapshot restore drill.snap --dry-run`,
 			if err != nil {
 				return err
 			}
-			header, view, err := a.loadSnapshot(args[0])
+			file, err := a.openSnapshot(args[0])
+			if err != nil {
+				return err
+			}
+			defer file.Close()
+			file.KeepPiped(a.notePipedInMemory)
+			header, boards, err := file.proveSnapshot()
 			if err != nil {
 				return err
 			}
 			if err := a.sameCluster(ctx, header, newCluster); err != nil {
 				return err
 			}
-			names := view.BoardNames()
 			for _, name := range only {
-				if !slices.Contains(names, name) {
+				if !slices.ContainsFunc(boards, func(b *storedBoard) bool { return b.name == name }) {
 					return &exitcode.Error{Status: exitcode.NotFound, Msg: fmt.Sprintf("%s holds no board %s", args[0], name),
 						Hint: "raftboard snapshot inspect " + hint.Quote(args[0])}
 				}
 			}
-			var boards []*state.Board
-			for _, name := range names {
-				if len(only) == 0 || slices.Contains(only, name) {
-					boards = append(boards, view.Board(name))
-				}
+			if len(only) > 0 {
+				boards = slices.DeleteFunc(boards, func(b *storedBoard) bool { return !slices.Contains(only, b.name) })
 			}
 			credentials, err := a.credentialsToRestore(ctx, c, header.GetCluster(), withCredentials)
 			if err != nil {
 				return err
 			}
-			return a.restore(ctx, c, boards, credentials, yes, args[0])
+			return a.restore(ctx, c, file, boards, credentials, yes)
 		}})
 	c.Flags().StringSliceVar(&only, "only", nil, "restore only these boards (default: all in the file)")
 	c.Flags().BoolVar(&newCluster, "new-cluster", false, "accept a backup that another cluster made")
@@ -91,33 +88,20 @@ raftboard board import juno.jsonl --yes`,
 			if err != nil {
 				return err
 			}
-			b, _, err := a.replayed(args[0])
+			file, err := a.openExport(args[0])
 			if err != nil {
 				return err
 			}
-			return a.restore(ctx, c, []*state.Board{b}, nil, yes, args[0])
+			defer file.Close()
+			file.KeepPiped(a.notePipedInMemory)
+			var head savedBoard
+			if err := file.Read(head.prove, file.damaged); err != nil {
+				return err
+			}
+			return a.restore(ctx, c, file, []*storedBoard{head.stored}, nil, yes)
 		}})
 	yes.Declare(c.Flags())
 	return c
-}
-
-// loadSnapshot reads a snapshot and proves it.
-func (a *app) loadSnapshot(path string) (*boardpb.SnapshotHeader, *state.View, error) {
-	f, err := a.console.In.OpenBackup(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer func() { _ = f.Close() }()
-	loader := state.NewLoader()
-	header, err := fsm.ReadSnapshot(node.BehindSeal(bufio.NewReader(f)), loader.Load)
-	if err != nil {
-		return nil, nil, a.noSnapshot(path, err)
-	}
-	s, err := loader.Finish(header)
-	if err != nil {
-		return nil, nil, a.noSnapshot(path, err)
-	}
-	return header, s.Publish(nil), nil
 }
 
 // sameCluster refuses a snapshot of another cluster that nobody asked for: no node that it names,
@@ -144,7 +128,7 @@ func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, o
 }
 
 // restore replaces boards one after the other, after it said which.
-func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Board, credentials []*boardpb.CredentialPut, yes cli.ConfirmFlags, path string) error {
+func (a *app) restore(ctx context.Context, c *client.Client, file savedFile, boards []*storedBoard, credentials []*boardpb.CredentialPut, yes cli.ConfirmFlags) error {
 	answer, err := c.Boards(ctx)
 	if err != nil {
 		return cli.Refused(err)
@@ -153,101 +137,47 @@ func (a *app) restore(ctx context.Context, c *client.Client, boards []*state.Boa
 	for _, row := range answer.GetBoards() {
 		there[row.GetName()] = row
 	}
+	if err := checkLevel(file, boards, answer.GetCluster().GetLevel()); err != nil {
+		return err
+	}
 	var plan []string
 	for _, b := range boards {
-		if err := checkBoardLevel(b, answer.GetCluster().GetLevel()); err != nil {
-			return err
-		}
 		now := "which is not there now"
-		if row := there[b.Name()]; row.GetIncarnation() != "" {
+		if row := there[b.name]; row.GetIncarnation() != "" {
 			now = fmt.Sprintf("in the place of the one at rev %d", row.GetRev())
 		}
-		plan = append(plan, fmt.Sprintf("board %s as it was at rev %d, %s", b.Name(), b.Rev(), now))
+		plan = append(plan, fmt.Sprintf("board %s as it was at rev %d, %s", b.name, b.rev, now))
 	}
 	if len(credentials) > 0 {
 		plan = append(plan, fmt.Sprintf("%d of the saved credentials", len(credentials)))
 	}
 	if len(plan) == 0 {
-		return &exitcode.Error{Status: exitcode.NotFound, Msg: path + " holds no board", Hint: "raftboard snapshot inspect " + hint.Quote(path)}
+		return &exitcode.Error{Status: exitcode.NotFound, Msg: file.path + " holds no board", Hint: "raftboard snapshot inspect " + hint.Quote(file.path)}
 	}
 	if ok, err := a.console.Confirm(yes, "restore "+strings.Join(plan, "; ")); !ok {
 		return err
 	}
-	table := &render.Table{Columns: render.Cols("BOARD", "REV", "INCARNATION", "+REPLACES")}
-	view := render.View{Lines: []render.Object{}, Table: table}
-	var withFiles []string
-	for _, b := range boards {
-		refs := references{}
-		r, err := a.restoreBoard(ctx, c, b, there[b.Name()].GetIncarnation(), refs)
-		if err != nil {
-			return errors.Join(a.printRestored(view), a.explainNoRoom(err, b.Name(), there[b.Name()]))
-		}
-		if len(refs) > 0 {
-			withFiles = append(withFiles, b.Name())
-		}
-		was := there[b.Name()].GetIncarnation()
-		o := render.Obj("board", b.Name(), "rev", r.GetRev(), "incarnation", r.GetIncarnation(), "saved_rev", b.Rev())
-		o.AddSet("replaces", was)
-		view.Lines, view.Names = append(view.Lines, o), append(view.Names, b.Name())
-		table.Row(b.Name(), cli.Num(r.GetRev()), r.GetIncarnation(), was)
+	u := newUpload(a, c, there)
+	if err := u.send(ctx, file, boards); err != nil {
+		return errors.Join(u.printRestored(), err)
 	}
 	// Credentials come last, so that no worker gets in before its board is back.
-	return errors.Join(a.printRestored(view), a.restoreCredentials(ctx, c, credentials), a.checkRestored(ctx, withFiles))
+	return errors.Join(u.printRestored(), a.restoreCredentials(ctx, c, credentials), a.checkRestored(ctx, u.withFiles))
 }
 
-// explainNoRoom rewords the memory budget's refusal of a restore over the board old. The usual advice
-// to purge would delete results and still leave too little room.
-func (a *app) explainNoRoom(err error, name string, old *wirepb.BoardRow) error {
-	refused, is := errors.AsType[*exitcode.Refused](err)
-	if !is || refused.Result.GetField() != boardpb.FieldMemoryBudget || old.GetIncarnation() == "" {
-		return err
-	}
-	r := proto.CloneOf(refused.Result)
-	r.Message += fmt.Sprintf("; board %s, which the restore replaces, keeps its %s until the upload is complete", name, render.Bytes(old.GetMemoryBytes()))
-	r.Hint = a.console.Hint("save the board with {board-snapshot $name --to FILE}, delete it with {board-delete $name}, and restore again; "+
-		"if the saved board is too large even then, raise the budget with {memory-budget}", name)
-	return &exitcode.Refused{Result: r}
-}
-
-func (a *app) printRestored(view render.View) error {
-	if len(view.Lines) == 0 {
-		return nil
-	}
-	view.Object = render.Obj("boards", view.Lines)
-	return a.console.Out.Print(view)
-}
-
-// restoreBoard brings one board, and says every 16 MiB how far it is.
-func (a *app) restoreBoard(ctx context.Context, c *client.Client, b *state.Board, replaces string, refs references) (*boardpb.Result, error) {
-	const step = 16 << 20
-	r, sent, next := c.RestoreBoard(b.Name()), 0, step
-	err := b.Export(func(record *boardpb.SnapshotRecord) error {
-		if sent += proto.Size(record); sent >= next {
-			a.console.Warn("board %s: %s sent", b.Name(), render.Bytes(uint64(sent)))
-			next += step
-		}
-		return cmp.Or(refs.take(record), r.Record(ctx, record))
-	})
-	if err != nil {
-		return nil, cli.Refused(err)
-	}
-	digest := b.Digest()
-	return cli.Settled(r.Finish(ctx, b.Rev(), digest[:], replaces))
-}
-
-// checkBoardLevel refuses a saved board whose records a cluster at this level cannot store. The nodes
+// checkLevel refuses a saved board whose records a cluster at this level cannot store. The nodes
 // would refuse it too, but only after the upload, and older ones would call the file damaged.
-func checkBoardLevel(b *state.Board, level uint32) error {
+func checkLevel(file savedFile, boards []*storedBoard, level uint32) error {
 	if level >= fsm.MaxLevel {
 		return nil
 	}
-	return b.Export(func(record *boardpb.SnapshotRecord) error {
+	return file.eachRecord(boards, func(record *boardpb.SnapshotRecord) error {
 		needed := state.RecordLevel(record)
 		if needed <= level {
 			return nil
 		}
 		return cli.Refused(&client.Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Got: uint64(level), Limit: uint64(needed),
-			Message: fmt.Sprintf("board %s was saved at feature level %d, and the cluster is at level %d", b.Name(), needed, level),
+			Message: fmt.Sprintf("board %s was saved at feature level %d, and the cluster is at level %d", record.Board, needed, level),
 			Hint:    "run every node with the new binary and without --max-feature-level, then restore again"}})
-	})
+	}, func(*storedBoard) error { return nil })
 }

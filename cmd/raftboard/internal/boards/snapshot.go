@@ -1,7 +1,6 @@
 package boards
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -16,7 +15,6 @@ import (
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
-	"raftboard/node"
 )
 
 func (a *app) snapshotCommand() *cobra.Command {
@@ -28,24 +26,30 @@ raftboard snapshot inspect backup.snap`},
 
 func (a *app) snapshotSaveCommand() *cobra.Command {
 	var node string
+	var compress compression
 	c := cli.Leaf(cli.Verb{Use: "save FILE", Short: "Write a backup of the whole cluster to a file",
 		Long: `The backup holds every acknowledged write, so it needs a majority of nodes; --consistency stale
 takes what one node has. The file appears only once it is complete and checked, and never replaces
 another. With - as FILE it goes to standard output, so check the exit code.`,
-		Example: `raftboard snapshot save "backup-$(date +%F).snap"`,
-		Args:    cobra.ExactArgs(1),
+		Example: `raftboard snapshot save "backup-$(date +%F).snap"
+raftboard snapshot save compressed.snap.zst`,
+		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
 			a.console.ClaimStdout(args[0])
 			if userfile.IsStdout(args[0]) && a.console.StdoutTerminal {
 				return exitcode.Usagef(a.console.Hint("{snapshot-save board.snap}"), "a snapshot is binary, and standard output is a terminal")
+			}
+			if err := compress.decide(a.console, args[0]); err != nil {
+				return err
 			}
 			if node != "" {
 				if err := a.pinNode(ctx, node); err != nil {
 					return err
 				}
 			}
-			return a.saveSnapshot(ctx, args[0])
+			return a.saveSnapshot(ctx, args[0], &compress)
 		}})
+	compress.declare(c)
 	c.Flags().StringVar(&node, "node", "", "take the backup from the node with this name or id (default: any node)")
 	return c
 }
@@ -76,7 +80,7 @@ func (a *app) staleBackup() bool {
 }
 
 // saveSnapshot writes a snapshot to a new file, checked before it counts.
-func (a *app) saveSnapshot(ctx context.Context, path string) error {
+func (a *app) saveSnapshot(ctx context.Context, path string, compress *compression) error {
 	c, err := a.remote.Cluster(ctx)
 	if err != nil {
 		return err
@@ -88,7 +92,7 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 	refs := references{}
 	var index, term uint64
 	var header *boardpb.SnapshotHeader
-	err = a.console.Save(path, "; raftboard snapshot inspect "+hint.Quote(path)+" shows what it is", userfile.Content{Write: func(w io.Writer) (err error) {
+	content := userfile.Content{Write: func(w io.Writer) (err error) {
 		index, term, err = snapshot(ctx, w)
 		return cli.Refused(err)
 	}, Check: func(r io.Reader) (err error) {
@@ -96,8 +100,8 @@ func (a *app) saveSnapshot(ctx context.Context, path string) error {
 			return fmt.Errorf("the copy is damaged: %w", err)
 		}
 		return nil
-	}})
-	if err != nil {
+	}}
+	if err := a.console.Save(path, "; raftboard snapshot inspect "+hint.Quote(path)+" shows what it is", compress.of(content)); err != nil {
 		return err
 	}
 	o := render.Obj("file", path, "index", index, "term", term, "format", header.GetFormat(), "digest",
@@ -117,14 +121,14 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 raftboard snapshot inspect check.snap`,
 		Args: cobra.ExactArgs(1),
 		Run: func(_ context.Context, args []string) error {
-			f, err := a.console.In.OpenBackup(args[0])
+			f, err := a.openSnapshot(args[0])
 			if err != nil {
 				return err
 			}
-			defer func() { _ = f.Close() }()
+			defer f.Close()
 			var order []string
 			tallies, refs := map[string]*boardTally{}, references{}
-			header, err := fsm.ReadSnapshot(node.BehindSeal(bufio.NewReader(f)), func(r *boardpb.SnapshotRecord) error {
+			count := func(r *boardpb.SnapshotRecord) error {
 				t := tallies[r.GetBoard()]
 				if t == nil {
 					t = &boardTally{}
@@ -132,9 +136,14 @@ raftboard snapshot inspect check.snap`,
 				}
 				t.count(r)
 				return refs.take(r)
-			})
+			}
+			var header *boardpb.SnapshotHeader
+			err = f.Read(func(r io.Reader) (err error) {
+				header, err = readSnapshot(r, count)
+				return err
+			}, f.damaged)
 			if err != nil {
-				return a.noSnapshot(args[0], err)
+				return err
 			}
 			return a.printSnapshot(args[0], header, order, tallies, refs)
 		}})

@@ -160,6 +160,8 @@ var commonFlags = []Flag{
 	{Theirs: "w watch", Ours: "--follow"},
 	{Theirs: "a A", Ours: "--all"},
 	{Theirs: "y", Ours: "--yes"},
+	{Theirs: "z zstd zst gzip gz zip compressed", Ours: "--compress"},
+	{Theirs: "compress compress-backups backup-zstd", Ours: "--backup-compress"},
 	{Theirs: "to queue post-to", Ours: "--post", Takes: value},
 	{Theirs: "cites", Ours: "--cite", Takes: value},
 	{Theirs: "m message note why because error", Ours: "--reason", Takes: value},

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/internal/format/compressed"
 	"raftboard/transport"
 )
 
@@ -18,6 +19,7 @@ func declareBackups(fs *pflag.FlagSet, b *transport.Backups) {
 	fs.DurationVar(&b.Every, "backup-every", 0, "take a backup this often; 0 takes none (default: 6h with --init or a join string, otherwise none)")
 	fs.IntVar(&b.Keep, "backup-keep", defaultBackupKeep, "keep this many scheduled backups of this node")
 	fs.StringVar(&b.Dir, "backup-dir", "", "write scheduled backups to this directory (default: the folder backups in --data-dir)")
+	fs.VarPF((*compressed.Flag)(&b.Compress), "backup-compress", "", "compress scheduled backups with zstd; their names then end in .snap.zst").NoOptDefVal = "true"
 }
 
 // scheduleBackups turns backups on for a node that manages its own certificates, unless --backup-every has decided.
@@ -28,6 +30,8 @@ func (f *serveFlags) scheduleBackups(managed bool) error {
 		f.cfg.Backups.Every = defaultBackupEvery
 	case f.given("backup-dir"), f.given("backup-keep"):
 		return exitcode.Usagef("--backup-every 6h", "--backup-dir and --backup-keep need a schedule, and this node has none")
+	case f.cfg.Backups.Compress:
+		return exitcode.Usagef("--backup-every 6h", "--backup-compress needs a schedule, and this node has none")
 	}
 	return nil
 }

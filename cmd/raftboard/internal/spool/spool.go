@@ -27,12 +27,27 @@ type Spool struct {
 	aheadAt int64
 }
 
-// Dir returns the folder for large temporary files. Many systems keep /tmp in memory, but not /var/tmp.
+// Dir returns the folder for large temporary files. Many systems keep /tmp in memory, but not /var/tmp. In a node's
+// container, only the data directory may be on a disk and writable.
 func Dir() string {
-	if os.Getenv("TMPDIR") == "" && !platform.OnDisk(os.TempDir()) && platform.OnDisk("/var/tmp") {
-		return "/var/tmp"
+	if os.Getenv(DirVariable()) != "" {
+		return os.TempDir()
 	}
-	return os.TempDir()
+	return firstOnDisk(os.TempDir(), "/var/tmp", os.Getenv("RAFTBOARD_DATA_DIR"))
+}
+
+// firstOnDisk returns the first folder that takes files and keeps them on a disk, or else the first of all.
+func firstOnDisk(dirs ...string) string {
+	for _, dir := range dirs {
+		if !platform.OnDisk(dir) {
+			continue
+		}
+		if probe, err := os.CreateTemp(dir, "raftboard-"); err == nil {
+			_, _ = probe.Close(), os.Remove(probe.Name())
+			return dir
+		}
+	}
+	return dirs[0]
 }
 
 // DirVariable names the variable with which a user chooses Dir.

@@ -1,0 +1,51 @@
+package client
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// Values are most of an export. Package json would scan each of them four times, so this file cuts them out first.
+
+const (
+	exportValueStart = `,"value":`
+	exportSumBytes   = len(`,"sum":"00000000"}`)
+)
+
+// splitExportLine returns the members of a line. If it has the form in which an entry is written, its value comes apart.
+func splitExportLine(text []byte) (members map[string]json.RawMessage, value []byte, err error) {
+	before, quoted, found := bytes.Cut(text[:max(len(text)-exportSumBytes, 0)], []byte(exportValueStart))
+	if found && bytes.HasPrefix(before, []byte(`{"entry":`)) {
+		value = unquoteValue(string(quoted))
+		if value != nil && json.Unmarshal(append(bytes.Clone(before), '}'), &members) == nil {
+			return members, value, nil
+		}
+	}
+	err = json.Unmarshal(text, &members)
+	return members, nil, err
+}
+
+// unquoteValue reads a JSON string as package json writes it. It returns nil for any other spelling.
+func unquoteValue(quoted string) []byte {
+	rest, opens := strings.CutPrefix(quoted, `"`)
+	if !opens || !utf8.ValidString(rest) {
+		return nil
+	}
+	for value := make([]byte, 0, len(rest)); ; {
+		plain, _, escapes := strings.Cut(rest, `\`)
+		switch quote := strings.IndexByte(plain, '"'); {
+		case quote >= 0 && quote == len(rest)-1:
+			return append(value, plain[:quote]...)
+		case quote >= 0, !escapes:
+			return nil
+		}
+		letter, _, tail, err := strconv.UnquoteChar(rest[len(plain):], '"')
+		if err != nil {
+			return nil
+		}
+		value, rest = utf8.AppendRune(append(value, plain...), letter), tail
+	}
+}

@@ -1,0 +1,62 @@
+package service
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"raftboard/fsm/state"
+	"raftboard/internal/format/units"
+	"raftboard/node"
+)
+
+// An export holds a View, which keeps every record in memory that is replaced meanwhile. It may always do so for
+// exportPinned. A large board or a slow link needs longer, and gets that while the reader reads and the cluster writes little.
+const (
+	exportPinned = 5 * time.Minute
+	writtenShare = 8 // of the memory budget, one part in so many
+)
+
+// exportPace decides whether an export may go on.
+type exportPace struct {
+	node         *node.Node
+	began, moved time.Time
+	logged       uint64 // at the beginning
+}
+
+func newExportPace(n *node.Node) *exportPace {
+	return &exportPace{node: n, began: time.Now(), moved: time.Now(), logged: n.LoggedBytes()}
+}
+
+// next is asked before each piece. Its error ends a sentence about the time.
+func (p *exportPace) next() error {
+	if paused := time.Since(p.moved); paused > exportPinned {
+		return fmt.Errorf("its reader took nothing for %v", paused.Round(time.Second))
+	}
+	p.moved = time.Now()
+	if p.moved.Sub(p.began) <= exportPinned {
+		return nil
+	}
+	if written := p.node.LoggedBytes() - p.logged; written > state.BudgetOf(p.node.View().Cluster()).Bytes/writtenShare {
+		return fmt.Errorf("the cluster has written %s meanwhile", units.Size(written))
+	}
+	return nil
+}
+
+// pacedPipe is the pipe of a converted snapshot. It closes itself under a write that its reader does not take.
+type pacedPipe struct {
+	pipe *io.PipeWriter
+	pace *exportPace
+}
+
+func (p pacedPipe) Write(data []byte) (int, error) {
+	tooSlow := func(cause string) error {
+		return fmt.Errorf("an older client must fetch it within %v if %s; the new binary has no such limit", exportPinned, cause)
+	}
+	if err := p.pace.next(); err != nil {
+		return 0, tooSlow(err.Error())
+	}
+	stalled := time.AfterFunc(exportPinned, func() { p.pipe.CloseWithError(tooSlow("it pauses")) })
+	defer stalled.Stop()
+	return p.pipe.Write(data)
+}
