@@ -32,6 +32,7 @@ backups:
   enabled: true
   every: 6h
   keep: 8
+  compress: false # with zstd; the names then end in .snap.zst, which your copies must include
   # Without a size, the backups share the node's volume. To add a volume to an existing release, see docs/kubernetes.md.
   volume:
     size: ""

@@ -84,6 +84,9 @@ RAFTBOARD_KEEP_MAJORITY: true
 RAFTBOARD_BACKUP_EVERY: {{ .Values.backups.every }}
 RAFTBOARD_BACKUP_KEEP: {{ .Values.backups.keep }}
 RAFTBOARD_BACKUP_DIR: /var/lib/raftboard/backups
+{{- if .Values.backups.compress }}
+RAFTBOARD_BACKUP_COMPRESS: zstd
+{{- end }}
 {{- end }}
 {{- with .Values.attachments }}
 {{- $store := empty .existingClaim | ternary .bucket "/attachments/store" }}
