@@ -36,7 +36,7 @@ func TestRoomForFourTimesTheWaitingJobs(t *testing.T) {
 	c.timeCommand("queue", "open", "claims/run/*")
 	c.timeCommand("queue", "finish", "claims/run/*")
 	c.timeCommand("cancel", "claims/**", "--dependents", "--dry-run")
-	c.timeCommand("cancel", "claims/**", "--dependents", "--yes")
+	c.timeCommand("cancel", "claims/**", "--dependents")
 	c.wantWithinLimit()
 }
 
