@@ -16,7 +16,7 @@ const unappliedHint = "try again, or at another node; if the majority is lost fo
 // Snapshot takes a snapshot of the state and opens it. The caller closes the reader.
 func (n *Node) Snapshot(ctx context.Context) (r io.ReadCloser, index, term uint64, err error) {
 	if low := n.space.low.Load(); low != nil { // a snapshot that fills the disk would end the node
-		if free, err := n.stores.Free(); err == nil && free < 2*n.View().StateBytes()+bytesPerMiB {
+		if free, err := n.stores.Free(); err == nil && free < 2*n.View().DiskUsed()+bytesPerMiB {
 			return nil, 0, 0, notDoneWith("a snapshot may not fit: "+(*low).Error(), *low,
 				hint.New("take it at another node with --node, or use {board-snapshot}, which needs no space on the node"))
 		}

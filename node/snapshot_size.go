@@ -7,7 +7,7 @@ type stateSize struct{ live, memory uint64 }
 
 func (n *Node) stateSize() stateSize {
 	view := n.fsm.View()
-	return stateSize{live: view.StateBytes(), memory: view.MemoryUsed()}
+	return stateSize{live: view.DiskUsed(), memory: view.MemoryUsed()}
 }
 
 // noteSnapshotted is called when a snapshot of the present state is begun, or has been restored.
@@ -19,14 +19,19 @@ func (n *Node) nextSnapshotBytes(kept []*raft.SnapshotMeta) uint64 {
 	if len(kept) == 0 || then == nil {
 		return now.live
 	}
+	if n.fsm.Applied() < kept[0].Index { // the leader has sent it, and it is being restored
+		return uint64(kept[0].Size)
+	}
 	return now.snapshotBytes(*then, uint64(kept[0].Size))
 }
 
 // snapshotBytes estimates the snapshot of a state from that of an earlier one. Beside the live bytes, a snapshot holds
-// records such as leases and events, which shrink with the memory that they count. An unchanged state never seems to
-// have shrunk, so an estimate that is wrong causes no endless row of snapshots.
+// records such as leases and events, which shrink with the memory that they count. Each snapshot corrects the
+// estimate, so a wrong one causes no endless row of snapshots.
 func (s stateSize) snapshotBytes(then stateSize, bytesThen uint64) uint64 {
-	records := bytesThen - min(bytesThen, then.live)
+	const mostJobLogs = 256 << 20 // which count neither as live bytes nor as memory
+	// Anything beyond this bound was the second copy of a board that was being forked.
+	records := min(bytesThen-min(bytesThen, then.live), then.memory+mostJobLogs)
 	if s.memory < then.memory {
 		gone := then.memory - s.memory
 		records -= min(gone, uint64(float64(records)*(float64(gone)/float64(then.memory))))

@@ -141,6 +141,7 @@ type snapshotMark struct {
 	work     time.Duration
 	at       time.Time
 	busy     busyWork // since then
+	warned   bool     // that the next one does not fit
 }
 
 // snapshotLoop takes snapshots.
@@ -165,7 +166,7 @@ func (n *Node) snapshotLoop() {
 		}
 		last := n.raft.LastIndex()
 		grown := logGrowth{entries: last - min(newest.index, last), bytes: now.logBytes - newest.logBytes}
-		stateBytes, next := n.fsm.View().StateBytes(), n.nextSnapshotBytes(kept)
+		stateBytes, next := n.fsm.View().DiskUsed(), n.nextSnapshotBytes(kept)
 		saves := newest.busy.dueAtRest(now.work-before, time.Since(began), max(stateBytes, size)) || savesWork(now.work-newest.work, stateBytes)
 		shortensReplay := grown.entries > 0 && (saves || grown.due(n.cfg.SnapshotThreshold, int64(size)))
 		trailing := grown.behind(n.cfg.TrailingLogs)
@@ -180,7 +181,12 @@ func (n *Node) snapshotLoop() {
 		default:
 			continue
 		}
-		if !n.makeRoomForSnapshot(next) || !n.takeSnapshot(trailing) {
+		fits := n.makeRoomForSnapshot(next)
+		if !fits && !newest.warned {
+			n.log.Warn("a snapshot is due and does not fit, so the log is not cut", "directory", n.stores.Where, "bytes", next, "hint", spaceHint)
+			newest.warned = true
+		}
+		if !fits || !n.takeSnapshot(trailing) {
 			continue
 		}
 		if kept, err = n.cuts.snaps.List(); err == nil && len(kept) > 0 {

@@ -40,7 +40,7 @@ func (n *Node) Space() (free, required uint64, ok bool) {
 }
 
 func (n *Node) requiredSpace() uint64 {
-	required := n.cfg.MinFree + n.fsm.View().StateBytes() // a snapshot has to fit, or the log is never cut
+	required := n.cfg.MinFree + n.fsm.View().DiskUsed() // a snapshot has to fit, or the log is never cut
 	if n.space.low.Load() != nil {
 		required += required / 4 // without this margin, writes would stop and resume in turn
 	}
@@ -68,11 +68,11 @@ func (n *Node) measureSpace() {
 	}
 	need, was := n.requiredSpace(), n.space.low.Load() != nil
 	if free < need { // the room for a snapshot is not missing while a snapshot takes it
-		need -= min(need, n.passingBytes(), n.fsm.View().StateBytes())
+		need -= min(need, n.passingBytes(), n.fsm.View().DiskUsed())
 	}
 	switch {
 	case free < need:
-		low := fmt.Errorf("%d MiB are free on the volume of %s; below %d MiB no writes are taken",
+		low := fmt.Errorf("%d MiB are free on the volume of %s; below %d MiB no writes are taken, but purges and deletes still work",
 			free>>20, n.stores.Where, need>>20)
 		n.space.low.Store(&low)
 		if !was {
@@ -85,7 +85,7 @@ func (n *Node) measureSpace() {
 	}
 }
 
-const spaceHint = "free space on that volume, or give it more; nothing acknowledged is lost; purges and deletes still work"
+const spaceHint = "free space on that volume, or give it more; nothing acknowledged is lost"
 
 // leaveForSpace offers the leadership until a ready voter takes it. A voter that is short of space
 // is not ready, so the leadership does not go round when all of them are.

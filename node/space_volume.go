@@ -21,7 +21,7 @@ func (n *Node) Volume() (bytes uint64, copies uint32) {
 		return 0, 0
 	}
 	if free, err := n.stores.Free(); err == nil { // else checkSpace warns, and the last figure stands
-		total := free + platform.DirBytes(n.stores.raftDir)
+		total := free + platform.DirBytes(n.stores.raftDir) + uint64(max(n.Scratch.Load(), 0))
 		n.space.volume.Store(total - min(total, n.cfg.MinFree))
 	}
 	return max(n.space.volume.Load(), 1), volumeCopies

@@ -64,7 +64,7 @@ func (n *Node) trimValuesLoop() {
 			continue // the replay may need all blocks that the file had
 		}
 		n.fsm.ForgetReplaced()
-		if store.Used() > largeShrinkBytes && shrinking.needsCollection(n.fsm.View().StateBytes()) {
+		if store.Used() > largeShrinkBytes && shrinking.needsCollection(n.fsm.View().DiskUsed()) {
 			runtime.GC()
 		}
 		if err := store.Trim(); err != nil {
