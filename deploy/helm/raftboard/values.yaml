@@ -21,7 +21,9 @@ resources:
 
 persistence:
   # Kubernetes does not let an upgrade change size or storageClass.
-  size: 10Gi
+  # Empty: a new release gets 64Gi, which suits 2Gi of memory, and an existing one keeps its size.
+  # Argo CD and `helm template` cannot tell the two apart and get 10Gi, so give them a size.
+  size: ""
   storageClass: "" # empty: the cluster's default
   retention: # Retain or Delete
     whenDeleted: Retain

@@ -43,6 +43,8 @@ func TestValuesReachTheManifests(t *testing.T) {
 			"AWS_ENDPOINT_URL","value":"https://s3.example.com" {"key":"AWS_SECRET_ACCESS_KEY","name":"s3-keys"}`, `AWS_REGION "/attachments"`},
 		{"attachments: {existingClaim: nfs}", `"claimName":"nfs" "mountPath":"/attachments" "value":"/attachments/store"`, "AWS_"},
 		{"attachments: null", "", "ATTACHMENTS"}, // as --reuse-values takes them from an older chart
+		{"", `"storage":"10Gi"`, ""},             // without a look into the cluster, this may be the upgrade of an earlier chart
+		{"persistence: {size: 200Gi}", `"storage":"200Gi"`, ""},
 		{"backups: {enabled: false}", "", "RAFTBOARD_BACKUP"},
 		{"{backups: {every: 1d, keep: 30, volume: {size: 50Gi, storageClass: cold}}, maintenance: {enabled: true, command: recover, ordinal: 1}}",
 			`"value":"1d" "value":"30" "storage":"50Gi"}},"storageClassName":"cold" "claimName":"backups-x-raftboard-1"`, ""},

@@ -53,6 +53,18 @@ func TestTheChartInstallsUpgradesAndRecovers(t *testing.T) {
 	k.checkWrites()
 }
 
+func TestANewReleaseGetsALargeVolumeAndAnUpgradeKeepsItsSize(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	wantText(t, s.run(`control-plane
+		chart="deploy/helm/raftboard --set image.repository=image,image.tag=1"
+		helm install new $chart
+		helm install old $chart --set persistence.size=10Gi
+		helm upgrade old $chart --reset-values
+		helm upgrade new $chart --reset-values
+		kubectl get statefulsets -o 'jsonpath={range .items[*]}{.metadata.name}={..storage} {end}'`), "new-raftboard=64Gi", "old-raftboard=10Gi")
+}
+
 func TestTheChartChangesMembersOnlyOnPurpose(t *testing.T) {
 	t.Parallel()
 	k := installChart(t)

@@ -216,6 +216,22 @@ groups:
           summary: The memory budget is used up, so new work is refused. `raftboard status` names the largest board.
           runbook_url: docs/memory.md#making-room
 
+      - alert: RaftboardDiskBudgetNearlyUsed
+        expr: max by (namespace, job) (raftboard_disk_used_bytes{job="raftboard"} / (raftboard_disk_budget_bytes{job="raftboard"} > 0)) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The boards use 80 % of the disk budget. `raftboard status` names the largest.
+          runbook_url: docs/full-disk.md#the-disk-budget
+
+      - alert: RaftboardDiskBudgetUsedUp
+        expr: max by (namespace, job) (raftboard_disk_used_bytes{job="raftboard"} / (raftboard_disk_budget_bytes{job="raftboard"} > 0)) >= 0.98
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk budget is used up, so new work is refused. `raftboard status` names the largest board.
+          runbook_url: docs/full-disk.md#the-disk-budget
+
       - alert: RaftboardItemsParked
         expr: max by (namespace, job, board) (raftboard_claims{job="raftboard",state="parked"}) > 0
         for: 15m

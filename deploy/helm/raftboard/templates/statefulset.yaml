@@ -31,6 +31,20 @@ affinity:
       requests: {storage: {{ (last .).size }}}
 {{- end }}
 
+{{- /* The size of a claim cannot change. So only a rendering that sees the cluster, and no such StatefulSet in it, departs from the 10Gi of earlier charts. */}}
+{{- define "raftboard.defaultVolumeSize" }}
+{{- $size := "10Gi" }}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "raftboard.name" .) }}
+  {{- range .spec.volumeClaimTemplates }}
+    {{- if eq .metadata.name "data" }}{{ $size = .spec.resources.requests.storage }}{{ end }}
+  {{- end }}
+{{- else }}
+  {{- /* A cluster answers with a list, even an empty one. */}}
+  {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}{{ $size = "64Gi" }}{{ end }}
+{{- end }}
+{{- $size }}
+{{- end }}
+
 {{- define "raftboard.statefulSet" }}
 {{- $stopped := .Values.maintenance.enabled }}
 apiVersion: apps/v1
@@ -58,7 +72,8 @@ spec:
       labels: {{ include "raftboard.nodeLabels" . | nindent 8 }}
     spec: {{ include "raftboard.overridden" (list . "podSpec" (include "raftboard.nodePod" . | fromYaml)) | nindent 6 }}
   volumeClaimTemplates:
-    {{- include "raftboard.claim" (list "data" .Values.persistence) | nindent 4 }}
+    {{- $size := or .Values.persistence.size (include "raftboard.defaultVolumeSize" .) }}
+    {{- include "raftboard.claim" (list "data" (dict "size" $size "storageClass" .Values.persistence.storageClass)) | nindent 4 }}
     {{- if include "raftboard.backupVolumeSize" . }}
     {{- include "raftboard.claim" (list "backups" .Values.backups.volume) | nindent 4 }}
     {{- end }}

@@ -224,6 +224,43 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'raftboard_disk_used_bytes{job="raftboard",instance="n1"}', values: 79x19 80x60}
+      - {series: 'raftboard_disk_budget_bytes{job="raftboard",instance="n1"}', values: 100x80}
+    alert_rule_test:
+      - {alertname: RaftboardDiskBudgetNearlyUsed, eval_time: 24m}
+      - alertname: RaftboardDiskBudgetNearlyUsed
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftboard}
+            exp_annotations:
+              summary: The boards use 80 % of the disk budget. `raftboard status` names the largest.
+              runbook_url: docs/full-disk.md#the-disk-budget
+
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_disk_used_bytes{job="raftboard",instance="n1"}', values: 97x19 98x60}
+      - {series: 'raftboard_disk_budget_bytes{job="raftboard",instance="n1"}', values: 100x80}
+    alert_rule_test:
+      - {alertname: RaftboardDiskBudgetUsedUp, eval_time: 20m}
+      - alertname: RaftboardDiskBudgetUsedUp
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: raftboard}
+            exp_annotations:
+              summary: The disk budget is used up, so new work is refused. `raftboard status` names the largest board.
+              runbook_url: docs/full-disk.md#the-disk-budget
+
+  # A cluster without a disk budget reports 0.
+  - interval: 1m
+    input_series:
+      - {series: 'raftboard_disk_used_bytes{job="raftboard",instance="n1"}', values: 100x80}
+      - {series: 'raftboard_disk_budget_bytes{job="raftboard",instance="n1"}', values: 0x80}
+    alert_rule_test:
+      - {alertname: RaftboardDiskBudgetNearlyUsed, eval_time: 25m}
+      - {alertname: RaftboardDiskBudgetUsedUp, eval_time: 25m}
+
+  - interval: 1m
+    input_series:
       - {series: 'raftboard_claims{job="raftboard",instance="n1",board="b",state="parked"}', values: 0x19 1x60}
       - {series: 'raftboard_claims{job="raftboard",instance="n1",board="b",state="free"}', values: 9x80}
     alert_rule_test:
