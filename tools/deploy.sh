@@ -42,7 +42,7 @@ install_tools() {
   TEST_NODE_MODULES=$(python_tools >&2 && npm_tools ui >&2 && echo "$node_modules")
   TEST_HUSKY=$(python_tools >&2 && npm_tools husky >&2 && echo "$node_modules/husky")
   export TEST_PYTHON TEST_NODE TEST_NODE_MODULES TEST_HUSKY
-  hash ip curl jq perl git-lfs 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 curl jq perl git-lfs
+  hash ip mkfs.ext4 curl jq perl git-lfs 2>/dev/null || apt_get install --yes --no-install-recommends iproute2 e2fsprogs curl jq perl git-lfs
 }
 
 case ${1:-} in
@@ -62,7 +62,7 @@ test)
   # The tests mostly wait, so more packages and tests run at once than there are cores. certrenewal waits longest, so it comes first.
   go test -tags deploy -count 1 -p 4 -parallel 4 -timeout 20m -skip ^TestRoom ./deploy/internal/{certrenewal,containers,machines,memorycap,proxy,runbooks} "${@:2}"
   # These keep the cores busy, which would upset the timing of the others.
-  go test -tags deploy -count 1 -parallel 4 -timeout 20m ./deploy/internal/landing "${@:2}"
+  go test -tags deploy -count 1 -parallel 4 -timeout 20m ./deploy/internal/{fulldisk,landing} "${@:2}"
   go test -tags deploy -count 1 -parallel 12 -timeout 20m ./deploy/internal/attachments "${@:2}"
   ;;
 *)

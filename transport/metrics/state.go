@@ -116,6 +116,9 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 		o.gauge("raftboard_memory_budget_bytes", "The memory budget, beyond which new work is refused; from feature level 3 on.",
 			float64(fsmstate.BudgetOf(view.Cluster()).Bytes))
 	}
+	o.gauge("raftboard_disk_used_bytes", "What all boards count against the disk budget.", float64(view.DiskUsed()))
+	o.gauge("raftboard_disk_budget_bytes", "The disk budget, beyond which new work is refused; 0 if there is none.",
+		float64(fsmstate.DiskBudgetOf(view.Cluster()).Bytes))
 	o.stall(0, "", "", "") // so that the metric exists while nothing is stalled
 	var rest totals
 	var fullest float64
@@ -226,7 +229,7 @@ func (t *totals) add(b totals) {
 
 func (o out) board(name string, t totals) {
 	o.gauge("raftboard_keys", "Keys that exist.", float64(t.keys), "board", name)
-	o.gauge("raftboard_state_bytes", "What counts toward the board's limit.", float64(t.bytes), "board", name)
+	o.gauge("raftboard_state_bytes", "What counts toward the board's limit, and against the disk budget.", float64(t.bytes), "board", name)
 	o.gauge("raftboard_board_memory_bytes", "What the board counts against the memory budget.", float64(t.memory), "board", name)
 	o.gauge("raftboard_loops", "Loops that are alive.", float64(t.loops), "board", name)
 	for _, c := range []struct {

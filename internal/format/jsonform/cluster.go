@@ -36,7 +36,10 @@ func Status(s *wirepb.StatusResponse) Object {
 	limited, unreachable := LevelHolders(s)
 	o.Add("level_held_by", append(append([]string{}, limited...), unreachable...))
 	if m := s.GetMemory(); m != nil {
-		o.Add("memory", MemoryBudget(m))
+		o.Add("memory", withLargest(MemoryBudget(m), s.GetBoards(), (*wirepb.BoardRow).GetMemoryBytes))
+	}
+	if d := s.GetDisk(); d != nil {
+		o.Add("disk", withLargest(DiskBudget(d), s.GetBoards(), (*wirepb.BoardRow).GetLiveBytes))
 	}
 	o.Add("nodes", nodes)
 	o.Add("boards", boards)
@@ -67,6 +70,8 @@ func Node(n *wirepb.NodeState) Object {
 		o.Add("digest_index", n.GetDigestIndex())
 	}
 	o.AddSet("memory_bytes", n.GetMemoryBytes())
+	o.AddSet("volume_bytes", n.GetVolumeBytes())
+	o.AddSet("volume_copies", uint64(n.GetVolumeCopies()))
 	if n.GetBackups() != nil {
 		o.Add("backups", backups(n))
 	}

@@ -13,7 +13,7 @@ func clusterRoutes() group {
 	return group{name: "cluster", about: "The nodes and their health.", routes: []route{
 		{method: "GET", path: "/v1/cluster", id: "getCluster", summary: "Show the leader, the nodes and any warnings",
 			handler: handle(getCluster), answer: `cluster_id cluster_name health voters:int can_lose:int term:int leader?:Leader grace_ms:int
-				level:int level_held_by:[string] memory?:MemoryBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]
+				level:int level_held_by:[string] memory?:MemoryBudget disk?:DiskBudget nodes:[Node] boards:[BoardRow] leaderships:[Leadership] warnings:[string]
 				recent_elections:int no_majority?:bool unapplied_entries?:int admits_nodes?:bool attachment_grace_ms?:int notes?:[string]`},
 		{method: "GET", path: ClusterIDPath, id: "getClusterID", summary: "Tell which cluster this is, before you send it a token",
 			handler: handle(getClusterID), answer: "cluster_id", public: true},
@@ -23,20 +23,26 @@ func clusterRoutes() group {
 			handler: handle(stepDown), answer: "outcome"},
 		{method: "PUT", path: "/v1/cluster/memory-budget", id: "setMemoryBudget", summary: "Set how much memory all boards together may take (operator)",
 			handler: handle(setMemoryBudget), answer: "Result"},
+		{method: "PUT", path: "/v1/cluster/disk-budget", id: "setDiskBudget", summary: "Set how many bytes all boards together may hold on disk (operator)",
+			handler: handle(setDiskBudget), answer: "Result"},
 	}, shapes: shapes{
-		"MemoryBudget": "budget_bytes:int used_bytes:int reserve_bytes:int source smallest_node? smallest_node_bytes?:int safe_bytes?:int",
+		"MemoryBudget": budgetShape,
+		"DiskBudget":   budgetShape + " copies?:int",
 		"Leader":       "node_id name grpc_addr",
 		"Leadership":   "term:int node_id time resumed:bool",
 		"Node": `name id role suffrage ready:bool grpc_addr raft_addr version term:int applied:int commit:int first_log:int last_log:int
 			snapshot_index:int last_contact_ms:int state_bytes:int log_bytes:int disk_free_bytes:int oldest_log_ms:int last_restore_ms:int
 			slowest_store_ms:int snapshots_sent:int uptime_ms:int watchers:int sessions:int admission_refused:int digest? digest_index?:int
-			note? max_level?:int memory_bytes?:int backups?:Backups round_trips?:[RoundTrip] attachments?:AttachmentStore`,
+			note? max_level?:int memory_bytes?:int volume_bytes?:int volume_copies?:int backups?:Backups round_trips?:[RoundTrip] attachments?:AttachmentStore`,
 		"AttachmentStore": "location configured:bool files:int bytes:int problem? detail? identity?",
 		"RoundTrip":       "node_id reachable:bool ms?:number",
 		"Backups":         "every_ms:int keep:int directory files:int newest?:BackupFile failure?",
 		"BackupFile":      "file time age_ms:int bytes:int",
 	}}
 }
+
+const budgetShape = `budget_bytes:int used_bytes:int reserve_bytes:int source smallest_node? smallest_node_bytes?:int safe_bytes?:int
+	largest_board? largest_board_bytes?:int`
 
 func getCluster(q *request, in *struct {
 	Local bool `query:"local" doc:"Show only what this node knows, without asking the others."`
@@ -61,6 +67,12 @@ func setMemoryBudget(q *request, in *struct {
 	Bytes units.Bytes `json:"budget_bytes" required:"true" doc:"A number, or a size such as 4GiB. With 0 the budget follows the member that has least memory."`
 }) (jsonform.Object, error) {
 	return written(q.caller.Client.Cluster().SetMemoryBudget(q.ctx, uint64(in.Bytes)))
+}
+
+func setDiskBudget(q *request, in *struct {
+	Bytes units.Bytes `json:"budget_bytes" required:"true" doc:"A number, or a size such as 4GiB. With 0 the budget follows the member whose volume holds the least."`
+}) (jsonform.Object, error) {
+	return written(q.caller.Client.Cluster().SetDiskBudget(q.ctx, uint64(in.Bytes)))
 }
 
 func stepDown(q *request, in *struct {

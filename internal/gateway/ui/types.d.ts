@@ -363,6 +363,7 @@ type ClusterNode = {
   attachments?: { location: string; configured: boolean; problem?: string; detail?: string; files: number; bytes: number };
   backups?: { every_ms: number; keep: number; directory: string; newest?: { age_ms: number }; failure?: string };
 };
+type ClusterBudget = { budget_bytes: number; used_bytes: number; smallest_node?: string };
 type Cluster = {
   admits_nodes?: boolean;
   cluster_name: string;
@@ -376,8 +377,9 @@ type Cluster = {
   level: number;
   leader?: { name: string };
   nodes: ClusterNode[];
-  boards: { board: string; memory_bytes?: number }[];
-  memory?: { budget_bytes: number; used_bytes: number };
+  boards: { board: string; bytes: number; memory_bytes?: number }[];
+  memory?: ClusterBudget;
+  disk?: ClusterBudget;
   warnings: string[];
   leaderships: { term: number; node_id: string; time: string; resumed: boolean }[];
 };

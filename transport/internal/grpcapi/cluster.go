@@ -231,7 +231,8 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 
 // Settings reads the settings of the cluster, and changes those that are named.
 func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequest) (*wirepb.SettingsResponse, error) {
-	changes := request.GraceMs != nil || request.MemoryBudgetBytes != nil || request.AttachmentGraceMs != nil
+	setsBudget := request.MemoryBudgetBytes != nil || request.DiskBudgetBytes != nil
+	changes := setsBudget || request.GraceMs != nil || request.AttachmentGraceMs != nil
 	actor, err := f.privileged(ctx, !changes)
 	if err != nil {
 		return nil, err
@@ -243,7 +244,8 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	if changes {
 		answer := f.Service.Apply(ctx, actor, &wirepb.ApplyRequest{Command: &boardpb.Command{
 			IdempotencyKey: request.IdempotencyKey,
-			Op:             &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs, MemoryBudgetBytes: request.MemoryBudgetBytes, AttachmentGraceMs: request.AttachmentGraceMs}},
+			Op: &boardpb.Command_ClusterSet{ClusterSet: &boardpb.ClusterSet{GraceMs: request.GraceMs, MemoryBudgetBytes: request.MemoryBudgetBytes,
+				DiskBudgetBytes: request.DiskBudgetBytes, AttachmentGraceMs: request.AttachmentGraceMs}},
 		}})
 		if err := refusal.StatusOf(answer.Result, answer.Leader); err != nil {
 			return nil, err
@@ -253,7 +255,7 @@ func (f *ClusterFace) Settings(ctx context.Context, request *wirepb.SettingsRequ
 	if refused != nil {
 		return nil, refusal.StatusOf(refused, f.Member.Leader())
 	}
-	settings := &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view)}
+	settings := &wirepb.SettingsResponse{GraceMs: view.Cluster().GraceMs, Level: view.Cluster().Level, Memory: query.MemoryBudget(view), Disk: query.DiskBudget(view)}
 	if settings.Level >= state.Level4 {
 		settings.AttachmentGraceMs = view.AttachmentGraceMs()
 	}

@@ -1,12 +1,11 @@
 package monitor
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
 )
@@ -18,12 +17,7 @@ func budgetWarnings(m *wirepb.MemoryBudget, boards []*wirepb.BoardRow) (warnings
 	}
 	if percent := 100 * m.UsedBytes / max(m.BudgetBytes, 1); percent >= board.NearlyFullPercent {
 		warning := fmt.Sprintf("the boards use %d %% of the memory budget of %s, and new work is refused at 100 %%", percent, units.Size(m.BudgetBytes))
-		if len(boards) > 0 {
-			largest := slices.MaxFunc(boards, func(a, b *wirepb.BoardRow) int { return cmp.Compare(a.MemoryBytes, b.MemoryBytes) })
-			warning += fmt.Sprintf(": board %[1]s takes %[2]s, and `raftboard stats --room -b %[1]s` shows who wrote that and how to remove it",
-				largest.Name, units.Size(largest.MemoryBytes))
-		}
-		warnings = append(warnings, warning)
+		warnings = append(warnings, warning+largestBoardAdvice(boards, (*wirepb.BoardRow).GetMemoryBytes))
 	}
 	if m.SmallestNodeBytes > 0 && m.BudgetBytes > m.SafeBytes {
 		why := "an operator has set it"
@@ -35,4 +29,14 @@ func budgetWarnings(m *wirepb.MemoryBudget, boards []*wirepb.BoardRow) (warnings
 			units.Size(m.BudgetBytes), why, m.SmallestNode, units.Size(m.SmallestNodeBytes), units.Size(m.SafeBytes)))
 	}
 	return warnings
+}
+
+// largestBoardAdvice continues the warning about a budget. It is "" if the caller sees no board that takes any of it.
+func largestBoardAdvice(boards []*wirepb.BoardRow, size func(*wirepb.BoardRow) uint64) string {
+	largest := jsonform.LargestBoard(boards, size)
+	if largest == nil {
+		return ""
+	}
+	return fmt.Sprintf(": board %[1]s takes %[2]s, and `raftboard stats --room -b %[1]s` shows who wrote that and how to remove it",
+		largest.Name, units.Size(size(largest)))
 }

@@ -106,7 +106,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 	answer.UnappliedEntries = n.Unapplied()
 	view := n.View()
 	if answer.Cluster = query.ShownCluster(view, actor); answer.UnappliedEntries == 0 {
-		answer.Boards, answer.Memory = query.BoardRows(view, actor), query.MemoryBudget(view)
+		answer.Boards, answer.Memory, answer.Disk = query.BoardRows(view, actor), query.MemoryBudget(view), query.DiskBudget(view)
 	} else {
 		answer.Notes = append(answer.Notes, fmt.Sprintf("the boards are not shown, because node %s has yet to replay its log up to entry %d; "+
 			"it does that as soon as there is a leader", s.Member.Self.Name, view.Applied()+answer.UnappliedEntries))
@@ -124,7 +124,8 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 		answer.CanLose = uint32(q.canLose())
 		// These are faults of the cluster. They must not fail the check of a single node.
 		answer.Warnings = slices.Concat(answer.Warnings, voterWarnings(voters, answer.Nodes), q.warnings(), levelWarnings(view.Cluster()), capWarnings(answer.Boards),
-			budgetWarnings(answer.Memory, answer.Boards), stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes), storeWarnings(answer.Nodes))
+			budgetWarnings(answer.Memory, answer.Boards), diskWarnings(answer.Disk, answer.Boards, answer.Nodes),
+			stopWarnings(answer.Nodes), raftPortWarnings(answer.Leader, answer.Nodes), backupWarnings(answer.Nodes), storeWarnings(answer.Nodes))
 	}
 	answer.Warnings = append(answer.Warnings, slices.Concat(lostWritesWarnings(answer.Nodes), snapshotWarnings(answer.Nodes), clockWarnings(answer.Nodes))...)
 	for _, state := range answer.Nodes {

@@ -1,6 +1,15 @@
 package monitor
 
-import "raftboard/node"
+import (
+	"fmt"
+	"slices"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/units"
+	"raftboard/node"
+	wirepb "raftboard/transport/pb"
+)
 
 // volume is node.Volume with the backups that share that volume.
 func (s *Monitor) volume(n *node.Node) (bytes uint64, copies uint32) {
@@ -10,4 +19,39 @@ func (s *Monitor) volume(n *node.Node) (bytes uint64, copies uint32) {
 	clusterID, _ := s.Member.Identity()
 	backupBytes, backupCopies := s.Backups.OnDataVolume(s.Member.Self.Name, clusterID)
 	return bytes + backupBytes, copies + backupCopies
+}
+
+// diskWarnings says that the disk budget is nearly used up, or that a member's volume may not hold it.
+func diskWarnings(d *wirepb.DiskBudget, boards []*wirepb.BoardRow, nodes []*wirepb.NodeState) (warnings []string) {
+	if d.GetBudgetBytes() == 0 {
+		return nil
+	}
+	isSet := d.Source == boardpb.BudgetFromOperator
+	remedy := largerVolumeAdvice(d.SmallestNode, nodes)
+	if percent := 100 * d.UsedBytes / d.BudgetBytes; percent >= board.NearlyFullPercent {
+		more := remedy
+		if isSet {
+			more = "raise it with `raftboard node settings disk_budget=SIZE`"
+		}
+		warnings = append(warnings, fmt.Sprintf("the boards use %d %% of the disk budget of %s, and new work is refused at 100 %%%s; for more room, %s",
+			percent, units.Size(d.BudgetBytes), largestBoardAdvice(boards, (*wirepb.BoardRow).GetLiveBytes), more))
+	}
+	holds := fmt.Sprintf("node %s has %s for %d copies of the boards, which is sure to hold only %s",
+		d.SmallestNode, units.Size(d.SmallestNodeBytes), d.Copies, units.Size(d.SafeBytes))
+	switch {
+	case isSet && d.BudgetBytes > d.SafeBytes:
+		warnings = append(warnings, fmt.Sprintf("an operator has set the disk budget to %s, but %s: run `raftboard node settings disk_budget=auto`, or %s",
+			units.Size(d.BudgetBytes), holds, remedy))
+	case d.Source == boardpb.BudgetFromMemory && d.UsedBytes > d.SafeBytes: // a small volume is no fault while the boards are small too
+		warnings = append(warnings, fmt.Sprintf("the boards take %s, but %s: %s", units.Size(d.UsedBytes), holds, remedy))
+	}
+	return warnings
+}
+
+func largerVolumeAdvice(name string, nodes []*wirepb.NodeState) string {
+	advice := "give node " + name + " a larger volume"
+	if slices.ContainsFunc(nodes, func(n *wirepb.NodeState) bool { return n.Name == name && n.Backups != nil }) {
+		advice += "; if its backups lie there, a lower --backup-keep or a --backup-dir on another volume helps too"
+	}
+	return advice
 }

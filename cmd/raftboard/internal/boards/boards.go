@@ -155,7 +155,11 @@ func (a *app) boardListCommand() *cobra.Command {
 				view.Names = append(view.Names, b.GetName())
 			}
 			view.SetList(jsonform.Boards(answer.GetBoards()), "boards")
-			return a.console.Out.Print(view)
+			if err := a.console.Out.Print(view); err != nil || a.console.Out.Form != render.FormWide {
+				return err
+			}
+			a.printBudgets(ctx)
+			return nil
 		}})
 }
 

@@ -39,13 +39,28 @@ func (a *app) printRoom(ctx context.Context) error {
 		view.Names = append(view.Names, u.GetPrincipal())
 	}
 	view.Object = render.From(jsonform.RoomUses(a.g.Board, read.Rev, s))
-	if err := a.console.Out.Print(view); err != nil || a.console.Out.Machine() || len(s.GetRoomUses()) == 0 {
+	if err := a.console.Out.Print(view); err != nil || a.console.Out.Machine() {
 		return err
+	}
+	a.printBudgets(ctx)
+	if len(s.GetRoomUses()) == 0 {
+		return nil
 	}
 	largest := s.GetRoomUses()[0]
 	a.console.Warn("to remove what takes most: %s", a.howToRemove(largest, read.Rev))
 	a.console.Suggest("to stop $principal, revoke its credentials, which {token-list} shows", largest.GetPrincipal())
 	return nil
+}
+
+// printBudgets follows a table of sizes, on standard error so that the table stays all of the output.
+func (a *app) printBudgets(ctx context.Context) {
+	status, err := a.remote.AskStatus(ctx, true)
+	if err != nil {
+		a.console.Warn("note: the cluster's budgets are not shown: %v", err)
+	}
+	for _, line := range cli.BudgetLines(status) {
+		a.console.Warn("%s", line)
+	}
 }
 
 // howToRemove names the commands by which an operator frees a use. A deleted value stays as history until a compaction.

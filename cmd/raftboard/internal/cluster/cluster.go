@@ -164,8 +164,8 @@ func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 			return err
 		}
 	}
-	if m := s.GetMemory(); m != nil {
-		_, _ = fmt.Fprintln(w, memoryLine(m))
+	for _, line := range cli.BudgetLines(s) {
+		_, _ = fmt.Fprintln(w, line)
 	}
 	if line := backupsLine(s); line != "" {
 		_, _ = fmt.Fprintln(w, line)

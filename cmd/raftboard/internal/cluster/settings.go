@@ -12,7 +12,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
@@ -24,12 +23,13 @@ func (a *app) nodeSettingsCommand() *cobra.Command {
 	cmd = cli.Leaf(cli.Verb{Use: "settings [NAME=VALUE…]", Short: "Show or change the settings of the cluster",
 		Long: `  grace=DURATION              how long no lease expires after an election
   memory_budget=SIZE          how much memory all boards may take; auto follows the smallest node
+  disk_budget=SIZE            how many bytes all boards may hold; auto follows the smallest volume
   attachment_grace=DURATION   how long a file stays in the store after its last reference went`,
 		Example: `raftboard node settings
 raftboard node settings grace=10s memory_budget=auto`,
 		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
-			grace, budget, err := parseSettings(args, cmd.Flags())
+			change, err := parseSettings(args, cmd.Flags())
 			if err != nil {
 				return err
 			}
@@ -40,8 +40,13 @@ raftboard node settings grace=10s memory_budget=auto`,
 			if err != nil {
 				return err
 			}
-			if budget != nil {
-				if _, err := cli.Settled(c.SetMemoryBudget(ctx, *budget)); err != nil {
+			if change.disk != nil { // first, because an older cluster refuses it
+				if _, err := cli.Settled(c.SetDiskBudget(ctx, *change.disk)); err != nil {
+					return err
+				}
+			}
+			if change.memory != nil {
+				if _, err := cli.Settled(c.SetMemoryBudget(ctx, *change.memory)); err != nil {
 					return err
 				}
 			}
@@ -50,7 +55,7 @@ raftboard node settings grace=10s memory_budget=auto`,
 					return cli.Refused(err)
 				}
 			}
-			s, err := c.Settings(ctx, grace)
+			s, err := c.Settings(ctx, change.grace)
 			if err != nil {
 				return cli.Refused(err)
 			}
@@ -61,68 +66,92 @@ raftboard node settings grace=10s memory_budget=auto`,
 				}
 				a.printNotes(status)
 			}
-			o := jsonform.Obj("grace_ms", s.GetGraceMs(), "level", s.GetLevel())
-			text := fmt.Sprintf("grace=%v\nlevel=%d", time.Duration(s.GetGraceMs())*time.Millisecond, s.GetLevel())
-			if m := s.GetMemory(); m != nil {
-				o.Add("memory", jsonform.MemoryBudget(m))
-				text += fmt.Sprintf("\nmemory_budget=%s (%s)", strings.ReplaceAll(render.Bytes(m.BudgetBytes), " ", ""), budgetSource(m))
-				if budget != nil && m.SmallestNodeBytes > 0 && m.BudgetBytes > m.SafeBytes {
-					a.console.Warn("warning: node %s has %s of memory, which is sure to hold only a budget of %s",
-						m.SmallestNode, render.Bytes(m.SmallestNodeBytes), render.Bytes(m.SafeBytes))
-				}
-			}
-			if ms := s.GetAttachmentGraceMs(); ms > 0 {
-				o.Add("attachment_grace_ms", ms)
-				text += "\nattachment_grace=" + render.Duration(ms)
-			}
-			return a.console.Out.Print(render.View{Object: render.From(o), Names: []string{"grace"}, Text: text})
+			a.warnOfBudgets(change, s)
+			return a.console.Out.Print(settingsView(s))
 		}})
 	cmd.Flags().Var(&keepFiles, "attachment-grace", "keep a file this long after its last reference went; a new cluster has 30d")
 	return cmd
 }
 
-// parseSettings returns nil for what the arguments leave as it is. It hands attachment_grace to its flag.
-func parseSettings(args []string, flags *pflag.FlagSet) (grace *time.Duration, budget *uint64, err error) {
+func settingsView(s *wirepb.SettingsResponse) render.View {
+	size := func(bytes uint64) string {
+		if bytes == 0 {
+			return "none"
+		}
+		return strings.ReplaceAll(render.Bytes(bytes), " ", "")
+	}
+	o := jsonform.Obj("grace_ms", s.GetGraceMs(), "level", s.GetLevel())
+	text := fmt.Sprintf("grace=%v\nlevel=%d", time.Duration(s.GetGraceMs())*time.Millisecond, s.GetLevel())
+	if m := s.GetMemory(); m != nil {
+		o.Add("memory", jsonform.MemoryBudget(m))
+		text += fmt.Sprintf("\nmemory_budget=%s (%s)", size(m.BudgetBytes), cli.MemoryBudgetSource(m))
+	}
+	if d := s.GetDisk(); d != nil {
+		o.Add("disk", jsonform.DiskBudget(d))
+		text += fmt.Sprintf("\ndisk_budget=%s (%s)", size(d.BudgetBytes), cli.DiskBudgetSource(d))
+	}
+	if ms := s.GetAttachmentGraceMs(); ms > 0 {
+		o.Add("attachment_grace_ms", ms)
+		text += "\nattachment_grace=" + render.Duration(ms)
+	}
+	return render.View{Object: render.From(o), Names: []string{"grace"}, Text: text}
+}
+
+// warnOfBudgets says that a budget which was just set is too large, or has no effect.
+func (a *app) warnOfBudgets(change settingsChange, s *wirepb.SettingsResponse) {
+	if m := s.GetMemory(); change.memory != nil && m.GetSmallestNodeBytes() > 0 && m.BudgetBytes > m.SafeBytes {
+		a.console.Warn("warning: node %s has %s of memory, which is sure to hold only a budget of %s",
+			m.SmallestNode, render.Bytes(m.SmallestNodeBytes), render.Bytes(m.SafeBytes))
+	}
+	switch d := s.GetDisk(); {
+	case change.disk == nil || *change.disk == 0:
+	case d.GetBudgetBytes() == 0:
+		a.console.Warn("warning: the disk budget is stored, but applies only once every node keeps its data on a disk")
+	case d.BudgetBytes > d.SafeBytes:
+		a.console.Warn("warning: node %s has %s for %d copies of the boards, which is sure to hold only a disk budget of %s",
+			d.SmallestNode, render.Bytes(d.SmallestNodeBytes), d.Copies, render.Bytes(d.SafeBytes))
+	}
+}
+
+// settingsChange has nil for what stays as it is.
+type settingsChange struct {
+	grace        *time.Duration
+	memory, disk *uint64 // the budgets; 0 is auto
+}
+
+// parseSettings hands attachment_grace to its flag.
+func parseSettings(args []string, flags *pflag.FlagSet) (change settingsChange, err error) {
 	for _, arg := range args {
-		switch name, value, _ := strings.Cut(arg, "="); {
-		case name == "memory_budget" && value == "auto":
-			budget = new(uint64(0))
-		case name == "memory_budget":
-			n, err := units.ParseSize(value)
-			if err != nil {
-				return nil, nil, exitcode.Usagef("memory_budget=4GiB, or memory_budget=auto", "memory_budget: %v", err)
-			}
-			budget = &n
-		case name == "attachment_grace":
+		switch name, value, _ := strings.Cut(arg, "="); name {
+		case "memory_budget":
+			change.memory, err = parseBudget(name, value)
+		case "disk_budget":
+			change.disk, err = parseBudget(name, value)
+		case "attachment_grace":
 			if err := flags.Set("attachment-grace", value); err != nil {
-				return nil, nil, exitcode.Usagef("attachment_grace=30d", "%v", err)
+				return change, exitcode.Usagef("attachment_grace=30d", "%v", err)
 			}
 		default:
 			d, err := time.ParseDuration(value)
 			if name != "grace" || err != nil {
-				return nil, nil, exitcode.Usagef("grace=10s", "%q is not grace=DURATION or memory_budget=SIZE", arg)
+				return change, exitcode.Usagef("grace=10s", "%q is not grace=DURATION or memory_budget=SIZE or disk_budget=SIZE", arg)
 			}
-			grace = &d
+			change.grace = &d
+		}
+		if err != nil {
+			return change, err
 		}
 	}
-	return grace, budget, nil
+	return change, nil
 }
 
-// budgetSource says where a memory budget comes from.
-func budgetSource(m *wirepb.MemoryBudget) string {
-	switch m.GetSource() {
-	case boardpb.BudgetFromMemory:
-		return fmt.Sprintf("follows node %s, which has %s", m.SmallestNode, render.Bytes(m.SmallestNodeBytes))
-	case boardpb.BudgetFromOperator:
-		return "set by an operator"
-	case boardpb.BudgetFromUpgrade:
-		return "leaves room for what the cluster held at its upgrade"
+func parseBudget(name, value string) (*uint64, error) {
+	if value == "auto" {
+		return new(uint64(0)), nil
 	}
-	return "assumed, because no node has told its memory yet"
-}
-
-// memoryLine is the line of status that shows the memory budget.
-func memoryLine(m *wirepb.MemoryBudget) string {
-	return fmt.Sprintf("MEMORY BUDGET %s of %s used (%d %%)   %s", render.Bytes(m.UsedBytes), render.Bytes(m.BudgetBytes),
-		100*m.UsedBytes/max(m.BudgetBytes, 1), budgetSource(m))
+	bytes, err := units.ParseSize(value)
+	if err != nil {
+		return nil, exitcode.Usagef(name+"=4GiB, or "+name+"=auto", "%s: %v", name, err)
+	}
+	return &bytes, nil
 }

@@ -57,6 +57,33 @@ function storeCard(nodes) {
   );
 }
 
+/** @param {string} title @param {ClusterBudget} budget */
+const budgetTile = (title, { used_bytes: used, budget_bytes: budget }) =>
+  tile(title, `${Math.floor((100 * used) / budget)} %`, html`<small>${bytes(used)} of ${bytes(budget)} used</small>`);
+
+/** @param {ClusterBudget} disk */
+function diskTile(disk) {
+  if (disk.budget_bytes) return budgetTile("Disk budget", disk);
+  const why = disk.smallest_node ? `The data of ${disk.smallest_node} is in memory` : "No node has told its volume";
+  return tile("Disk budget", "None", html`<small>${why}</small>`);
+}
+
+/** Each board is ranked by the budget of which it takes the larger part. @param {Cluster} cluster */
+function largestBoards({ boards, memory, disk }) {
+  if (!memory) return undefined;
+  const diskBudget = disk?.budget_bytes;
+  /** @param {Cluster["boards"][number]} row */
+  const share = (row) => Math.max((row.memory_bytes ?? 0) / memory.budget_bytes, diskBudget ? row.bytes / diskBudget : 0);
+  return card(
+    "Largest boards",
+    table(boards.toSorted((a, b) => share(b) - share(a)).slice(0, 5), (row) => row.board, [
+      ["Board", (row) => row.board, "name"],
+      ["Share of the memory budget", (row) => bytes(row.memory_bytes ?? 0), "number"],
+      [diskBudget ? "Share of the disk budget" : "Size", (row) => bytes(row.bytes), "number"],
+    ]),
+  );
+}
+
 export function ClusterScreen() {
   const { cluster } = useSession();
   if (!cluster) return null;
@@ -70,7 +97,8 @@ export function ClusterScreen() {
       ${tile("Health", html`<span class="word">${cluster.health}</span>`, html`<small>${cluster.cluster_name && `${cluster.cluster_name} · `}Feature level ${cluster.level}</small>`)}
       ${tile("Leader", cluster.leader?.name ?? "None", cluster.leader && html`<small>Term ${cluster.term} · ${plural(cluster.recent_elections, "election")} in the last hour</small>`)}
       ${tile("Can lose", plural(cluster.can_lose, "node"), html`<small>of ${plural(cluster.voters, "voter")}</small>`)}
-      ${cluster.memory && tile("Memory budget", `${Math.floor((100 * cluster.memory.used_bytes) / cluster.memory.budget_bytes)} %`, html`<small>${bytes(cluster.memory.used_bytes)} of ${bytes(cluster.memory.budget_bytes)} used</small>`)}
+      ${cluster.memory && budgetTile("Memory budget", cluster.memory)}
+      ${cluster.disk && diskTile(cluster.disk)}
     </div>
     ${
       !cluster.leader &&
@@ -106,16 +134,7 @@ export function ClusterScreen() {
         ]),
       )
     }
-    ${
-      cluster.memory &&
-      card(
-        "Largest boards",
-        table(cluster.boards.toSorted((a, b) => (b.memory_bytes ?? 0) - (a.memory_bytes ?? 0)).slice(0, 5), (row) => row.board, [
-          ["Board", (row) => row.board, "name"],
-          ["Share of the memory budget", (row) => bytes(row.memory_bytes ?? 0), "number"],
-        ]),
-      )
-    }
+    ${largestBoards(cluster)}
     ${card(
       "Latest elections",
       table(

@@ -1,0 +1,66 @@
+package cli
+
+import (
+	"fmt"
+
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// MemoryBudgetSource says where a memory budget comes from.
+func MemoryBudgetSource(m *wirepb.MemoryBudget) string {
+	switch m.GetSource() {
+	case boardpb.BudgetFromMemory:
+		return fmt.Sprintf("follows node %s, which has %s", m.SmallestNode, render.Bytes(m.SmallestNodeBytes))
+	case boardpb.BudgetFromOperator:
+		return "set by an operator"
+	case boardpb.BudgetFromUpgrade:
+		return "leaves room for what the cluster held at its upgrade"
+	}
+	return "assumed, because no node has told its memory yet"
+}
+
+// DiskBudgetSource says where a disk budget comes from, or why there is none.
+func DiskBudgetSource(d *wirepb.DiskBudget) string {
+	room := fmt.Sprintf("%s for %d copies", render.Bytes(d.SmallestNodeBytes), d.Copies)
+	switch {
+	case d.Source == boardpb.BudgetFromVolume:
+		return fmt.Sprintf("follows node %s, which has %s", d.SmallestNode, room)
+	case d.Source == boardpb.BudgetFromMemory:
+		return fmt.Sprintf("equals the memory budget, since node %s has only %s", d.SmallestNode, room)
+	case d.Source == boardpb.BudgetFromOperator:
+		return "set by an operator"
+	case d.SmallestNode != "":
+		return fmt.Sprintf("large values count as memory until node %s has its --data-dir on a disk, not in memory", d.SmallestNode)
+	}
+	return "large values count as memory, because no node has told its volume yet"
+}
+
+// BudgetLines shows the budgets that the cluster's level has, and which of several boards takes most of each.
+func BudgetLines(s *wirepb.StatusResponse) (lines []string) {
+	use := func(used, budget uint64) string {
+		return fmt.Sprintf("%s of %s used (%d %%)", render.Bytes(used), render.Bytes(budget), 100*used/max(budget, 1))
+	}
+	var largest string
+	addLargest := func(budget string, size func(*wirepb.BoardRow) uint64) {
+		if b := jsonform.LargestBoard(s.Boards, size); b != nil && len(s.Boards) > 1 {
+			largest += fmt.Sprintf("   %s: %s with %s", budget, b.Name, render.Bytes(size(b)))
+		}
+	}
+	if m := s.GetMemory(); m != nil {
+		lines = append(lines, "MEMORY BUDGET "+use(m.UsedBytes, m.BudgetBytes)+"   "+MemoryBudgetSource(m))
+		addLargest("in memory", (*wirepb.BoardRow).GetMemoryBytes)
+	}
+	if d := s.GetDisk(); d.GetBudgetBytes() > 0 {
+		lines = append(lines, "DISK BUDGET "+use(d.UsedBytes, d.BudgetBytes)+"   "+DiskBudgetSource(d))
+		addLargest("on disk", (*wirepb.BoardRow).GetLiveBytes)
+	} else if d != nil {
+		lines = append(lines, "DISK BUDGET none   "+DiskBudgetSource(d))
+	}
+	if largest != "" {
+		lines = append(lines, "LARGEST BOARD"+largest)
+	}
+	return lines
+}
