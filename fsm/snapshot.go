@@ -169,7 +169,10 @@ func VerifySnapshot(r io.Reader) (*boardpb.SnapshotHeader, error) {
 
 // readFrames calls each for the bytes of every record, which are valid until it returns.
 func readFrames(r io.Reader, each func(body []byte) error) (*boardpb.SnapshotHeader, error) {
-	in := &frameReader{r: bufio.NewReaderSize(r, 256<<10), sum: sha256.New()}
+	in := &frameReader{r: bufio.NewReaderSize(r, 256<<10)}
+	if _, is := r.(selfChecking); !is {
+		in.sum = sha256.New()
+	}
 	header, err := in.header()
 	if err != nil {
 		return nil, err
@@ -192,15 +195,30 @@ func readFrames(r io.Reader, each func(body []byte) error) (*boardpb.SnapshotHea
 			return nil, err
 		}
 	}
-	want := in.sum.Sum(nil)
-	got := make([]byte, len(want))
-	if _, err := io.ReadFull(in.r, got); err != nil {
-		return nil, readFailure(err)
-	}
-	if !bytes.Equal(got, want) {
-		return nil, errChecksum
+	if err := in.checkEnd(); err != nil {
+		return nil, err
 	}
 	return header, nil
+}
+
+// selfChecking is a snapshot whose SHA-256 was right when it was stored, and whose Read fails before the end if
+// a byte has changed since. It is not hashed again.
+type selfChecking interface{ ChecksItself() }
+
+// checkEnd reads what follows the last frame.
+func (f *frameReader) checkEnd() error {
+	stated := make([]byte, sha256.Size)
+	if _, err := io.ReadFull(f.r, stated); err != nil {
+		return readFailure(err)
+	}
+	if f.sum == nil { // a changed length can look like the mark of the end, so the source must get to its real end
+		if _, err := io.Copy(io.Discard, f.r); err != nil {
+			return readFailure(err)
+		}
+	} else if !bytes.Equal(stated, f.sum.Sum(nil)) {
+		return errChecksum
+	}
+	return nil
 }
 
 // readFailure tells a short file from a failing disk or connection, where the snapshot may well be whole.
@@ -221,9 +239,15 @@ func unmarshal(body []byte, m proto.Message) error {
 // frameReader hashes what it reads. A frame that fits is looked at where it was read to.
 type frameReader struct {
 	r    *bufio.Reader
-	sum  hash.Hash
-	seen int    // bytes of r that were looked at and are still in it
-	buf  []byte // of frames that do not fit
+	sum  hash.Hash // nil: nothing is hashed
+	seen int       // bytes of r that were looked at and are still in it
+	buf  []byte    // of frames that do not fit
+}
+
+func (f *frameReader) hash(frame []byte) {
+	if f.sum != nil {
+		f.sum.Write(frame)
+	}
 }
 
 // next is the body of the next frame, until the next call; nil is the mark of the end.
@@ -246,7 +270,7 @@ func (f *frameReader) next() (body []byte, err error) {
 		if err != nil {
 			return nil, readFailure(err)
 		}
-		f.sum.Write(frame)
+		f.hash(frame)
 		if f.seen = len(frame); size == 0 {
 			_, err := f.r.Discard(f.seen)
 			f.seen = 0
@@ -261,6 +285,6 @@ func (f *frameReader) next() (body []byte, err error) {
 	if _, err := io.ReadFull(f.r, frame); err != nil {
 		return nil, readFailure(err)
 	}
-	f.sum.Write(frame)
+	f.hash(frame)
 	return frame[width:], nil
 }

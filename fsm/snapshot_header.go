@@ -3,7 +3,6 @@ package fsm
 import (
 	"bufio"
 	"cmp"
-	"crypto/sha256"
 	"errors"
 	"io"
 
@@ -12,7 +11,7 @@ import (
 
 // ReadSnapshotHeader reads the beginning of a snapshot, and may read beyond the header. It verifies no checksum.
 func ReadSnapshotHeader(r io.Reader) (*boardpb.SnapshotHeader, error) {
-	return (&frameReader{r: bufio.NewReader(r), sum: sha256.New()}).header()
+	return (&frameReader{r: bufio.NewReader(r)}).header()
 }
 
 func (f *frameReader) header() (*boardpb.SnapshotHeader, error) {

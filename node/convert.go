@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"raftboard/internal/system/platform"
+	"raftboard/node/wal"
 )
 
 // How much of a log is copied with one write.
@@ -87,12 +88,12 @@ func (d *Dir) setLogStore(kind string) error {
 
 // copyLog makes a log of another kind with the entries of one, and reads it back.
 func (d *Dir) copyLog(fromKind, from, toKind, to string, moment func()) (entries uint64, err error) {
-	old, err := openLog(d, fromKind, from, true)
+	old, err := openLog(d, fromKind, from, wal.Options{Existing: true})
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, old.Close()) }()
-	made, err := openLog(d, toKind, to, false)
+	made, err := openLog(d, toKind, to, wal.Options{})
 	if err != nil {
 		return 0, err
 	}
@@ -108,7 +109,7 @@ func (d *Dir) copyLog(fromKind, from, toKind, to string, moment func()) (entries
 	if err != nil {
 		return 0, storeError(d.path, err)
 	}
-	if made, err = openLog(d, toKind, to, true); err != nil {
+	if made, err = openLog(d, toKind, to, wal.Options{Existing: true}); err != nil {
 		return 0, err
 	}
 	if entries, err = sameEntries(old, made); err != nil {

@@ -379,6 +379,9 @@ func verifier(snaps raft.SnapshotStore, verify func(io.Reader) error) func(id st
 		if err != nil {
 			return err
 		}
+		if isChecked(r) { // Open has read it
+			return r.Close()
+		}
 		return errors.Join(verify(r), r.Close())
 	}
 }

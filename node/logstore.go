@@ -42,7 +42,7 @@ type closingLog interface {
 
 // openLog opens a log of a directory, or makes it where there was none. Its entries are checked when
 // they are read: a bbolt file knows no checksums of its content, the other kind has its own.
-func openLog(d *Dir, kind, path string, existing bool) (closingLog, error) {
+func openLog(d *Dir, kind, path string, o wal.Options) (closingLog, error) {
 	if kind == BoltLog {
 		store, err := openBoltFile(d, path)
 		if err != nil {
@@ -50,7 +50,7 @@ func openLog(d *Dir, kind, path string, existing bool) (closingLog, error) {
 		}
 		return sealedBolt{Sealed(store), store}, nil
 	}
-	return openWAL(d, path, existing)
+	return openWAL(d, path, o)
 }
 
 type sealedBolt struct {
@@ -58,7 +58,7 @@ type sealedBolt struct {
 	io.Closer
 }
 
-func openWAL(d *Dir, path string, existing bool) (closingLog, error) {
+func openWAL(d *Dir, path string, o wal.Options) (closingLog, error) {
 	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return nil, storeError(d.path, err)
 	}
@@ -66,7 +66,7 @@ func openWAL(d *Dir, path string, existing bool) (closingLog, error) {
 	if planted.Bug("M11") {
 		files = unsynced(files)
 	}
-	log, err := wal.Open(files, wal.Options{Existing: existing})
+	log, err := wal.Open(files, o)
 	if errors.Is(err, wal.ErrDamaged) {
 		return nil, &DirError{Dir: d.path, Cause: err, Hint: rejoinHint(d.Identity().NodeID),
 			What: fmt.Sprintf("%s: %v", filepath.Join(raftDirName, filepath.Base(path)), err)}

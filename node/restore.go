@@ -27,7 +27,8 @@ type watchedFSM struct {
 
 	work atomic.Int64 // the nanoseconds that applying has taken since the start
 
-	installing atomic.Bool
+	installing  atomic.Bool
+	replayTimer reportTimer
 
 	storedTerm uint64 // at the start; this process leads, and so proposes, only in later terms
 	replaying  bool   // no entry that is being applied is of a later term, so nobody here waits for its answer
@@ -56,6 +57,9 @@ func (w *watchedFSM) noteStoredTerm(stable raft.StableStore) {
 
 // ApplyBatch moves the commit mark before raft answers anybody, and tells how long it took, if anybody wants to know.
 func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
+	if len(logs) > 0 {
+		w.reportReplay(logs[0].Index)
+	}
 	if !w.n.marker.admit(logs) {
 		return make([]any, len(logs))
 	}
@@ -96,6 +100,9 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	mono := w.n.clock.source.Mono
 	began := mono()
 	opened := openedOf(rc)
+	if opened != nil && isChecked(opened.ReadCloser) {
+		rc = selfChecking{rc}
+	}
 	if err := w.FSM.Restore(rc); err != nil {
 		return err
 	}

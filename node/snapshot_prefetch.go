@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// aheadSnapshots is a store whose newest snapshot was opened before anybody asked for it. The library reads the
-// whole file for its checksum when it opens one, and so that can run beside the check of the log.
+// aheadSnapshots is a store whose newest snapshot was opened before anybody asked for it. Opening one reads the
+// whole file for its checksum, and so that can run beside the check of the log.
 type aheadSnapshots struct {
 	raft.SnapshotStore
 	ahead atomic.Pointer[openedAhead]

@@ -19,7 +19,7 @@ type arrivingSnapshot struct {
 
 func (g *guardedTransport) watchArrival(rpc *raft.RPC) {
 	if r, is := rpc.Command.(*raft.InstallSnapshotRequest); is && r.Size > 0 {
-		a := &arrivingSnapshot{from: rpc.Reader, size: r.Size}
+		a := &arrivingSnapshot{from: checkArrival(rpc.Reader, r.Size), size: r.Size}
 		rpc.Reader = a
 		g.arriving.Store(a)
 	}

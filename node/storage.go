@@ -17,6 +17,7 @@ import (
 	"raftboard/internal/system/platform"
 	"raftboard/internal/system/valuefile"
 	"raftboard/internal/testing/planted"
+	"raftboard/node/wal"
 )
 
 const (
@@ -87,7 +88,7 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	var snapsErr error
 	var beside sync.WaitGroup
 	beside.Go(func() { snaps, snapsErr = openSnapshots(base, logger) })
-	logs, err := openLog(d, id.LogStore, logFile, id.HasState)
+	logs, err := openLog(d, id.LogStore, logFile, wal.Options{Existing: id.HasState, Progress: reportLogCheck(logger)})
 	beside.Wait()
 	if err != nil {
 		if snapsErr == nil {
@@ -121,7 +122,7 @@ func openSnapshots(base string, logger hclog.Logger) (*aheadSnapshots, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openAhead(store), nil
+	return openAhead(checkedSnapshots{store, filepath.Join(base, "snapshots"), logger}), nil
 }
 
 // dropUnfinished removes snapshots that a process was writing when it ended. The library passes them over

@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
@@ -16,6 +15,8 @@ type Options struct {
 	Segment int64
 	// Existing says that there was a log: that there is none is then damage.
 	Existing bool
+	// Progress is told before each segment how many have been checked. It may be nil.
+	Progress func(segments, of uint64)
 }
 
 const (
@@ -76,6 +77,9 @@ func (r *recovery) run(o Options) (*Log, error) {
 		oldest--
 	}
 	for n := oldest; n <= newest; n++ {
+		if o.Progress != nil {
+			o.Progress(n-oldest, newest-oldest+1)
+		}
 		if err := r.segment(n, n == newest); err != nil {
 			return nil, fmt.Errorf("%s: %w", segmentName(n), err)
 		}
@@ -273,7 +277,7 @@ func (r *recovery) beyond(n uint64) error {
 func (r *recovery) mend(newest uint64) error {
 	t := &r.tail
 	rest := t.data[t.end:]
-	dirty := len(bytes.TrimRight(rest, "\x00"))
+	dirty := lengthWithoutZeros(rest)
 	clear(rest[:dirty])
 	file := r.open[newest].file
 	if _, err := file.WriteAt(t.data[t.newest:t.end+dirty], int64(t.newest)); err != nil {

@@ -39,7 +39,7 @@ func (r *reader) append(at int, number uint64) (next int, frames []placed) {
 //   - nothing of the broken frame is missing: the file was all zeros before, and a sector that
 //     was not written still is.
 func (r *reader) cutShort(at int, number uint64) bool {
-	end := len(bytes.TrimRight(r.data, "\x00"))
+	end := lengthWithoutZeros(r.data)
 	if end <= r.broken {
 		return true
 	}
@@ -56,4 +56,13 @@ func (r *reader) cutShort(at int, number uint64) bool {
 		}
 	}
 	return r.data[to-1] == 0 || holes(r.data[from:to], int64(from)) > written
+}
+
+// lengthWithoutZeros is where the zeros at the end of data begin. They can fill megabytes, so it skips whole sectors first.
+func lengthWithoutZeros(data []byte) int {
+	var empty [sector]byte
+	for bytes.HasSuffix(data, empty[:]) {
+		data = data[:len(data)-sector]
+	}
+	return len(bytes.TrimRight(data, "\x00"))
 }
