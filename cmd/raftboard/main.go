@@ -15,6 +15,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
+	_ "raftboard/cmd/raftboard/internal/firstgc" // it must act before main
 	"raftboard/cmd/raftboard/internal/guess"
 	"raftboard/cmd/raftboard/internal/job"
 	"raftboard/cmd/raftboard/internal/manual"

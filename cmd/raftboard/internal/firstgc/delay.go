@@ -1,0 +1,27 @@
+package firstgc
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+)
+
+// startPercent moves the first collection to a heap of 12 MB.
+const startPercent = 300
+
+var _ = delay()
+
+func delay() runtime.Cleanup {
+	if os.Getenv("GOGC") != "" {
+		return runtime.Cleanup{}
+	}
+	garbage := new(*byte) // with a pointer, so that it shares its allocation with nothing
+	return runtime.AddCleanup(garbage, restore, debug.SetGCPercent(startPercent))
+}
+
+// restore runs after the first collection. A command that has chosen its own percentage keeps it.
+func restore(usual int) {
+	if chosen := debug.SetGCPercent(usual); chosen != startPercent {
+		debug.SetGCPercent(chosen)
+	}
+}
