@@ -115,13 +115,14 @@ func ask[T any](ctx context.Context, c *Client, repeat bool, fn func(context.Con
 	defer cancel()
 	var last *Error
 	var search majoritySearch
+	var paused pauses
 	for n := 0; ; n++ {
 		if search.exhausted(c.routes) {
 			return none, search.advice
 		}
 		ep, healthy := c.routes.pick(atLeader)
 		if n > 0 && !healthy {
-			if err := c.rest(ctx, backoff(n-1, 50*time.Millisecond, time.Second)); err != nil {
+			if err := c.rest(ctx, paused.next()); err != nil {
 				break
 			}
 		}

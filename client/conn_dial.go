@@ -185,13 +185,14 @@ func (e *endpoint) reportAnswer() {
 // connected picks an endpoint and waits until its connection stands, going on to others
 // until ctx ends. The caller uses it and then calls exit.
 func (c *Client) connected(ctx context.Context, want place) (*endpoint, error) {
-	for n := 0; ; n++ {
+	var paused pauses
+	for {
 		if err := c.mayTry(ctx); err != nil {
 			return nil, c.routes.unheard(boardpb.Proposed_PROPOSED_NO, err, "no node could be reached")
 		}
 		ep, healthy := c.routes.pick(want)
 		if !healthy {
-			if err := c.rest(ctx, backoff(n, 50*time.Millisecond, time.Second)); err != nil {
+			if err := c.rest(ctx, paused.next()); err != nil {
 				continue
 			}
 		}

@@ -114,6 +114,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 	var lost string             // what became of the last try that may have been done
 	var elected <-chan struct{} // closed if a leader was elected since the last try began
 	wait := leaderWait{usual: c.cfg.NoLeader, limit: c.cfg.NoLeader, start: start}
+	var paused pauses
 	for n := 0; ; n++ {
 		if n == 1 && !own { // the first try has less time than the call and needs no timer for it
 			var cancel context.CancelFunc
@@ -125,7 +126,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		}
 		ep, healthy, next := c.routes.pickUntilElection(req.want)
 		if n > 0 && (!healthy || last.wait > 0) {
-			pause := max(last.wait, backoff(n-1, 50*time.Millisecond, time.Second))
+			pause := max(last.wait, paused.next())
 			if !own {
 				pause = wait.fitPause(pause)
 			}

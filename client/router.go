@@ -42,7 +42,7 @@ type router struct {
 
 // health is what the router remembers of an endpoint; guarded by router.mu.
 type health struct {
-	failures int
+	failures int // incidents since its last answer
 	failedAt time.Time
 	until    time.Time // not asked before, unless all are in the same position
 	cause    error     // last failure, for the error text
@@ -205,8 +205,10 @@ func (r *router) failed(ep *endpoint, kind failureKind, cause error, leader *wir
 	r.settled = r.settled || r.leader != nil
 	h := &ep.health
 	h.failedAt = time.Now()
-	h.until = h.failedAt.Add(backoff(h.failures, first, most))
-	h.failures++
+	if isNewIncident := !h.failedAt.Before(h.until); isNewIncident { // all calls that were under way report the same one
+		h.failures++
+	}
+	h.until = h.failedAt.Add(backoff(h.failures-1, first, most))
 	h.cause = cause
 	r.list.soon()
 	if kind != failedBusy {
@@ -307,6 +309,15 @@ func (r *router) close() error {
 		}
 	}
 	return first
+}
+
+// pauses counts how often a call has waited. Its tries are no measure for the next wait, because it goes from one node
+// to the next at once.
+type pauses int
+
+func (p *pauses) next() time.Duration {
+	*p++
+	return backoff(int(*p)-1, 50*time.Millisecond, time.Second)
 }
 
 // backoff gives the wait after n failures in a row: doubled each time from first up to

@@ -252,8 +252,13 @@ func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *board
 	}
 	for changed := s.leaderChanged(); refusal.WasNotDone(r); {
 		// A try that the end of the call cuts short would turn this definite answer into "unknown".
-		rest := pauseAfter(r)
-		if until, _ := ctx.Deadline(); time.Until(until) < rest+WaitForLeader || ctx.Err() != nil || !inprocess.MayPause(ctx, rest) {
+		until, _ := ctx.Deadline()
+		rest, spare := pauseAfter(r), time.Until(until)-WaitForLeader
+		if rest <= WaitForLeader { // most elections take less, so even a caller with little time waits for one
+			rest = min(rest, spare)
+		}
+		fits := 0 < rest && rest <= spare
+		if !fits || ctx.Err() != nil || !inprocess.MayPause(ctx, rest) {
 			break
 		}
 		select {
