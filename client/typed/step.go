@@ -19,12 +19,14 @@ import (
 // is stored as the provider sent it, which its method RawJSON tells.
 func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (T, error)) (result T, err error) {
 	what := fmt.Sprintf("the result of the step %q", name)
+	var readBack *T // of a step that has run now
 	stored, err := job.Lease.Step(ctx, name, func(context.Context) ([]byte, error) {
 		value, err := fn()
 		if err != nil {
 			return nil, err
 		}
-		text, err := encodeStep(what, value)
+		var text []byte
+		text, readBack, err = encodeStep(what, value)
 		if err != nil {
 			return text, &steps.ValueError{Cause: err}
 		}
@@ -33,6 +35,9 @@ func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (
 	if err != nil {
 		return result, err
 	}
+	if readBack != nil {
+		return *readBack, nil
+	}
 	if result, err = decode[T](what, stored); err != nil {
 		return result, client.Permanent(fmt.Errorf("%w; if the type has changed, retry the item with --forget-steps", err))
 	}
@@ -40,20 +45,21 @@ func Step[T, In any](ctx context.Context, job *Job[In], name string, fn func() (
 }
 
 // encodeStep returns both an encoding and an error if the value can be stored only in part.
-func encodeStep[T any](what string, value T) ([]byte, error) {
+// If it has decoded the encoding to check it, it returns that value too.
+func encodeStep[T any](what string, value T) ([]byte, *T, error) {
 	if text := roundtrip.Original(value); text != nil {
-		return text, nil
+		return text, nil, nil
 	}
 	text, err := encode(what, value)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	decoded, err := decode[T]("its JSON", text)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read back, because %w; use a concrete type that JSON can decode", what, err)
+		return nil, nil, fmt.Errorf("%s cannot be read back, because %w; use a concrete type that JSON can decode", what, err)
 	}
 	if loss := roundtrip.Compare(value, decoded); loss != nil {
-		return text, notKept(what, loss)
+		return text, &decoded, notKept(what, loss)
 	}
-	return text, nil
+	return text, &decoded, nil
 }

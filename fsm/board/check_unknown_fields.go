@@ -15,6 +15,13 @@ func allKnown(c *boardpb.Command) bool {
 		ok = known(op.Set) && known(op.Set.GetForClaim()) && known(op.Set.GetFence()) && !attaches(op.Set)
 	case *boardpb.Command_Append:
 		ok = known(op.Append) && known(op.Append.GetForClaim()) && known(op.Append.GetFence()) && !attaches(op.Append)
+	case *boardpb.Command_Complete:
+		ok = known(op.Complete) && known(op.Complete.GetNext()) && !attaches(op.Complete)
+	case *boardpb.Command_StoreSteps:
+		ok = known(op.StoreSteps)
+		for _, step := range op.StoreSteps.GetSteps() {
+			ok = ok && known(step)
+		}
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonscan"
 	"raftboard/internal/gateway/problem"
 )
 
@@ -58,17 +59,16 @@ func bufferBody(w http.ResponseWriter, r *http.Request) bool {
 
 // tooDeep counts brackets outside strings. The handlers find other faults of the JSON.
 func tooDeep(body []byte) bool {
-	depth, inString := 0, false
+	depth := 0
 	for i := 0; i < len(body) && depth <= maxBodyDepth; i++ {
-		switch c := body[i]; {
-		case c == '"':
-			inString = !inString
-		case c == '\\':
+		switch body[i] {
+		case '"':
+			i = jsonscan.ClosingQuote(body, i)
+		case '\\':
 			i++
-		case inString:
-		case c == '[' || c == '{':
+		case '[', '{':
 			depth++
-		case c == ']' || c == '}':
+		case ']', '}':
 			depth = max(depth-1, 0)
 		}
 	}

@@ -13,7 +13,9 @@ import (
 	"unicode/utf8"
 
 	"raftboard/client"
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonscan"
 	"raftboard/internal/format/strictjson"
 )
 
@@ -81,6 +83,10 @@ func (q *request) readBody() ([]byte, error) {
 }
 
 func checkJSON(body []byte) error {
+	// The board's own check is much quicker, but also stricter, so only its approval is final.
+	if code, _, _ := board.CheckJSON(body); code == boardpb.Code_CODE_UNSPECIFIED {
+		return nil
+	}
 	if utf8.Valid(body) && json.Valid(body) {
 		return nil
 	}
@@ -121,6 +127,9 @@ func takesUnits(t reflect.Type) bool {
 func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 	switch kind := v.Kind(); {
 	case isRaw(v.Type()):
+		if path != "" { // a value that is kept must not keep the whole body in memory
+			raw = bytes.Clone(raw)
+		}
 		v.SetBytes(raw)
 		return nil
 	case kind == reflect.Pointer:
@@ -142,11 +151,10 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 			return err
 		})
 	case kind == reflect.String && raw[0] == '"':
-		var text string
-		if json.Unmarshal(raw, &text) != nil || strictjson.HasLoneSurrogate(raw) {
+		if strictjson.HasLoneSurrogate(raw) {
 			return badRequest(path, "send whole Unicode characters", "%s contains half of a surrogate pair", path)
 		}
-		return f.parse(path, text, v)
+		return f.parse(path, unquote(raw), v)
 	case takesUnits(v.Type()) && raw[0] == '"':
 		var text string
 		if err := cmp.Or(json.Unmarshal(raw, &text), v.Addr().Interface().(withUnits).Set(text)); err != nil {
@@ -202,12 +210,8 @@ func memberPath(path, name string) string {
 
 // eachElement visits the members of a valid object, or the elements of a valid array.
 func eachElement(path string, raw []byte, visit func(path, name string, raw []byte) error) error {
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	if _, err := dec.Token(); err != nil {
-		return err
-	}
-	seen := map[string]bool{}
-	for i := 0; dec.More(); i++ {
+	seen, i := map[string]bool{}, 0
+	for quoted, value := range jsonscan.Elements(raw) {
 		if i == maxElements {
 			return refuse(&boardpb.Result{Code: boardpb.Code_CODE_TOO_LARGE, Field: path, Limit: maxElements,
 				Message: fmt.Sprintf("%s has more than %d elements", cmp.Or(path, "the body"), maxElements), Hint: "split it over several requests"})
@@ -216,23 +220,26 @@ func eachElement(path string, raw []byte, visit func(path, name string, raw []by
 		if raw[0] == '[' {
 			inner = path + "[" + strconv.Itoa(i) + "]"
 		} else {
-			token, err := dec.Token()
-			if err != nil {
-				return err
-			}
-			name, _ = token.(string)
+			name = unquote(quoted)
 			if inner = memberPath(path, name); seen[name] {
 				return badRequest(inner, "send it once", "the field %.100q is repeated", inner)
 			}
 			seen[name] = true
 		}
-		var value json.RawMessage
-		if err := dec.Decode(&value); err != nil {
-			return err
-		}
 		if err := visit(inner, name, value); err != nil {
 			return err
 		}
+		i++
 	}
 	return nil
+}
+
+// unquote decodes a valid JSON string.
+func unquote(quoted []byte) string {
+	if bytes.IndexByte(quoted, '\\') < 0 && utf8.Valid(quoted) {
+		return string(quoted[1 : len(quoted)-1])
+	}
+	var text string
+	_ = json.Unmarshal(quoted, &text) // it is valid
+	return text
 }

@@ -12,6 +12,7 @@ const (
 	// headerLeanGrants asks for grants in a form that suits a slow link.
 	headerLeanGrants = "Raftboard-Lean-Grants"
 	leanFromBytes    = 1 << 10
+	grantBytes       = 512 // without the input
 )
 
 // leanGrants collects the leases of one answer.
@@ -19,6 +20,7 @@ type leanGrants struct {
 	handles []string
 	ttlMs   int64 // the shortest
 	bytes   int
+	room    int // about what the grants take in the answer, whose buffer then need not grow
 }
 
 // add takes the value out of a grant whose input repeats it.
@@ -27,6 +29,7 @@ func (l *leanGrants) add(g lease.Grant, o jsonform.Object) jsonform.Object {
 		l.ttlMs = g.Result.DurationMs
 	}
 	l.handles = append(l.handles, g.Handle.String())
+	l.room += len(g.Input) + grantBytes
 	l.bytes += len(g.Input) + len(g.Result.Value)
 	if len(g.Input) >= leanFromBytes && bytes.Equal(g.Input, g.Result.Value) {
 		o = slices.DeleteFunc(o, func(f jsonform.Field) bool { return f.Name == "value" })

@@ -74,7 +74,7 @@ func (q *request) serve() {
 			q.w.Header().Set(headerReplayed, "true")
 		}
 		answer.AddSet("header_note", q.noteOnNameHeader())
-		q.send(mediaJSON, append(jsonform.AppendJSON(make([]byte, 0, 256), q.lean.announce(answer), false), '\n'))
+		q.send(mediaJSON, append(jsonform.AppendJSON(make([]byte, 0, 256+q.lean.room), q.lean.announce(answer), false), '\n'))
 	case !errors.Is(err, errAnswered):
 		q.sendProblem(err)
 	}

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"raftboard/internal/format/jsonscan"
 )
 
 // Mismatch is an object with a field that its struct drops, while a field of that struct stays unset.
@@ -26,7 +28,7 @@ func (m *Mismatch) Error() string {
 // Mismatched checks JSON that was decoded into a T. It prefers a certain mismatch, and returns nil if there is none.
 func Mismatched[T any](text []byte) *Mismatch {
 	var value any
-	_ = json.Unmarshal(text, &value) // the text is empty or valid, and a number that is too large does not stop the decoder
+	_ = json.Unmarshal(jsonscan.Outline(text), &value) // the text is empty or valid, and a number that is too large does not stop the decoder
 	return mismatchIn(value, reflect.TypeFor[T](), true)
 }
 

@@ -1,0 +1,81 @@
+package jsonscan
+
+import (
+	"bytes"
+	"iter"
+)
+
+const space = " \t\r\n"
+
+// ClosingQuote finds the end of the string whose opening quote is text[start]. Without one, it returns len(text).
+func ClosingQuote(text []byte, start int) int {
+	for at := start + 1; ; at++ {
+		distance := bytes.IndexByte(text[at:], '"')
+		if distance < 0 {
+			return len(text)
+		}
+		at += distance
+		backslashes := 0
+		for text[at-1-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return at
+		}
+	}
+}
+
+// Outline copies a valid text, and empties all its strings but the names of members.
+func Outline(text []byte) (outline []byte) {
+	for {
+		start := bytes.IndexByte(text, '"')
+		if start < 0 {
+			return append(outline, text...)
+		}
+		end := ClosingQuote(text, start) + 1
+		if isName := bytes.HasPrefix(bytes.TrimLeft(text[end:], space), []byte(":")); isName {
+			outline = append(outline, text[:end]...)
+		} else {
+			outline = append(append(outline, text[:start]...), `""`...)
+		}
+		text = text[end:]
+	}
+}
+
+// Elements yields the quoted names and the values of a valid object, or nil and the values of a valid array.
+// They are parts of text.
+func Elements(text []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		var name []byte
+		for rest := bytes.Trim(text, space)[1:]; len(rest) > 0; {
+			end := delimiter(rest)
+			part := bytes.Trim(rest[:end], space)
+			if rest[end] == ':' {
+				name = part
+			} else if len(part) == 0 || !yield(name, part[:len(part):len(part)]) {
+				return
+			}
+			rest = rest[end+1:]
+		}
+	}
+}
+
+// delimiter finds the colon, comma or closing bracket that follows the first value.
+func delimiter(text []byte) int {
+	for at, depth := 0, 0; ; at++ {
+		switch text[at] {
+		case '"':
+			at = ClosingQuote(text, at)
+		case '{', '[':
+			depth++
+		case '}', ']':
+			if depth--; depth < 0 {
+				return at
+			}
+		case ':', ',':
+			if depth == 0 {
+				return at
+			}
+		}
+	}
+}
