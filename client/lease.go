@@ -61,6 +61,8 @@ type Lease struct {
 	timer    *time.Timer // nil until the first check
 	ended    Ended
 
+	lastStepAfter time.Duration // from the grant until the board last stored a step; guarded by mu
+
 	// These are made when they are first asked for, and guarded by mu.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -105,7 +107,10 @@ func (l *Lease) Attempts() uint32 { return l.attempts }
 func (l *Lease) Duration() time.Duration { return time.Duration(l.duration.Load()) }
 
 // Loop is the loop that holds the lease.
-func (l *Lease) Loop() *Loop { return l.loop }
+func (l *Lease) Loop() *Loop {
+	l.loop.handedOut.Store(true)
+	return l.loop
+}
 
 // Ended tells how the lease was lost; the zero value while it is not.
 func (l *Lease) Ended() Ended {

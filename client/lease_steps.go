@@ -85,7 +85,7 @@ const (
 // resolve finds the result of a call, and ends the call.
 func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn stepFunc) (result []byte, _ stepSource, _ error) {
 	defer func() { call.End(result != nil) }() // also if fn panics
-	stored, err := s.lookUp(ctx)
+	stored, err := s.lookUp(ctx, use)
 	switch {
 	case err != nil:
 		return nil, unstored, err
@@ -111,7 +111,10 @@ func (s jobStep) resolve(ctx context.Context, call steps.Call, use steps.Use, fn
 }
 
 // lookUp returns the stored step, or nil. It also finds out whether the lease still stands.
-func (s jobStep) lookUp(ctx context.Context) (*boardpb.JobStep, error) {
+func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, error) {
+	if ctx.Err() == nil && s.isKnownNew(use) {
+		return nil, nil
+	}
 	var stored *wirepb.StepsAnswer
 	err := s.insist(ctx, func() (err error) {
 		stored, _, err = s.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: s.ref.GetKey(), Generation: s.ref.GetGeneration(), Names: []string{s.name}}, ReadOptions{})
@@ -199,7 +202,10 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 		totals, answered := s.unsentCounts()
 		defer answered()
 		cmd := &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}, WithReport: counts.Report(s.ref, totals)}
-		_, err := requireOK(s.loop.Do(parting, cmd))
+		res, err := requireOK(s.loop.Do(parting, cmd))
+		if err == nil && !res.Replayed && s.lease != nil {
+			s.lease.noteStoredStep()
+		}
 		return err
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -28,6 +29,8 @@ type Loop struct {
 	care     care    // of the keeper
 	worker   *worker // nil outside Work and WorkBatch
 	slot     int
+
+	handedOut atomic.Bool // a job has asked for it, so others may store steps under its leases
 
 	tidying  concurrent.Set // the channels that Flush waits for
 	granting sync.Mutex     // two answers may carry the same grant, and must get the same Lease

@@ -75,7 +75,9 @@ func TestStepsStayUntilTheWorkIsOverOrItsInputsChange(t *testing.T) {
 				r.must("%s", command)
 			}
 		}
-		r.must("claim claims/job")
+		if r.must("claim claims/job").NoSteps && stay {
+			t.Errorf("after %s, the grant says that the item has no steps", commands)
+		}
 		if got := countSteps(r.board(), "claims/job"); (got == 2) != stay || got == 1 || countSteps(r.board(), "claims/0") != 1 {
 			t.Errorf("after %s, the next attempt has %d steps", commands, got)
 		}
@@ -174,5 +176,22 @@ func TestAWaitingItemThatForgetsItsStepsGetsTheNote(t *testing.T) {
 	r.must(`op retry_items {items {pattern: "claims/0"} forget_steps: true note: "again"}`)
 	if got := r.must("claim claims/0"); got.Retried.GetNote() != "again" || countSteps(r.board(), "claims/0") > 0 {
 		t.Error(got)
+	}
+}
+
+func TestOnlyANewGrantSaysThatItsItemHasNoSteps(t *testing.T) {
+	r := queueOfItems(t, 2)
+	first := r.must("claim claims/0 key=once")
+	if !first.NoSteps {
+		t.Error("the first grant does not say so")
+	}
+	r.storeSteps(first, 1)
+	if !r.must("claim claims/1").NoSteps {
+		t.Error("the steps of another item count")
+	}
+	for _, again := range []string{"claim claims/0 key=once", "claim claims/0", "claim claims/1"} {
+		if r.must("%s", again).NoSteps {
+			t.Errorf("a second %s says so", again)
+		}
 	}
 }

@@ -261,7 +261,10 @@ func grant(x *state.Txn, space *state.Space, key string, old *boardpb.Lease, dur
 	}
 	ev.Key, ev.Generation = next.Key, next.Generation
 	x.Emit(ev)
-	return granted(x, next)
+	r := granted(x, next)
+	// Only this answer says so. By the time of a renewal or a replay, the attempt may have stored some.
+	r.NoSteps = next.Posted && x.AtLevel(state.Level6) && x.LacksSteps(key)
+	return r
 }
 
 func granted(x *state.Txn, l *boardpb.Lease) *boardpb.Result {

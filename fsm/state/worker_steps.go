@@ -134,6 +134,19 @@ func (x *Txn) firstStep(key string) (step *boardpb.JobStep) {
 // HasSteps tells whether ForgetSteps would drop any.
 func (x *Txn) HasSteps(key string) bool { return x.firstStep(key) != nil }
 
+// LacksSteps tells that an item has no step, not even one that a follow-up has yet to drop.
+func (x *Txn) LacksSteps(key string) bool {
+	if isEmpty(x, jobStepTable) {
+		return true
+	}
+	var found bool
+	x.eachStep(key, "", func(id string, _ storedStep) bool {
+		_, found = lookup(x, jobStepTable, id)
+		return !found
+	})
+	return !found
+}
+
 // ForgetSteps makes the next attempt at an item start afresh.
 func (x *Txn) ForgetSteps(l *boardpb.Lease) {
 	if !isEmpty(x, jobStepTable) {

@@ -34,7 +34,7 @@ func claimRoutes() group {
 		{method: "POST", path: one + "/release", id: "releaseClaim", summary: "Give a lease back",
 			handler: handle(releaseClaim), answer: "Result"},
 	}, shapes: map[string]string{
-		"Grant":      "...Result loop lease attempt:int input?:any input_gone?:bool value_is_input?:bool renew?:Renew",
+		"Grant":      "...Result loop lease attempt:int input?:any input_gone?:bool no_steps?:bool value_is_input?:bool renew?:Renew",
 		"Renew":      "leases:[string] ttl_ms:int",
 		"NextClaim":  "...Grant loop? lease? attempt?:int",
 		"EndedClaim": "lease ...Ended",
@@ -94,6 +94,7 @@ func (q *request) grantJSON(g lease.Grant) jsonform.Object {
 	o := append(jsonform.Result(g.Result), jsonform.Obj("loop", g.Handle.Loop, "lease", g.Handle.String(), "attempt", g.Attempt)...)
 	o.AddSet("input", jsonform.Raw(g.Input))
 	o.AddSet("input_gone", g.InputGone)
+	o.AddSet("no_steps", g.Result.NoSteps)
 	if q.r.Header.Get(headerLeanGrants) == "true" {
 		return q.lean.add(g, o)
 	}

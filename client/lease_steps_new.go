@@ -1,0 +1,41 @@
+package client
+
+import (
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/steps"
+)
+
+// confirmedFor is how long a grant or a stored step stands in for a read that shows that the lease holds.
+const confirmedFor = 100 * time.Millisecond
+
+// isKnownNew tells that a read would neither find the step nor refuse it.
+func (s jobStep) isKnownNew(use steps.Use) bool {
+	if s.lease == nil || use != steps.First || !isStepName(s.name) {
+		return false
+	}
+	storesAlone := s.loop.worker != nil && !s.loop.handedOut.Load()
+	return storesAlone && s.lease.claimed.GetNoSteps() && s.lease.isJustConfirmed()
+}
+
+func isStepName(name string) bool {
+	fits := name != "" && len(name) <= boardpb.MaxStepNameBytes
+	return fits && utf8.ValidString(name) && !strings.ContainsFunc(name, unicode.IsControl)
+}
+
+func (l *Lease) isJustConfirmed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	confirmed := l.grantedAt.Add(l.lastStepAfter)
+	return l.stage == leaseLive && time.Since(confirmed)+l.loop.c.sleptSince(confirmed) < confirmedFor
+}
+
+func (l *Lease) noteStoredStep() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lastStepAfter = time.Since(l.grantedAt)
+}
