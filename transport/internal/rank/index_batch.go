@@ -68,12 +68,11 @@ func (b *batch) invert() (postings []byte, ends []uint32) {
 	}
 	at := 0
 	for id, end := range b.ends {
-		for at < end {
-			var n, count uint32
-			n, count, at = postingAt(b.log, at)
+		for n, count := range postingsIn(b.log[at:end]) {
 			ends[n] = uint32(len(appendPosting(postings[:ends[n]], uint32(id)-b.tallies[n].last, count)))
 			b.tallies[n].last = uint32(id)
 		}
+		at = end
 	}
 	return postings, ends
 }

@@ -168,9 +168,8 @@ func (e *entry) compare(other *entry) int {
 
 // appendPostings adds those of the current entry to a list that ends with the document last.
 func (in *mergeInput) appendPostings(to []byte, last uint32) (_ []byte, newLast uint32) {
-	var old, gap, count uint32
-	for at := 0; at < len(in.postings); {
-		gap, count, at = postingAt(in.postings, at)
+	var old uint32
+	for gap, count := range postingsIn(in.postings) {
 		old += gap
 		if id := in.ids[old]; id != Removed {
 			to, last = appendPosting(to, id-last, count), id

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A search passes the postings twice: for the weights, and for the scores. It keeps up to keptBytes of them in
+// A search passes the postings twice: for the weights, and for the scores. It keeps up to keptBytes from files in
 // between, and reads the others again.
 const keptBytes, bytesPerList = 1 << 20, 48
 
@@ -48,6 +48,13 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 		return
 	}
 	r := &l.reader
+	keeps := func(bytes int) bool {
+		if s.file == nil {
+			return false
+		}
+		l.room -= bytesPerList + bytes
+		return l.room > 0
+	}
 	for _, family := range l.families[stem] {
 		for r.seek(s, family); r.next() && r.family <= family; {
 			if r.family != family {
@@ -55,13 +62,13 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 			}
 			if term := l.query.termOf(r.word); term>>1 == stem {
 				visit(list{term, r.postings})
-				if l.room -= bytesPerList + len(r.postings); l.room > 0 {
+				if keeps(len(r.postings)) {
 					lists = append(lists, list{term, bytes.Clone(r.postings)})
 				}
 			}
 		}
 	}
-	if l.room -= bytesPerList; l.room > 0 {
+	if keeps(0) {
 		l.kept[stemIn{s, stem}] = lists
 	}
 }
@@ -115,9 +122,8 @@ func (r *Ranking) countDocuments(x *Index, words *lookup, parts []Part) (most in
 }
 
 func markDocuments(seen []uint64, postings []byte, parts []Part) {
-	var id, gap uint32
-	for at := 0; at < len(postings); {
-		gap, _, at = postingAt(postings, at)
+	var id uint32
+	for gap := range postingsIn(postings) {
 		id += gap
 		seen[id/64] |= uint64(parts[id]/Searched) << (id % 64)
 	}
@@ -152,19 +158,19 @@ type note struct {
 }
 
 func (s *scoreSheet) count(l list) {
-	var id, gap, count uint32
-	for at := 0; at < len(l.postings); {
-		gap, count, at = postingAt(l.postings, at)
+	var id uint32
+	for gap, count := range postingsIn(l.postings) {
 		if id += gap; s.parts[id] == 0 {
 			continue
 		}
 		if s.places[id] == 0 {
-			s.notes = append(s.notes, note{id: uint16(id)})
+			s.notes = append(s.notes, note{})
+			s.notes[len(s.notes)-1].id = uint16(id) // a literal would be copied through the stack
 			s.places[id] = uint16(len(s.notes))
 		}
 		place := s.places[id] - 1
 		d := &s.notes[place]
-		if d.counts == [2]uint32{} {
+		if d.counts[0]|d.counts[1] == 0 {
 			s.found = append(s.found, place)
 		}
 		d.counts[l.term&1] += count

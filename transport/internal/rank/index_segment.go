@@ -5,13 +5,15 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"iter"
 	"slices"
 	"sort"
 )
 
 const (
-	pageBytes  = 4 << 10  // a page is longer only if it has a single word
-	chunkBytes = 64 << 10 // of pages are written, or read in order, with one call
+	pageBytes       = 4 << 10  // a page is longer only if it has a single word
+	memoryPageBytes = 256      // without a file, only the entries that a search passes cost time
+	chunkBytes      = 64 << 10 // of pages are written, or read in order, with one call
 
 	bytesPerSegment, bytesPerPage = 320, 12 // of memory
 )
@@ -61,21 +63,32 @@ func hashOf(stem string) uint32 {
 	return hash
 }
 
+// A posting begins with a varint whose low bits have its count. If they are zero, the count follows.
+const countBits, countMask = 2, 1<<2 - 1
+
 // appendPosting says that a document has a word so many times. gap is its id minus that of the posting before it.
 func appendPosting(to []byte, gap, count uint32) []byte {
-	if count == 1 {
-		return binary.AppendUvarint(to, uint64(gap)<<1)
+	if count <= countMask {
+		return binary.AppendUvarint(to, uint64(gap<<countBits|count))
 	}
-	return binary.AppendUvarint(binary.AppendUvarint(to, uint64(gap)<<1|1), uint64(count))
+	return binary.AppendUvarint(binary.AppendUvarint(to, uint64(gap<<countBits)), uint64(count))
 }
 
-// postingAt reads a posting, and returns the place of the next.
-func postingAt(postings []byte, at int) (gap, count uint32, next int) {
-	gap, next = varintAt(postings, at)
-	if count = 1; gap&1 != 0 {
-		count, next = varintAt(postings, next)
+// postingsIn yields each gap with its count. The compiler inlines it, which it would not do with a function for one posting.
+func postingsIn(postings []byte) iter.Seq2[uint32, uint32] {
+	return func(yield func(gap, count uint32) bool) {
+		for at := 0; at < len(postings); {
+			var head uint32
+			head, at = varintAt(postings, at)
+			count := head & countMask
+			if count == 0 {
+				count, at = varintAt(postings, at)
+			}
+			if !yield(head>>countBits, count) {
+				return
+			}
+		}
 	}
-	return gap >> 1, count, next
 }
 
 func varintAt(data []byte, at int) (n uint32, next int) {
@@ -110,7 +123,11 @@ type segmentWriter struct {
 }
 
 func (w *segmentWriter) add(e entry) {
-	if w.size-w.startOf(len(w.pages))+len(e.word)+len(e.postings) > pageBytes {
+	most := pageBytes
+	if w.file == nil {
+		most = memoryPageBytes
+	}
+	if w.size-w.startOf(len(w.pages))+len(e.word)+len(e.postings) > most {
 		w.endPage()
 		if len(w.data) >= chunkBytes {
 			w.write()
