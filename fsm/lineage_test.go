@@ -90,12 +90,21 @@ func TestSparedFilesGoBeforeAnyLimitWarns(t *testing.T) {
 	}{
 		"board":  {"max_board_bytes: 200000", func(r *queueRig) float64 { return float64(r.board().Head().LiveBytes) / 200_000 }},
 		"files":  {"max_board_attachment_bytes: 1000", func(r *queueRig) float64 { return float64(r.board().StoredBytes()) / 1000 }},
+		"disk":   {"", func(r *queueRig) float64 { return float64(r.fsm.View().DiskUsed()) / (1 << 20) }},
 		"memory": {"max_changes: 1000", func(r *queueRig) float64 { return float64(r.fsm.View().MemoryUsed()) / (1 << 20) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := pipelineAt(t, MaxLevel, 3, c.settings)
 			if name == "memory" {
 				r.must("op cluster_set {memory_budget_bytes: %d}", 1<<20)
+			}
+			if name == "disk" {
+				node := &boardpb.Node{Id: "n1", Name: "n1", VolumeBytes: 1}
+				r.apply(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_NodePut{NodePut: &boardpb.NodePut{Node: node}}})
+				r.must("op cluster_set {disk_budget_bytes: %d}", 1<<20)
+				for range 10 {
+					r.must("append facts/a text(60000)")
+				}
 			}
 			r.postStep("claims/report", "claims/make/*")
 			for i := range 250 {

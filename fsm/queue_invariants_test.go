@@ -48,7 +48,7 @@ func (w *queueWalk) send(c *boardpb.Command) *boardpb.Result {
 		w.violatesFrom(state.Level4, neverInternal, "%v was answered %v", c, got)
 	}
 	w.seen[board.CodeName(got.Code)]++
-	if got.Field == boardpb.FieldMemoryBudget {
+	if got.Field == boardpb.FieldMemoryBudget || got.Field == boardpb.FieldDiskBudget {
 		w.seen[got.Field]++
 	}
 	if w.onTaken != nil && got.Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -278,6 +278,9 @@ func (w *queueWalk) checkItems() {
 	}
 	if got, want := w.fsm.View().MemoryUsed(), w.twin.View().MemoryUsed(); got != want {
 		w.t.Fatalf("%d bytes count against the budget, and after a restore %d", got, want)
+	}
+	if got, want := w.fsm.View().DiskUsed(), w.twin.View().DiskUsed(); got != want {
+		w.t.Fatalf("%d bytes count against the disk budget, and after a restore %d", got, want)
 	}
 	if got, want := currentRefs(b), currentRefs(w.twin.View().Board("default")); !slices.Equal(got, want) {
 		w.t.Fatalf("views would show %v, and after a restore %v", got, want)

@@ -13,6 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/values"
 )
 
 var (
@@ -25,6 +26,7 @@ type queueWalk struct {
 	*queueRig
 	dice       *rand.Rand
 	loops      [4]string // two of w1, two of w2
+	hasVolumes bool      // its member mostly tells a volume, which gives a disk budget
 	counter    int       // makes values and idempotency keys unique
 	risesLater bool      // faults of level 2 are left for level 3 to live with
 
@@ -101,6 +103,7 @@ func (w *queueWalk) walk(seed uint64, riseAt int) {
 	w.changeSettings()
 	for step := range walkSteps {
 		if step == riseAt {
+			w.hasVolumes = w.level >= state.Level6 && seed%3 == 0
 			if w.send(levelOf(w.level)); seed%4 >= 2 {
 				w.fillSmallestBudget()
 			}
@@ -152,7 +155,11 @@ func (w *queueWalk) pattern() string {
 
 func (w *queueWalk) value() string {
 	w.counter++
-	return fmt.Sprintf(`"%d%s"`, w.counter, strings.Repeat("x", pick(w, 0, 0, 50, 400)))
+	longest := 400
+	if w.hasVolumes {
+		longest = values.LargeBytes
+	}
+	return fmt.Sprintf(`"%d%s"`, w.counter, strings.Repeat("x", pick(w, 0, 0, 50, longest)))
 }
 
 // anyLoop opens a loop in the place of one that has ended.
@@ -376,10 +383,10 @@ func (w *queueWalk) manage() {
 	}
 }
 
-// fillSmallestBudget lets another board take so much memory that the budget can be set just above what is used.
+// fillSmallestBudget lets another board take so much that a budget can be set just above what is used.
 func (w *queueWalk) fillSmallestBudget() {
 	w.must("board.create ballast")
-	for w.fsm.View().MemoryUsed() < state.MinMemoryBudget {
+	for w.fsm.View().DiskUsed() < state.MinMemoryBudget {
 		c := on("w1", "", 0, appendOf("facts/ballast", `"`+strings.Repeat("x", 200_000)+`"`))
 		if c.Board = "ballast"; w.apply(c).Outcome != boardpb.Outcome_OUTCOME_OK {
 			w.t.Fatal("the ballast was refused")
@@ -387,7 +394,18 @@ func (w *queueWalk) fillSmallestBudget() {
 	}
 }
 
+// changeVolume begins, moves or ends the disk budget, and so changes the prices in the middle of the work.
+func (w *queueWalk) changeVolume() {
+	node := &boardpb.Node{Id: "n1", Name: "n1", MemoryBytes: 4 << 30, VolumeBytes: pick[uint64](w, 0, 1, 1<<35, 1<<40), VolumeCopies: 9}
+	w.send(&boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_NodePut{NodePut: &boardpb.NodePut{Node: node}}})
+	budget := max(state.MinMemoryBudget, w.fsm.View().DiskUsed()+pick[uint64](w, 0, 1024, 1<<20))
+	w.send(w.command("op cluster_set {disk_budget_bytes: %d}", budget))
+}
+
 func (w *queueWalk) changeSettings() {
+	if w.hasVolumes {
+		w.changeVolume()
+	}
 	if w.fsm.View().Board("ballast") != nil {
 		budget := max(state.MinMemoryBudget, w.fsm.View().MemoryUsed()+pick[uint64](w, 0, 4096, 1<<20))
 		w.send(w.command("op cluster_set {memory_budget_bytes: %d}", budget))

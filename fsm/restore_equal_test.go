@@ -19,6 +19,10 @@ import (
 // equalCluster is empty and has the budget of another one. Its board time is its age, and its clock is laterMs ahead.
 func equalCluster(t testing.TB, of *state.View, level uint32, ageMs, laterMs int64) budgetRig {
 	r := budgetRigAt(t, level, state.BudgetOf(of.Cluster()).Bytes)
+	if disk := state.DiskBudgetOf(of.Cluster()).Bytes; disk > 0 {
+		r.tellVolume("n1", disk)
+		r.must(`cluster_set {disk_budget_bytes: %d}`, disk)
+	}
 	r.now += ageMs
 	r.wallShift = of.Cluster().WallMs + laterMs - r.fsm.View().Cluster().WallMs - ageMs
 	return r
@@ -180,7 +184,10 @@ func TestEveryStateOfTheNaiveModelRestoresIntoAnEqualCluster(t *testing.T) {
 func (r budgetRig) fillReserve() {
 	loop := r.must(`loop_open {}`).Loop
 	for size := 64_000; size >= 2000; {
-		item := r.must(`loop: %q claim_next {pattern: "claims/**"}`, loop)
+		item := r.try(`loop: %q claim_next {pattern: "claims/**"}`, loop)
+		if item.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && r.diskBudget().Bytes > 0 {
+			return // results on disk may all fit
+		}
 		if got := r.try(`loop: %q complete {key: %q generation: %d result: %q}`, loop, item.Key, item.Generation, textOf(size)); got.Outcome != boardpb.Outcome_OUTCOME_OK {
 			r.wantOverBudget(got)
 			size /= 2
@@ -204,6 +211,13 @@ func TestAFullClusterRestoresIntoAnEqualOne(t *testing.T) {
 			r.steerAll("retry_items", "ITEM_STATUS_DONE", fmt.Sprintf("note: %q", textOf(480)))
 			r.steerAll("cancel_items", "", fmt.Sprintf("reason: %q", textOf(480)))
 		}},
+		{"a cluster full of done items sends them back", func(r budgetRig, _ int) {
+			j := jobs{prefix: "claims/", worker: "w1", input: 8, result: 8}
+			for i, loop := 0, j.open(r); j.post(r, i).Outcome == boardpb.Outcome_OUTCOME_OK; i++ {
+				r.wantOK(j.finish(r, loop, i))
+			}
+			r.steerAll("retry_items", "ITEM_STATUS_DONE", "")
+		}},
 		{"every key is deleted at the budget", func(r budgetRig, _ int) {
 			keys := 0
 			for r.try(`set {key: "plan/%d" value: "1"}`, keys).Outcome == boardpb.Outcome_OUTCOME_OK {
@@ -223,10 +237,11 @@ func TestAFullClusterRestoresIntoAnEqualOne(t *testing.T) {
 	}
 	for _, shape := range shapes {
 		t.Run(shape.name, func(t *testing.T) {
-			r := budgetRigAt(t, MaxLevel, 1<<20)
-			shape.build(r, 25)
-			if err := restoresEqually(t, r.fsm.View(), MaxLevel, 0, 256<<10); err != nil {
-				t.Fatalf("at %d %% of the budget: %v", r.used()*100/r.budget().Bytes, err)
+			for _, r := range []budgetRig{budgetRigAt(t, MaxLevel, 1<<20), newDiskRig(t, 1<<20, roomyBudget)} {
+				shape.build(r, 25)
+				if err := restoresEqually(t, r.fsm.View(), MaxLevel, 0, 256<<10); err != nil {
+					t.Fatalf("at %d %% of the budget: %v", r.used()*100/r.budget().Bytes, err)
+				}
 			}
 		})
 	}

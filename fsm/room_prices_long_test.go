@@ -184,6 +184,11 @@ func (r budgetRig) wantPriceAboveMemory(load func(budgetRig)) {
 
 // The prices are rules of the log, and the layout in memory is not: this test keeps the second below the first.
 func TestTheBudgetCountsAtLeastWhatTheHeapGrowsBy(t *testing.T) {
+	warm := newDiskRig(t, roomyBudget, roomyBudget) // or the first load would pay for the tables that protobuf builds once
+	realJobs().mustRun(warm, 20)
+	if err := restoresEqually(t, warm.restored().View(), MaxLevel, 0, 32<<10); err != nil {
+		t.Fatal(err)
+	}
 	loads := loadsOfEachRecord()
 	for name, load := range loads {
 		t.Run("in memory/"+name, func(t *testing.T) { newBudgetRig(t, roomyBudget).wantPriceAboveMemory(load) })

@@ -79,6 +79,9 @@ func literal(tok string) (string, error) {
 		return tok[1 : len(tok)-1], nil
 	case strings.HasPrefix(tok, `q"`):
 		return strconv.Unquote(tok[1:])
+	case strings.HasPrefix(tok, "text("): // a JSON string of so many bytes
+		size, err := strconv.Atoi(strings.TrimSuffix(tok[len("text("):], ")"))
+		return textOf(max(size, 2)), err
 	}
 	return tok, nil
 }

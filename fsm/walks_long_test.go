@@ -21,7 +21,8 @@ func TestTheQueueKeepsItsInvariantsUnderRandomOperations(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkQueue(t, seed, riseAt, seen, map[string]string{}) })
 	}
 	for _, what := range []string{"ready", "blocked", "delayed", "parked", "done", "stuck", "removed", "granted", "nothing",
-		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes", boardpb.FieldMemoryBudget, "list", "batch"} {
+		"wait: ok", "wait: timeout", "wait: cancelled", "wait: done", "wait: not_found", "limit_board_bytes",
+		boardpb.FieldMemoryBudget, boardpb.FieldDiskBudget, "list", "batch"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}

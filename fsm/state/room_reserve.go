@@ -17,6 +17,7 @@ const (
 
 	restoreMarginShare = 16 // a restore may go beyond the reserve by this fraction of the budget, for what it adds itself
 	diskMarginShare    = 8  // the same for the disk budget, which also differs a little between equal volumes
+	uploadedShare      = 4  // in a backup, a deleted key takes less than this fraction of its price
 )
 
 // exemptOfLease is how much of its price a lease can have gained while the cluster was at its budget.
@@ -98,9 +99,9 @@ func (s *State) uploadFits(last, p, carry *boardpb.RestorePart) error {
 	total.memory += s.uploadMemory(p, carry) - s.uploadMemory(last, s.boards[ClusterBoard].carry())
 	total.exempt += bookkeeping
 	total.disk += uploadBytes(p) - uploadBytes(last)
-	// A backup also has records without live bytes, such as deleted keys and reviews. Only the memory budget bounds those.
+	// A backup also has records without live bytes, such as deleted keys. Only the memory budget bounds those.
 	memoryLeft := s.MemoryCeiling() - min(s.MemoryCeiling(), s.memory)
-	total.diskExempt += bookkeeping + memoryLeft
+	total.diskExempt += bookkeeping + memoryLeft/uploadedShare
 	return s.restoreAllows(total)
 }
 
