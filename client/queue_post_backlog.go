@@ -46,6 +46,7 @@ type backlog struct {
 	keys       keyset.Set                       // numbered like the items
 	waits      []*waitsFor                      // of each item
 	bytes      []uint32                         // that each item takes of the board
+	valueBytes []uint32                         // the part of those that is its value
 	assigned   []bool
 	needed     keyset.Set // the keys that items wait for
 	dependents []uint32   // of each of those
@@ -64,7 +65,8 @@ func (l *backlog) after(i int) []string { return l.waits[i].entries[l.waits[i].n
 const groupHint = "split them into groups, and put an item for each group in between"
 
 func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, error) {
-	l := &backlog{item: itemAt, waits: slices.Repeat([]*waitsFor{{}}, count), bytes: make([]uint32, count), assigned: make([]bool, count)}
+	l := &backlog{item: itemAt, waits: slices.Repeat([]*waitsFor{{}}, count),
+		bytes: make([]uint32, count), valueBytes: make([]uint32, count), assigned: make([]bool, count)}
 	for i := range count {
 		item, err := itemAt(i)
 		if err != nil {
@@ -92,6 +94,7 @@ func newBacklog(count int, itemAt func(int) (*boardpb.Item, error)) (*backlog, e
 				"%s has %d bytes, and a request holds at most %d", key, size, maxItemBytes)
 		}
 		l.bytes[i], l.assigned[i] = uint32(itemBytes(item)), item.Assignee != ""
+		l.valueBytes[i] = uint32(len(item.Value))
 	}
 	return l, l.sort()
 }

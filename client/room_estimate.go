@@ -30,14 +30,26 @@ type Fit struct {
 
 	Memory     uint64  // that they take of the cluster's memory budget
 	MemoryLeft *uint64 // of that budget; nil below feature level 3
-	OverBudget bool
+	DiskLeft   *uint64 // of the cluster's disk budget, of which they take Bytes; nil without one
+	OverBudget bool    // they do not fit into one of the two budgets
+	OverDisk   bool    // that one is the disk budget
+
+	// With OverBudget, this board takes most of that budget among those that the caller may see. It is "" if all are empty.
+	LargestBoard string
 }
 
 // refusal is nil if the items fit.
 func (f Fit) refusal(board string) error {
-	const otherwise = ", purge finished items once their results are saved, or set WaitForRoom"
-	r := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES}
+	otherwise := ", purge finished items once their results are saved, or set WaitForRoom"
+	if f.LargestBoard != "" {
+		otherwise += "; the largest board is " + f.LargestBoard
+	}
+	r := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, LargestBoard: f.LargestBoard}
 	switch {
+	case f.OverDisk:
+		r.Field, r.Got, r.Limit = boardpb.FieldDiskBudget, f.Bytes, *f.DiskLeft
+		r.Message = fmt.Sprintf("the list does not fit, so nothing was posted: it takes %d bytes of the cluster's disk budget, and %d are left", f.Bytes, *f.DiskLeft)
+		r.Hint = "raise the cluster's disk_budget" + otherwise
 	case f.OverBudget:
 		r.Field, r.Got, r.Limit = boardpb.FieldMemoryBudget, f.Memory, *f.MemoryLeft
 		r.Message = fmt.Sprintf("the list does not fit, so nothing was posted: it takes %d bytes of the cluster's memory budget, and %d are left", f.Memory, *f.MemoryLeft)
@@ -63,27 +75,64 @@ func itemBytes(item *boardpb.Item) uint64 {
 	return uint64(n)
 }
 
+// count sums up the new items of a list.
+func (f *Fit) count(room *wirepb.Room, list *backlog, isNew []bool) {
+	f.Items, f.Bytes, f.Memory = 0, 0, 0
+	var last uint64 // a large value needs its room in memory while it is posted, which matters at the end of the list
+	for _, i := range list.order {
+		if !isNew[i] {
+			continue
+		}
+		bytes, onDisk := uint64(list.bytes[i]), uint64(0)
+		if value := uint64(list.valueBytes[i]); f.DiskLeft != nil && value > room.LargeValueBytes {
+			onDisk = value - room.ReferenceBytes
+		}
+		f.Items++
+		f.Bytes += bytes
+		f.Memory += bytes - onDisk + room.GetItemBytes()
+		last = onDisk
+	}
+	f.Memory += last
+}
+
+func exceeds(bytes uint64, left *uint64) bool { return left != nil && bytes > *left }
+
+// largestBoard only improves a refusal, so it returns "" if the boards cannot be listed.
+func (c *Client) largestBoard(ctx context.Context, onDisk bool) (name string) {
+	answer, _ := c.Boards(ctx)
+	var most uint64
+	for _, row := range answer.GetBoards() {
+		taken := row.MemoryBytes
+		if onDisk {
+			taken = row.LiveBytes
+		}
+		if row.LiveBytes > 0 && taken > most {
+			name, most = row.Name, taken
+		}
+	}
+	return name
+}
+
 // measure errs on the side of fitting: the board refuses by itself what this lets through.
 func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list *backlog, unsent []int) (Fit, error) {
-	fit := Fit{Items: len(unsent), BoardBytes: board.GetHead().GetLiveBytes(),
+	fit := Fit{BoardBytes: board.GetHead().GetLiveBytes(),
 		BoardLimit: cmp.Or(board.GetHead().GetSettings().GetMaxBoardBytes(), boardpb.DefaultBoardBytes)}
-	if room := board.GetRoom(); room != nil {
-		fit.MemoryLeft = room.BudgetBytes
+	room := cmp.Or(board.GetRoom(), &wirepb.Room{})
+	fit.MemoryLeft, fit.DiskLeft = room.BudgetBytes, room.DiskBytes
+	if room.DiskBytes != nil {
+		fit.MemoryLeft = &room.MemoryBytes
 	}
+	isNew := make([]bool, len(list.order))
 	for _, i := range unsent {
-		fit.Bytes += uint64(list.bytes[i])
+		isNew[i] = true
 	}
-	memory := func() uint64 { return fit.Bytes + uint64(fit.Items)*board.GetRoom().GetItemBytes() }
-	fit.Memory = memory()
-	if fit.BoardBytes+3*fit.Bytes <= fit.BoardLimit/2 && (fit.MemoryLeft == nil || 2*fit.Memory <= *fit.MemoryLeft) {
+	fit.count(room, list, isNew)
+	nearBudget := exceeds(2*fit.Memory, fit.MemoryLeft) || exceeds(2*fit.Bytes, fit.DiskLeft)
+	if fit.BoardBytes+3*fit.Bytes <= fit.BoardLimit/2 && !nearBudget {
 		return fit, nil
 	}
 	// Items that exist need no room, and a full board drops old versions. Only the current versions
 	// are sure to stay, so a refusal must rest on those.
-	counted := make([]bool, len(list.order))
-	for _, i := range unsent {
-		counted[i] = true
-	}
 	stays := uint64(0)
 	for _, c := range board.GetCounts() {
 		stays += leaseOverhead * (c.Ready + c.Delayed + c.Blocked + c.Parked + c.Done)
@@ -99,16 +148,20 @@ func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list 
 		}
 		for _, listed := range page.GetItems() {
 			stays += uint64(versionOverhead+len(listed.Key)+len(listed.Author)) + listed.Bytes
-			if i, found := list.keys.Find(listed.Key); found && counted[i] {
-				fit.Items, fit.Bytes = fit.Items-1, fit.Bytes-uint64(list.bytes[i])
+			if i, found := list.keys.Find(listed.Key); found {
+				isNew[i] = false
 			}
 		}
 		if after = page.GetNext(); after == "" {
 			break
 		}
 	}
-	fit.Memory = memory()
+	fit.count(room, list, isNew)
 	fit.OverBoard = fit.Items > 0 && stays+fit.Bytes > fit.BoardLimit
-	fit.OverBudget = fit.MemoryLeft != nil && fit.Memory > *fit.MemoryLeft
+	fit.OverDisk = exceeds(fit.Bytes, fit.DiskLeft)
+	fit.OverBudget = fit.OverDisk || exceeds(fit.Memory, fit.MemoryLeft)
+	if fit.OverBudget {
+		fit.LargestBoard = b.c.largestBoard(ctx, fit.OverDisk)
+	}
 	return fit, nil
 }

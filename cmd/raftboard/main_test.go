@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"raftboard/internal/system/platform"
 )
 
 // TestMain lets the test binary be raftboard itself when it is called by that name: the scripts
@@ -41,6 +43,12 @@ func runScripts(t *testing.T, files []string) {
 		Files:               files,
 		RequireExplicitExec: true,
 		Deadline:            time.Now().Add(15 * time.Minute), // a watch that waits in vain is a failure; a busy machine is none
+		Condition: func(name string) (bool, error) {
+			if name != "in-memory" {
+				return false, fmt.Errorf("there is no condition %q", name)
+			}
+			return platform.IsInMemory(os.TempDir()), nil
+		},
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("RAFTBOARD_AS", "worker-1")
 			env.Setenv("GOGC", "400") // otherwise each of thousands of commands collects garbage while it starts

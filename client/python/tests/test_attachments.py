@@ -562,7 +562,7 @@ def test_an_output_beyond_the_memory_budget_uses_no_attempt(binary, tmp_path, mo
 
     monkeypatch.setattr(_workspace, "LEAST_PATIENCE", 0)
     with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
-        board.post_all(Item(f"claims/{n}", "x" * 500_000) for n in range(6))
+        board.post_all(Item(f"claims/{n}", "x" * 1000) for n in range(1000))
         stop = threading.Event()
         assert board.work("claims/*", job, stop=stop).postponed == 1
 

@@ -95,12 +95,30 @@ def test_a_key_that_is_held_by_name_is_refused_and_posted_by_the_next_run(board)
 def test_a_list_beyond_the_memory_budget_posts_nothing(binary, tmp_path):
     with Cluster(binary, tmp_path, size=1) as node:
         node.command("board", "create", "jobs")
-        node.command("node", "settings", "memory_budget=64MiB")
+        node.command("node", "settings", "memory_budget=2MiB")
         token = node.token("poster", "--keys=claims/*")
         with raftboard.Board(node.urls, board="jobs", token=token, cacert=node.cacert, timeout=60) as board:
             with pytest.raises(raftboard.Error, match=r"memory budget.*nothing was posted.*node settings"):
-                board.post_all(Item(f"claims/{n}", "x" * 500_000) for n in range(140))
+                board.post_all(Item(f"claims/{n}", "x" * 1000) for n in range(1000))
             assert list(board.keys("claims/*")) == []
+
+
+def test_a_list_of_large_values_is_measured_against_both_budgets(binary, tmp_path):
+    def jobs(count):
+        return [Item(f"claims/{n}", "x" * 8190) for n in range(count)]
+
+    with Cluster(binary, tmp_path, size=1, secure=False) as node, node.operator() as board:
+        node.command("board", "create", "busy")
+        node.command("post", "-b", "busy", "claims/a", "1")
+        node.command("node", "settings", "memory_budget=1MiB", "disk_budget=2MiB")
+        if "disk_room" not in board.request("GET", "/v1/boards/busy"):
+            pytest.skip("the test directory is in memory, so the node has no disk budget")
+        with pytest.raises(raftboard.Error, match=r"disk budget.*nothing was posted.*largest board, busy"):
+            board.post_all(jobs(300))
+        node.command("node", "settings", "disk_budget=8MiB")
+        with pytest.raises(raftboard.Error, match=r"memory budget.*nothing was posted"):
+            board.post_all(jobs(350))
+        assert board.post_all(jobs(310)) == Posted(310, 0)
 
 
 def test_rows_that_an_earlier_run_posted_need_no_room_after_a_purge(board, configure):

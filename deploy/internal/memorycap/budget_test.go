@@ -34,8 +34,9 @@ type cluster struct {
 
 func TestThreeNodesUnderAMemoryCapRefuseNewWorkAndStillFinishPurgeBackUpAndRestart(t *testing.T) {
 	c := start(t, program(t), limit, budget)
+	c.must("node", "settings", "disk_budget=64MiB") // which these large values fill first
 	posted := c.fill(0)
-	if out, _ := c.run("status", "--check"); !strings.Contains(out, "of the memory budget of 64.0 MiB") {
+	if out, _ := c.run("status", "--check"); !strings.Contains(out, "of the disk budget of 64.0 MiB") {
 		t.Errorf("status does not warn: %s", out)
 	}
 	c.mustRefuse("board", "fork", "default", "copy")
@@ -79,7 +80,8 @@ func start(t *testing.T, binary string, limit, budget uint64) *cluster {
 	t.Cleanup(c.Close)
 	check(t, err)
 	check(t, c.Await(t.Context(), 30*time.Second, "the budget did not follow the limit", func() bool {
-		return c.Status(t.Context()).GetMemory().GetBudgetBytes() == budget
+		status := c.Status(t.Context())
+		return status.GetMemory().GetBudgetBytes() == budget && status.GetDisk().GetBudgetBytes() > 0
 	}))
 	c.board = c.Client.Board("default")
 	return c
@@ -96,7 +98,7 @@ func (c *cluster) fill(first int) (posted int) {
 			items = append(items, &boardpb.Item{Key: fmt.Sprint("claims/run/", first+posted+i), Value: value})
 		}
 		_, err := c.board.Do(c.t.Context(), &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: items}}})
-		if isOverBudget(err) {
+		if isOverBudget(err, boardpb.FieldDiskBudget) {
 			c.t.Logf("%d items were posted, and then: %v", posted, err)
 			return posted
 		}
@@ -107,9 +109,9 @@ func (c *cluster) fill(first int) (posted int) {
 	return posted
 }
 
-func isOverBudget(err error) bool {
+func isOverBudget(err error, field string) bool {
 	refused, is := errors.AsType[*client.Error](err)
-	return is && refused.Result.GetField() == boardpb.FieldMemoryBudget
+	return is && refused.Result.GetField() == field
 }
 
 func (c *cluster) wantResults(want int) {
@@ -160,7 +162,7 @@ func (c *cluster) must(args ...string) {
 
 func (c *cluster) mustRefuse(args ...string) {
 	c.t.Helper()
-	if out, err := c.run(args...); err == nil || !strings.Contains(out, "memory budget") {
+	if out, err := c.run(args...); err == nil || !strings.Contains(out, "disk budget") {
 		c.t.Fatalf("%v was not refused for the budget: %v\n%s", args, err, out)
 	}
 }

@@ -180,14 +180,15 @@ func (n *night) changeWriter(path, from, to string) {
 	n.writing[path] = to
 }
 
-// fillArchive lets another board take all that is left of the budget.
+// fillArchive lets another board take all that is left of the memory budget. Messages stay in memory at any size.
 func (n *night) fillArchive() {
 	n.must("board", "create", "archive")
 	archive := n.Client.BoardOf("archive", "")
-	for i, size := 0, 400_000; size > 100; i++ {
-		// Each value is another one, or a restored board would keep only one of them.
-		_, err := archive.Do(n.t.Context(), &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{Key: "facts/old", Value: fmt.Appendf(nil, "[%d,%s]", i, text(size))}}})
-		if isOverBudget(err) {
+	for i, size := 0, 60_000; size > 100; i++ {
+		// Each text is another one, or a restored board would keep only one of them.
+		message := &boardpb.Post{NoParent: true, Content: fmt.Sprintf("%d %s", i, text(size))}
+		_, err := archive.Do(n.t.Context(), &boardpb.Command{Op: &boardpb.Command_Post{Post: message}})
+		if isOverBudget(err, boardpb.FieldMemoryBudget) {
 			size /= 2
 		} else {
 			check(n.t, err)

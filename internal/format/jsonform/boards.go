@@ -35,6 +35,9 @@ func Description(board string, answer *wirepb.DescribeAnswer) Object {
 	o.AddSet("digest", fmt.Sprintf("%x", answer.GetDigest()))
 	if room := answer.GetRoom(); room != nil {
 		o.Add("room", Room(room))
+		if room.DiskBytes != nil {
+			o.Add("disk_room", diskRoom(room))
+		}
 	}
 	if own := answer.GetBacklogs(); len(own) > 0 {
 		o.Add("backlogs", Each(own, func(b *boardpb.Backlog) Object {

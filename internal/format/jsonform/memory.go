@@ -23,6 +23,12 @@ func Room(r *wirepb.Room) Object {
 	return o
 }
 
+// diskRoom describes what takes the place of budget_bytes under a disk budget.
+func diskRoom(r *wirepb.Room) Object {
+	return Obj("disk_bytes", r.GetDiskBytes(), "memory_bytes", r.GetMemoryBytes(),
+		"large_value_bytes", r.GetLargeValueBytes(), "reference_bytes", r.GetReferenceBytes())
+}
+
 // roomUse describes what one principal has written in one namespace.
 func roomUse(u *wirepb.RoomUse) Object {
 	o := Obj("principal", u.GetPrincipal(), "namespace", u.GetNamespace(), "bytes", u.GetBytes(), "records", u.GetRecords())
@@ -31,11 +37,16 @@ func roomUse(u *wirepb.RoomUse) Object {
 	return o
 }
 
-// LimitBytes is the most that a board can hold now: its cap, or less if the memory budget ends first.
+// LimitBytes is the most that a board can hold now: its cap, or less if a budget ends first.
+// Under a disk budget, that is an estimate for items of a usual size.
 func LimitBytes(board *wirepb.DescribeAnswer) uint64 {
 	limit := EffectiveSettings(board.GetHead().GetSettings()).GetMaxBoardBytes()
 	if room := board.GetRoom(); room != nil && room.BudgetBytes != nil {
-		return min(limit, board.GetHead().GetLiveBytes()+room.GetBudgetBytes())
+		left := room.GetBudgetBytes()
+		if room.DiskBytes != nil {
+			left = min(left, room.GetDiskBytes())
+		}
+		return min(limit, board.GetHead().GetLiveBytes()+left)
 	}
 	return limit
 }

@@ -95,6 +95,8 @@ func AddRefusal(o *Object, r *boardpb.Result) {
 	}
 	o.AddSet("got", r.GetGot())
 	o.AddSet("limit", r.GetLimit())
+	o.AddSet("largest_board", r.GetLargestBoard())
+	o.AddSet("largest_board_bytes", r.GetLargestBoardBytes())
 	o.AddSet("oldest_rev", r.GetOldestRev())
 	o.AddSet("incarnation", r.GetIncarnation())
 	o.AddSet("namespace", r.GetNamespace())

@@ -24,7 +24,7 @@ func boardAdminRoutes() group {
 			handler: handle(createBoard), answer: "Result"},
 		{method: "GET", path: onBoard, id: "getBoard", summary: "Describe a board",
 			handler: handle(getBoard), answer: `board rev:int incarnation bytes:int compacted_rev:int settings_version:int execution?
-				execution_rev?:int closed_rev?:int created_at?:time digest? room?:Room backlogs?:[Backlog] ...Settings`},
+				execution_rev?:int closed_rev?:int created_at?:time digest? room?:Room disk_room?:DiskRoom backlogs?:[Backlog] ...Settings`},
 		{method: "DELETE", path: onBoard, id: "deleteBoard", summary: "Delete a board and all that it holds",
 			handler: handle(deleteBoard), answer: "Result"},
 		{method: "GET", path: onBoard + "/settings", id: "getSettings", summary: "Get the limits and namespaces, in the form that PUT takes",
@@ -45,6 +45,7 @@ func boardAdminRoutes() group {
 			keep_results?:bool unique?:bool one_line?:bool counts?:Counts`,
 		"BoardRow": "board rev:int keys:int bytes:int oldest_rev:int oldest_why? incarnation? implicit?:bool closed_rev?:int memory_bytes?:int",
 		"Room":     "board_bytes:int budget_bytes?:int item_bytes:int",
+		"DiskRoom": "disk_bytes:int memory_bytes:int large_value_bytes:int reference_bytes:int",
 		"Backlog":  "id offset:int total:int",
 	}}
 }

@@ -15,3 +15,18 @@ func TestTheMemoryBudgetIsSetAndItsUseIsShownOverHTTP(t *testing.T) {
 		c.call(200, "GET /stats/room", "").want(`{"room_uses":[{"namespace":"facts/*/**","records":1,"largest_key":"facts/a/b"}]}`)
 	})
 }
+
+func TestARefusalByABudgetGivesTheRoutesOfTheLargestBoard(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		large := `"` + strings.Repeat("x", 500_000) + `"`
+		c.call(200, "PUT /v1/cluster/memory-budget", `{"budget_bytes":"1MiB"}`)
+		c.call(200, "POST /v1/boards", `{"board":"busy"}`)
+		c.call(200, "POST /v1/boards/busy/append/facts/a", large)
+		refused := c.call(409, "POST /append/facts/a", large)
+		refused.want(`{"field":"memory_budget","largest_board":"busy"}`)
+		if hint, _ := refused.get("hint").(string); !strings.Contains(hint, "POST /v1/boards/busy/purge") {
+			t.Errorf("the hint is %q", hint)
+		}
+	})
+}

@@ -91,6 +91,9 @@ func (s *Service) Upload(ctx context.Context, actor *boardpb.Actor, start *wirep
 			return refuse(refused)
 		}
 		err = u.run(ctx, view, start, body)
+		if r := refusalIn(err); refusal.ByBudget(r) {
+			return refuse(refusal.WithLargestBoard(r, view, actor, start.Board))
+		}
 		if r := refusalIn(err); r.GetCode() == boardpb.Code_CODE_TOO_LARGE || r.GetCode() == boardpb.Code_CODE_LIMIT_ATTACHMENTS {
 			r = proto.CloneOf(r)
 			r.Message = fmt.Sprintf("%q: %s", start.Name, r.Message)

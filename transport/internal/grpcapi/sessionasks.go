@@ -173,6 +173,7 @@ func (c *session) settle(ctx context.Context) {
 		if r.Code == boardpb.Code_CODE_UNAVAILABLE { // the caller must learn whether another try is worth it
 			answer = s.Applied(r, a.leader)
 		}
+		answer.Result = s.WithRoomAdvice(a.command.Actor, a.command, answer.Result)
 		s.ReadResult(ctx, a.command, answer.Result)
 		c.Metrics.Wrote(metrics.Session, a.command, answer.Result, took)
 		c.ready = append(c.ready, answerApplied(a.id, answer))
@@ -191,6 +192,7 @@ func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *w
 			defer s.Leave()
 			r, leader := s.ProposeAgain(call, a.command, r, leader)
 			applied := s.Applied(s.Told(call, a.command, r), leader)
+			applied.Result = s.WithRoomAdvice(a.command.Actor, a.command, applied.Result)
 			s.ReadResult(call, a.command, applied.Result)
 			c.Metrics.Wrote(metrics.Session, a.command, applied.Result, time.Since(a.began))
 			answer = answerApplied(a.id, applied)

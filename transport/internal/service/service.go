@@ -87,6 +87,7 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 		r, leader := s.applyNow(ctx, actor, c)
 		answer = s.Applied(s.Told(ctx, c, r), leader)
 	}
+	answer.Result = s.WithRoomAdvice(actor, c, answer.Result)
 	s.ReadResult(ctx, c, answer.Result)
 	return answer
 }

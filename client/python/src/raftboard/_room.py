@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import suppress
+from typing import NamedTuple
 
 from ._backlog import Backlog, prerequisites
 from ._client import Client
@@ -19,6 +20,13 @@ NEED_BYTES = 64
 
 COMFORTABLE = 0.8  # A list that takes more of the room leaves little for its results.
 NOTHING_POSTED = "so nothing was posted"
+
+
+class _Size(NamedTuple):
+    """What an item takes of the board, and the part of that which is its value."""
+
+    whole: int
+    value: int
 
 
 async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -> None:
@@ -83,8 +91,9 @@ def _refuse_steered(backlog: Backlog) -> None:
 
 async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     author = client._config.name or (await client._send(get("/v1/whoami")))["principal"]
-    sizes = {row["key"]: _item_bytes(row, backlog.value_bytes[row["key"]], author) for row in _unsent(backlog, board)}
+    sizes = {row["key"]: _item_size(row, backlog.value_bytes[row["key"]], author) for row in _unsent(backlog, board)}
     room = board.get("room") or {"board_bytes": max(0, board["max_board_bytes"] - board["bytes"])}
+    room = room | board.get("disk_room", {})
     if all(need <= COMFORTABLE * left for _, need, left in _demands(sizes, room)):
         return
     # Items that exist need no room, and a full board drops old versions. Only the current ones are sure to stay.
@@ -102,19 +111,31 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
     if not (shortage := _shortage(sizes, room, max(0, board["bytes"] - stays))):
         return _warn_if_tight(sizes, room)
     setting, need, left = shortage
-    if setting == "memory_budget":
-        where, command = "the cluster's memory budget", "raftboard node settings memory_budget=SIZE"
+    of_board = ""
+    if setting != "max_board_bytes":
+        where, command = f"the cluster's {setting.replace('_', ' ')}", f"raftboard node settings {setting}=SIZE"
+        if largest := await _largest_board(client, setting):
+            of_board = f" of the largest board, {largest}"
     else:
         where, command = "the board", f"raftboard board settings -b {board['board']} max_board_bytes=SIZE"
     raise Error.make(
         "limit_board_bytes",
         f"the new items take {need:,} bytes and {where} has room for {left:,}, {NOTHING_POSTED}",
-        f"raise the limit with `{command}`, or purge finished items; with keep_done, which deletes results, "
+        f"raise the limit with `{command}`, or purge finished items{of_board}; with keep_done, which deletes results, "
         "and running workers, post_all(items, wait=600) posts as room appears",
         field=setting,
         got=need,
         limit=left,
     )
+
+
+async def _largest_board(client: Client, budget: str) -> str:
+    """Name the board that takes most of a budget, if any holds something and the caller may see it."""
+    taken = "bytes" if budget == "disk_budget" else "memory_bytes"
+    with suppress(Error):  # The refusal matters more than this detail.
+        if rows := [row for row in (await client._send(get("/v1/boards")))["boards"] if row["bytes"]]:
+            return str(max(rows, key=lambda row: row.get(taken, 0))["board"])
+    return ""
 
 
 def _unsent(backlog: Backlog, board: Object) -> list[Object]:
@@ -137,21 +158,28 @@ async def _listing(client: Client, board: Object, backlog: Backlog) -> AsyncIter
             yield row
 
 
-def _item_bytes(row: Object, value_bytes: int, author: str) -> int:
+def _item_size(row: Object, value_bytes: int, author: str) -> _Size:
     needs = sum(NEED_BYTES + len(need) for need in prerequisites(row))
-    return ENTRY_BYTES + LEASE_BYTES + len(row["key"]) + len(author) + len(row.get("for", "")) + value_bytes + needs
+    names = len(row["key"]) + len(author) + len(row.get("for", ""))
+    return _Size(ENTRY_BYTES + LEASE_BYTES + names + value_bytes + needs, value_bytes)
 
 
-def _demands(sizes: dict[str, int], room: Object) -> list[tuple[str, int, int]]:
+def _demands(sizes: dict[str, _Size], room: Object) -> list[tuple[str, int, int]]:
     """For each limit, return its setting, the bytes that the items take and the bytes that are left."""
-    need = sum(sizes.values())
+    need = sum(size.whole for size in sizes.values())
     demands = [("max_board_bytes", need, room["board_bytes"])]
-    if "budget_bytes" in room:
+    if "disk_bytes" in room:
+        large, reference = room["large_value_bytes"], room["reference_bytes"]
+        on_disk = [size.value - reference if size.value > large else 0 for size in sizes.values()]
+        # A large value needs its room in memory while it is posted, which matters at the end of the list.
+        memory = need - sum(on_disk[:-1]) + len(sizes) * room["item_bytes"]
+        demands += [("disk_budget", need, room["disk_bytes"]), ("memory_budget", memory, room["memory_bytes"])]
+    elif "budget_bytes" in room:
         demands.append(("memory_budget", need + len(sizes) * room["item_bytes"], room["budget_bytes"]))
     return demands
 
 
-def _shortage(sizes: dict[str, int], room: Object, history_bytes: int) -> tuple[str, int, int] | None:
+def _shortage(sizes: dict[str, _Size], room: Object, history_bytes: int) -> tuple[str, int, int] | None:
     for setting, need, left in _demands(sizes, room):
         if setting == "max_board_bytes":
             left += history_bytes
@@ -160,7 +188,7 @@ def _shortage(sizes: dict[str, int], room: Object, history_bytes: int) -> tuple[
     return None
 
 
-def _warn_if_tight(sizes: dict[str, int], room: Object) -> None:
+def _warn_if_tight(sizes: dict[str, _Size], room: Object) -> None:
     for setting, need, left in _demands(sizes, room):
         if need > COMFORTABLE * left:
             message = "the items take %d of the %d bytes that are left under %s: raise it, or their results may not fit"

@@ -18,7 +18,6 @@ import (
 	"raftboard/cmd/raftboard/internal/backlogfile"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/userfile"
-	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -71,13 +70,15 @@ func (l *load) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	l.versions, l.onBoard = map[string]uint64{}, make([]bool, l.file.Len())
-	sizes, pattern := make([]uint64, l.file.Len()), keyPattern{}
+	type size struct{ bytes, inMemory uint32 }
+	sizes, pattern := make([]size, l.file.Len()), keyPattern{}
 	for i := range sizes {
 		row, err := l.row(i)
 		if err = cmp.Or(err, ctx.Err(), check.expectNamespace(ctx, row.Key, boardpb.Mode_MODE_APPEND), check.entry(row)); err != nil {
 			return refusedAt(row, err)
 		}
-		l.versions[row.Key], sizes[i] = 0, state.EntryBytes(&boardpb.Entry{Key: row.Key, Value: row.Value, Source: row.Source})
+		bytes := state.EntryBytes(&boardpb.Entry{Key: row.Key, Value: row.Value, Source: row.Source})
+		l.versions[row.Key], sizes[i] = 0, size{uint32(bytes), uint32(check.inMemory(bytes, row.Value))}
 		pattern.add(row.Key)
 	}
 	l.keys = slices.Sorted(maps.Keys(l.versions))
@@ -88,17 +89,15 @@ func (l *load) prepare(ctx context.Context) (err error) {
 		l.common.Source, l.outdated, l.ofOtherFolder = l.folder.choose()
 		l.folder = nil
 	}
-	need := uint64(0)
-	for i, size := range sizes {
+	var bytes, inMemory uint64
+	for i, row := range sizes {
 		if !l.onBoard[i] {
-			need += size
+			bytes += uint64(row.bytes)
+			inMemory += uint64(row.inMemory)
 		}
 	}
-	// A full board drops old versions, so only the board can tell whether a smaller load fits.
-	if need > check.mostRoom && l.flags.post.WaitForRoom == 0 {
-		return cli.Refusal(boardpb.Code_CODE_LIMIT_BOARD_BYTES,
-			fmt.Sprintf("the new rows take %s, and there is room for at most %s, so nothing was appended", render.Bytes(need), render.Bytes(check.mostRoom)),
-			l.console.Hint("raise max_board_bytes with {board-settings}, or the cluster's limit with {memory-budget}"))
+	if err := check.roomForEntries(bytes, inMemory); err != nil && l.flags.post.WaitForRoom == 0 {
+		return err
 	}
 	return l.remote.FillGenerations(ctx, &boardpb.Command{Op: &boardpb.Command_Append{Append: l.common}})
 }

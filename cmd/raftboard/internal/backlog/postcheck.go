@@ -15,6 +15,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
+	wirepb "raftboard/transport/pb"
 )
 
 // backlogCheck finds what the board would refuse in the middle of a backlog.
@@ -23,8 +24,8 @@ type backlogCheck struct {
 	board    *client.Board
 	schema   *state.Schema
 	settings *boardpb.BoardSettings
-	level3   bool   // the cluster is at feature level 3 or above
-	mostRoom uint64 // in bytes, by the limits of the board and of the cluster
+	level3   bool         // the cluster is at feature level 3 or above
+	left     *wirepb.Room // nil from a node before 0.3.0
 }
 
 func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogCheck, error) {
@@ -38,11 +39,7 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 		return nil, &exitcode.Refused{Result: bad}
 	}
 	room := answer.GetRoom()
-	c := &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil}
-	if c.mostRoom = settings.MaxBoardBytes; c.level3 {
-		c.mostRoom = min(c.mostRoom, room.GetBudgetBytes())
-	}
-	return c, nil
+	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil, left: room}, nil
 }
 
 // items also sums up the list for the notes.
@@ -143,9 +140,18 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		growth += uint64(list.growth[i])
 	}
 	wanted := fit.BoardBytes + fit.Bytes + growth
-	var sizes, advice string
+	tight := func(bytes uint64, left *uint64) bool {
+		fits := !fit.OverBoard && !fit.OverBudget
+		return fits && left != nil && bytes+growth > *left/5*4
+	}
+	var field, sizes, advice string
 	switch most := c.mostBoardBytes(); {
-	case fit.OverBudget, !fit.OverBoard && fit.MemoryLeft != nil && fit.Memory+growth > *fit.MemoryLeft/5*4:
+	case fit.OverDisk, tight(fit.Bytes, fit.DiskLeft):
+		field = boardpb.FieldDiskBudget
+		sizes = fmt.Sprintf("the new items take %s of the cluster's disk budget, and %s are left", render.Bytes(fit.Bytes), render.Bytes(*fit.DiskLeft))
+		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {disk-budget} raises it if the nodes have the space; ")
+	case fit.OverBudget, tight(fit.Memory, fit.MemoryLeft):
+		field = boardpb.FieldMemoryBudget
 		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left", render.Bytes(fit.Memory), render.Bytes(*fit.MemoryLeft))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {memory-budget} raises it if the nodes have the memory; ")
 	case fit.OverBoard, wanted > fit.BoardLimit/5*4:
@@ -156,13 +162,16 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	default:
 		return nil
 	}
-	advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", c.board.Name()) +
-		"with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(list)
+	if fit.LargestBoard != "" {
+		sizes += "; the largest board is " + fit.LargestBoard
+	}
+	if fit.LargestBoard != "" || !fit.OverBudget {
+		advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", cmp.Or(fit.LargestBoard, c.board.Name()))
+	}
+	advice += "with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(list)
 	if fit.OverBoard || fit.OverBudget {
 		refusal := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "the backlog does not fit, so nothing was posted: " + sizes, Hint: advice}
-		if fit.OverBudget {
-			refusal.Field = boardpb.FieldMemoryBudget
-		}
+		refusal.Field, refusal.LargestBoard = field, fit.LargestBoard
 		return &exitcode.Refused{Result: refusal}
 	}
 	if growth > 0 {
@@ -173,6 +182,35 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 		outcome = "a full board refuses new work"
 	}
 	c.a.console.Warn("warning: the board may fill up, and %s: %s\nhint: %s", outcome, sizes, advice)
+	return nil
+}
+
+// inMemory is how many of an entry's bytes count against the memory budget.
+func (c *backlogCheck) inMemory(bytes uint64, value []byte) uint64 {
+	if large := c.left.GetLargeValueBytes(); large > 0 && uint64(len(value)) > large {
+		return bytes - uint64(len(value)) + c.left.ReferenceBytes
+	}
+	return bytes
+}
+
+// roomForEntries refuses rows that cannot fit. A full board drops old versions, so only the board can tell whether fewer do.
+func (c *backlogCheck) roomForEntries(bytes, inMemory uint64) error {
+	refuse := func(need, left uint64, advice string) error {
+		return cli.Refusal(boardpb.Code_CODE_LIMIT_BOARD_BYTES,
+			fmt.Sprintf("the new rows take %s, and there is room for at most %s, so nothing was appended", render.Bytes(need), render.Bytes(left)), advice)
+	}
+	hasDiskBudget, memoryLeft := c.level3 && c.left.DiskBytes != nil, c.left.GetBudgetBytes()
+	if hasDiskBudget {
+		memoryLeft = c.left.MemoryBytes
+	}
+	switch {
+	case bytes > c.settings.MaxBoardBytes:
+		return refuse(bytes, c.settings.MaxBoardBytes, c.a.console.Hint("raise max_board_bytes with {board-settings}"))
+	case hasDiskBudget && bytes > c.left.GetDiskBytes():
+		return refuse(bytes, c.left.GetDiskBytes(), c.a.console.Hint("{status} shows the boards that use the disk budget, and {disk-budget} raises it"))
+	case c.level3 && inMemory > memoryLeft:
+		return refuse(inMemory, memoryLeft, c.a.console.Hint("{status} shows the boards that use the memory budget, and {memory-budget} raises it"))
+	}
 	return nil
 }
 

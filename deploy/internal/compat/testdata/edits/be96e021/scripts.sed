@@ -11,3 +11,10 @@ s/knows the feature levels 1 to 5, not 99/knows the feature levels 1 to \\d, not
 /^serve serving .* --backup-keep 1000 --backup-dir copies$/s/$/ --max-feature-level 5/
 /^serve 'serving' --data-dir d .* --tls-cert n1.crt /s/$/ --max-feature-level 5/
 }
+
+# These scripts fill the memory budget with large values. From level 6 on, those count against the disk budget.
+/--max-feature-level/!{
+/^dev --memory 960MiB$/s/$/ --max-feature-level 5/
+/^# A restore that has no room beside the board/,/^exec /s/^dev$/& --max-feature-level 5/
+/^# A board without room for an output takes no attempt/,/^exec /s/^dev .*/& --max-feature-level 5/
+}
