@@ -345,6 +345,7 @@ func (g *guardedSnapshots) Create(version raft.SnapshotVersion, index, term uint
 	k := &guardedSink{SnapshotSink: sink, s: g.s}
 	if g.sends != nil {
 		g.sends.n.noteSnapshotted()
+		k.room = g.sends.n.roomToGoOn
 		k.progress = &progress{n: g.sends.n, doing: "writing a snapshot"}
 	}
 	return k, nil
@@ -355,9 +356,15 @@ type guardedSink struct {
 	s        *sentinel
 	bytes    int64
 	progress *progress
+	room     func() error // its error ends the snapshot, but not the node; may be nil
 }
 
 func (g *guardedSink) Write(b []byte) (n int, err error) {
+	if g.room != nil && g.bytes%roomCheckBytes+int64(len(b)) >= roomCheckBytes {
+		if err := g.room(); err != nil {
+			return 0, err
+		}
+	}
 	err = g.s.call("write a snapshot", 0, func() (err error) {
 		n, err = g.SnapshotSink.Write(b)
 		return err

@@ -204,7 +204,13 @@ func (n *Node) takeSnapshot(trailing uint64) bool {
 			n.log.Warn("the log behind a snapshot stays longer than it should", "error", err)
 		}
 	}
+	before := n.space.snapshotted.Load()
+	n.space.optionalSnapshot.Store(true)
 	err := n.raft.Snapshot().Error()
+	n.space.optionalSnapshot.Store(false)
+	if err != nil {
+		n.space.snapshotted.Store(before)
+	}
 	if err != nil && !errors.Is(err, raft.ErrRaftShutdown) && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		n.log.Warn("no snapshot was taken", "error", err)
 	}

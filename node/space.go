@@ -21,8 +21,9 @@ type space struct {
 	// Since space became low: another node took the leadership; the log says that none did.
 	handedOver, warned bool
 
-	volume      atomic.Uint64             // the last measurement of Node.Volume
-	snapshotted atomic.Pointer[stateSize] // the state that the newest snapshot holds
+	volume           atomic.Uint64             // the last measurement of Node.Volume
+	snapshotted      atomic.Pointer[stateSize] // the state that the newest snapshot holds
+	optionalSnapshot atomic.Bool               // snapshotLoop is taking one, which nobody waits for
 
 	files   sync.Mutex // held while the reserve or the older snapshots change
 	checked string     // the snapshot that keepOneSnapshot last read back,

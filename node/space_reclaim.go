@@ -14,10 +14,10 @@ import (
 // A node needs only its newest snapshot and the log behind that. The older ones guard against damage to it, and a node
 // whose volume gets tight gives them up, because it would otherwise stop for certain.
 
-// A snapshot begins only if this fraction of its estimate, and these bytes, are free beside it.
 const (
-	fitShare = 16
-	fitBytes = 1 << 20
+	fitShare       = 16      // a snapshot begins only if this fraction of its estimate is free beside it
+	roomCheckBytes = 1 << 20 // of a snapshot are written between two looks at the free space
+	abandonBelow   = 4 << 20 // free bytes
 )
 
 func (s Stores) snapshotsDir() string { return filepath.Join(s.raftDir, "snapshots") }
@@ -71,7 +71,7 @@ func (n *Node) passingBytes() uint64 {
 
 // makeRoomForSnapshot tells whether a snapshot of about this size fits. One that filled the volume would end the node.
 func (n *Node) makeRoomForSnapshot(bytes uint64) bool {
-	needed := bytes + bytes/fitShare + fitBytes
+	needed := bytes + bytes/fitShare + min(bytes+roomCheckBytes, abandonBelow)
 	free, _, known := n.Space()
 	if !known || free >= needed {
 		return true
@@ -81,6 +81,19 @@ func (n *Node) makeRoomForSnapshot(bytes uint64) bool {
 	}
 	free, _, _ = n.Space()
 	return free >= needed
+}
+
+// roomToGoOn gives up a snapshot of snapshotLoop before it fills the volume. It did fit at its beginning, but other nodes
+// on the volume may have begun theirs at the same time.
+func (n *Node) roomToGoOn() error {
+	if !n.space.optionalSnapshot.Load() || !n.isTight() {
+		return nil
+	}
+	n.keepOneSnapshot() // reclaimLoop alone could be too slow
+	if free, _, known := n.Space(); known && free < abandonBelow {
+		return errors.New("the volume has filled up meanwhile")
+	}
+	return nil
 }
 
 // giveUpSpares frees all that a tight node can do without.

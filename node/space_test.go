@@ -2,8 +2,10 @@ package node_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -63,4 +65,39 @@ func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *tes
 			}
 		})
 	}
+}
+
+func TestASnapshotIsGivenUpWhenAnotherWriterTakesItsRoom(t *testing.T) {
+	t.Parallel()
+	disks := openDirs(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		disks.t = t
+		var rivalHasGone atomic.Bool
+		c := nodetest.Start(t, nodetest.Options{Nodes: 1,
+			Configure: func(_ int, cfg *node.Config) { cfg.SnapshotThreshold = 1 },
+			Stores: func(i int) node.Stores {
+				s := disks.stores(i)
+				s.Free = func() (uint64, error) {
+					begun, err := filepath.Glob(filepath.Join(s.Where, "raft", "snapshots", "*.tmp"))
+					if len(begun) > 0 && !rivalHasGone.Load() {
+						return 0, err
+					}
+					return 1 << 40, err
+				}
+				return s
+			}})
+		m := c.WaitLeader()
+		for i := range 4 {
+			post := create(fmt.Sprint("post", i))
+			item := &boardpb.Item{Key: fmt.Sprint("claims/", i), Value: []byte(`"` + strings.Repeat("x", 400_000) + `"`)}
+			post.Board, post.Op = "default", &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
+			mustPropose(t, m.Node, post)
+		}
+		time.Sleep(30 * time.Second)
+		if index := m.Node.Status().SnapshotIndex; index != 0 || m.Died() != nil {
+			t.Fatalf("the node has a snapshot of entry %d, and ended with %v", index, m.Died())
+		}
+		rivalHasGone.Store(true)
+		c.Eventually("a later snapshot succeeds", func() bool { return m.Node.Status().SnapshotIndex > 0 })
+	})
 }
