@@ -17,6 +17,7 @@ const (
 	longestStemmed = 40 // bytes; a longer word is no English
 	longestVersion = 4  // digits; more make an id
 	recentBits     = 12
+	firstRecent    = 256 // places; a search of an index meets few words, and allocating all took much of its time
 )
 
 // A query is the distinct stems of some words, which it calls terms. A stem has an even number. The odd one after it
@@ -26,7 +27,8 @@ type query struct {
 	terms  map[string]int
 	starts map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
 	sieve  *sieve
-	recent [1 << recentBits]recentWord
+	recent []recentWord
+	misses int // of recent
 }
 
 // A recentWord spares the next such word the stemmer. A map is slower, and grows.
@@ -36,7 +38,7 @@ type recentWord struct {
 }
 
 func parse(text string) *query {
-	q := &query{text: text, terms: map[string]int{}, starts: map[uint16][]string{}, sieve: newSieve()}
+	q := &query{text: text, terms: map[string]int{}, starts: map[uint16][]string{}, sieve: newSieve(), recent: make([]recentWord, firstRecent)}
 	var words []string
 	s := splitter{isQuery: true, each: func(word []byte, _ int) { words = append(words, string(word)) }}
 	s.split([]byte(text))
@@ -107,9 +109,12 @@ func isVersioned(term int) bool { return term%2 == 1 }
 func (q *query) termOf(word []byte) int {
 	n := len(word)
 	mixed := uint64(mesh(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
-	recent := &q.recent[mixed*0x9e3779b97f4a7c15>>(64-recentBits)]
+	recent := &q.recent[mixed*0x9e3779b97f4a7c15>>(64-recentBits)&uint64(len(q.recent)-1)]
 	if bytes.Equal(recent.word, word) {
 		return recent.term
+	}
+	if q.misses++; q.misses == firstRecent {
+		q.recent = make([]recentWord, 1<<recentBits)
 	}
 	term := -1
 	if slices.ContainsFunc(q.starts[mesh(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
