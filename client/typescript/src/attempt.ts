@@ -71,6 +71,7 @@ export class Attempt {
   actAsAgent(): string {
     if (this.#closed) throw failure("no_lease", `the job of ${this.lease.grant.key} has ended`, "await its tool calls, or get new tools");
     this.wasAgent = true;
+    this.#steps.mustRead = true; // A tool can end the item.
     return this.slot.nonce;
   }
 
@@ -99,6 +100,7 @@ export class Attempt {
         this.#stopWaiting = reject;
         Promise.resolve(currentAttempt.run(this, fn, this.#job())).then(resolve, reject);
       }).finally(() => (this.#pending.jobEnded = true));
+      this.#steps.mustRead = true;
       if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
       const unawaited = this.#pending.leftBehind();
       if (unawaited?.certain) this.#steps.complain(unawaited.message);
@@ -172,9 +174,15 @@ export class Attempt {
   #job(): Job<never> {
     const { grant, session, job } = this.lease;
     const { key, attempt, lease, needs = [], input_warnings: inputWarnings = [] } = grant;
-    const facts = { key, attempt, lease, needs, inputWarnings, grant, slot: this.slot.number, signal: job.signal };
     const members: Omit<Job<never>, "outputDir"> = {
-      ...facts,
+      key,
+      attempt,
+      lease,
+      needs,
+      inputWarnings,
+      grant,
+      slot: this.slot.number,
+      signal: job.signal,
       inputDir: this.#inputDir,
       input: grant.input as never,
       step: (name: string, fn: (...args: never[]) => unknown, ...args: never[]) => {
@@ -197,7 +205,8 @@ export class Attempt {
         return makeOutputDir();
       },
     });
-    return guidedJob(whole, session, (message) => this.#steps.complain(message));
+    const onHandle = () => (this.#steps.mustRead = true);
+    return guidedJob(whole, session, (message) => this.#steps.complain(message), onHandle);
   }
 
   /** Ends an attempt that has no result. */

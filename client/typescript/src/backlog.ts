@@ -1,12 +1,13 @@
 // Orders a list of items and splits it into requests.
 import { createHash } from "node:crypto";
 import { failure } from "./errors.js";
-import { encode } from "./json.js";
+import { Encoded, encode } from "./json.js";
 import type { Answer, Item } from "./types.js";
 
 const BATCH_ITEMS = 256;
 const BATCH_NEEDS = 4096;
 const BATCH_BYTES = 256 << 10;
+const KEPT_BYTES = 32 << 20; // Later rows are encoded again when they are sent, so that a long list is not in memory twice.
 
 const prerequisites = (item: Item) => [...new Set(item.needs), ...new Set(item.after)];
 
@@ -30,16 +31,20 @@ export function batches(list: Iterable<Item>): Answer[] {
   for (const key of items.flatMap(prerequisites)) dependents.set(key, (dependents.get(key) ?? 0) + 1);
   const hash = createHash("sha256");
   const parts: { rows: Answer[]; offset: number; bytes: number; needs: number }[] = [];
+  let total = 0;
   for (const [offset, item] of items.entries()) {
     const row = { ...itemJson(item), expected_dependents: dependents.get(item.key) };
-    hash.update(`${item.key} ${encode(item.value, item.key)} ${item.attachments?.map((file) => file.sha256) ?? ""}\n`);
-    const [bytes, needs] = [Buffer.byteLength(encode(row, item.key)), prerequisites(item).length];
+    const value = new Encoded(encode(item.value, item.key));
+    hash.update(`${item.key} ${value.text} ${item.attachments?.map((file) => file.sha256) ?? ""}\n`);
+    const text = encode({ ...row, value }, item.key);
+    const [bytes, needs] = [Buffer.byteLength(text), prerequisites(item).length];
+    total += bytes;
     let part = parts.at(-1);
     if (!part || part.rows.length === BATCH_ITEMS || part.bytes + bytes > BATCH_BYTES || part.needs + needs > BATCH_NEEDS) {
       part = { rows: [], offset, bytes: 0, needs: 0 };
       parts.push(part);
     }
-    part.rows.push(row);
+    part.rows.push(total <= KEPT_BYTES ? new Encoded(text) : row);
     part.bytes += bytes;
     part.needs += needs;
   }

@@ -351,8 +351,9 @@ export class Board {
     const { lease, signal, waitMs = 0 } = options;
     const total = { posted: 0, existing: 0, different: 0 };
     for (const item of list) checkOptions(this.#session, "an item of postAll", item);
-    for (const body of batches(list)) {
-      for (const { key, value } of body.items) this.#warnOfGetters(key, value);
+    const bodies = batches(list);
+    for (const { key, value } of list) this.#warnOfGetters(key, value);
+    for (const body of bodies) {
       for (let failures = 0, deadline = now() + waitMs; ; await pause(backoff(failures++), signal)) {
         try {
           const answer = await this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal });

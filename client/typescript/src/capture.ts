@@ -2,7 +2,7 @@
 // the JSON, because private fields, members that are not enumerable and toJSON are the ways in which objects hide secrets.
 import { isDeepStrictEqual } from "node:util";
 import { gettersOf, hasToJson, isObject, type Member, type Path, restoredMembers, spell } from "./getters.js";
-import { decode, encode, isStream, MAX_DEPTH } from "./json.js";
+import { decode, Encoded, encode, isStream, MAX_DEPTH } from "./json.js";
 import { hasHidden } from "./listing.js";
 import { secretsIn } from "./masking.js";
 import type { Answer } from "./types.js";
@@ -19,6 +19,7 @@ const isOrdinary = (value: unknown) => Object.prototype.toString.call(value) ===
 
 export class Capture {
   readonly value: unknown;
+  readonly encoded: Encoded;
   readonly members: Member[];
   /** The path of one instance of each class, by its prototype. */
   readonly classes = new Map<Answer, Path>();
@@ -30,9 +31,10 @@ export class Capture {
 
   /** Throws the code bad_encoding if JSON cannot hold the result. */
   constructor(result: unknown) {
-    this.value = decode(encode({ value: this.#copy(result, [], 0, []) }, "step")).value;
+    this.encoded = new Encoded(encode(this.#copy(result, [], 0, []), "step.value"));
+    this.value = decode(`[${this.encoded.text}]`)[0]; // `decode` finds no bigint at the very start of a text.
     for (const found of this.#found) this.#addMembers(found); // The list grows by what the getters return.
-    this.members = decode(encode(this.#members)) as Member[];
+    this.members = this.#members.length ? (decode(encode(this.#members)) as Member[]) : [];
   }
 
   /** Returns plain data, and notes where each part is. It leaves what JSON cannot hold as it is, for `encode` to refuse. */
@@ -102,7 +104,7 @@ export class Capture {
   }
 
   #secretsOutsideJson(): string[] {
-    const stored = encode(this.value);
+    const stored = this.encoded.text;
     const secrets = secretsIn(process.env).map((secret) => JSON.stringify(secret).slice(1, -1));
     return secrets.filter((secret) => !stored.includes(secret));
   }

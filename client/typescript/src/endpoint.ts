@@ -2,6 +2,7 @@
 import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
+import { urlToHttpOptions } from "node:url";
 import { type Access, certificates, fingerprint } from "./access.js";
 import { Dialer, type DialOptions, isTlsFailure } from "./dialer.js";
 import { proxyFor } from "./proxy.js";
@@ -41,6 +42,8 @@ export class Endpoint {
   /** Is set if a proxy applies to this node. */
   readonly dialer: Dialer | undefined;
   readonly #transport: typeof http | typeof https;
+  /** Node.js copies the options of each request several times, and a URL would bring many more. */
+  readonly #address: http.RequestOptions;
   readonly #agent: http.Agent;
   #probe: Promise<unknown> | undefined;
   #showsCluster = false;
@@ -52,6 +55,8 @@ export class Endpoint {
     readonly clusterId?: string,
   ) {
     this.#transport = url.protocol === "https:" ? https : http;
+    const { protocol, hostname, port, auth } = urlToHttpOptions(url);
+    this.#address = { protocol, hostname, port, auth };
     const proxy = proxyFor(url);
     this.dialer = proxy && new Dialer(proxy, this.#transport === https);
     // Idle connections keep no process alive, and end before a node would close them.
@@ -73,8 +78,16 @@ export class Endpoint {
     return this.clusterId !== undefined;
   }
 
+  get #lacksAuthority(): boolean {
+    return Boolean(this.access.pin) && !this.access.tls.ca;
+  }
+
+  get #mustShowCluster(): boolean {
+    return this.isLearned && !this.#showsCluster;
+  }
+
   async send(exchange: Exchange): Promise<Reply> {
-    await this.verify(exchange);
+    if (this.#lacksAuthority || this.#mustShowCluster) await this.verify(exchange);
     exchange.signal?.throwIfAborted();
     return this.#run(exchange, this.#trust());
   }
@@ -83,7 +96,7 @@ export class Endpoint {
   async verify({ patienceMs, signal }: Pick<Exchange, "patienceMs" | "signal">): Promise<void> {
     const { access } = this;
     const asking = { method: "GET", patienceMs, signal };
-    if (access.pin && !access.tls.ca) {
+    if (this.#lacksAuthority) {
       // Nothing vouches for this connection, so it carries no credential, and only the pinned certificate counts.
       const unverified = { agent: this.#newAgent({}), rejectUnauthorized: false };
       const { status, body } = await this.#run({ ...asking, target: "/ca.crt" }, unverified, MAX_UNVERIFIED_BYTES);
@@ -91,7 +104,7 @@ export class Endpoint {
       access.tls.ca ??= certificates(body.toString()).find((one) => fingerprint(one) === access.pin);
       if (!access.tls.ca) throw new WrongServer("it lacks the authority of the login string");
     }
-    if (this.isLearned && !this.#showsCluster) {
+    if (this.#mustShowCluster) {
       const { status, body } = await this.#run({ ...asking, target: "/v1/cluster/id" }, this.#trust(), MAX_UNVERIFIED_BYTES);
       this.#showsCluster = status === 200 && JSON.parse(body.toString())?.cluster_id === this.clusterId;
       if (!this.#showsCluster) throw new Error("it does not show the ID of this cluster");
@@ -103,6 +116,7 @@ export class Endpoint {
   };
 
   #trust(): https.RequestOptions {
+    if (this.#transport === http) return { agent: this.#agent };
     return { agent: this.#agent, rejectUnauthorized: true, allowPartialTrustChain: true, ...this.access.tls };
   }
 
@@ -115,7 +129,7 @@ export class Endpoint {
     const path = this.url.pathname.replace(/\/+$/, "") + exchange.target;
     const dialing = this.dialer && new AbortController();
     const forDialer = dialing && { dialing: dialing.signal, inBackground: exchange.inBackground };
-    const request = this.#transport.request(this.url, { ...options, ...forDialer, method, path, headers });
+    const request = this.#transport.request(Object.assign({ method, path, headers }, this.#address, options, forDialer));
     const authorization = headers?.authorization;
     const waitsUntil = now() + (exchange.waitMs ?? 0);
     let [received, over, excuses] = [0, false, MAX_BLOCKED_SPELLS];
@@ -147,7 +161,12 @@ export class Endpoint {
       if (!request.reusedSocket) socket.once("close", this.#forgetCluster);
     });
 
-    return new Promise<Reply>((resolve, reject) => {
+    const finish = () => {
+      over = true;
+      clearInterval(watchdog);
+      signal?.removeEventListener("abort", abort);
+    };
+    const reply = new Promise<Reply>((resolve, reject) => {
       const [ready, connected] = [this.#transport === https ? "secureConnect" : "connect", () => (exchange.sent = true)];
       request.on("socket", (socket) => (request.reusedSocket || this.dialer ? connected() : socket.once(ready, connected)));
       request.on("error", (error: NodeJS.ErrnoException) => {
@@ -165,10 +184,8 @@ export class Endpoint {
         response.on("end", () => resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) }));
       });
       request.end(exchange.body);
-    }).finally(() => {
-      over = true;
-      clearInterval(watchdog);
-      signal?.removeEventListener("abort", abort);
     });
+    reply.then(finish, finish);
+    return reply;
   }
 }

@@ -20,9 +20,10 @@ export const spell = (root: string, path: Path) => root + path.map((name) => (/^
 
 /** The names of the getters that an object has from its class and the classes above. */
 export function gettersOf(object: object): string[] {
-  if (Object.getPrototypeOf(object) === Array.prototype) return [];
+  const prototype = Object.getPrototypeOf(object);
+  if (prototype === Array.prototype || prototype === Object.prototype) return [];
   const names = new Set<string>();
-  for (let above = Object.getPrototypeOf(object); above && Object.getPrototypeOf(above); above = Object.getPrototypeOf(above)) {
+  for (let above = prototype; above && Object.getPrototypeOf(above); above = Object.getPrototypeOf(above)) {
     for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(above))) {
       if (get && !Object.hasOwn(object, name)) names.add(name);
     }

@@ -38,9 +38,10 @@ const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attach", "write the files into job.outputDir"],
 ]);
 
-/** `complain` parks the item of a strict worker, and otherwise warns. */
-export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => void): Job<never> {
+/** `complain` parks the item of a strict worker, and otherwise warns. `onHandle` hears that the job reads the handle of its lease. */
+export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => void, onHandle: () => void): Job<never> {
   const get = (_: object, name: string | symbol) => {
+    if (name === "lease" || name === "grant") onHandle();
     if (name in job) return Reflect.get(job, name);
     const meant = JOB_MEMBERS.get(name);
     if (name === Symbol.toPrimitive) complain("the function gets a job, not its input: write job.input");

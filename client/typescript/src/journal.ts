@@ -88,10 +88,10 @@ export class Journal {
   }
 
   /** Gives `commit` the totals that the board may lack, if there are any. */
-  async withUnsentTotals(commit: (totals?: Answer) => Promise<unknown>): Promise<void> {
+  async withUnsentTotals(commit: (totals?: Answer) => Promise<Answer>): Promise<Answer> {
     const additions = this.#additions;
     try {
-      await commit(additions > this.#additionsSent ? this.#totals() : undefined);
+      return await commit(additions > this.#additionsSent ? this.#totals() : undefined);
     } finally {
       if (this.#additions > additions) this.#changed(); // Below feature level 6, the commit may have put older totals back.
     }

@@ -5,36 +5,46 @@ import type { Answer } from "./types.js";
 
 export const MAX_DEPTH = 1000;
 
+/** What `encode` has returned, for a larger value that need not encode it again. */
+export class Encoded {
+  constructor(readonly text: string) {}
+}
+
+const refuse = (path: string, what: string, hint: string) =>
+  failure("bad_encoding", `${path.slice(0, 200)} cannot be encoded as JSON: it ${what}`, hint);
+
 /** Refuses a value that would read back as another. It honours toJSON, and leaves out undefined members. */
 export function encode(value: unknown, path = "value", parents: unknown[] = []): string {
-  const refuse = (what: string, hint: string) =>
-    failure("bad_encoding", `${path.slice(0, 200)} cannot be encoded as JSON: it ${what}`, hint);
-  if (value instanceof Date && Number.isNaN(value.getTime())) throw refuse("is an invalid Date", "use null");
+  if (value instanceof Encoded) return value.text;
+  if (value instanceof Date && Number.isNaN(value.getTime())) throw refuse(path, "is an invalid Date", "use null");
   const plain: unknown = typeof (value as Answer)?.toJSON === "function" ? (value as Answer).toJSON() : value;
   if (plain === null || typeof plain === "boolean") return String(plain);
   if (typeof plain === "string") {
-    if (!plain.isWellFormed()) throw refuse("has half of a surrogate pair", "call toWellFormed() after you cut a text");
+    if (!plain.isWellFormed()) throw refuse(path, "has half of a surrogate pair", "call toWellFormed() after you cut a text");
     return JSON.stringify(plain);
   }
   if (typeof plain === "number") {
-    if (!Number.isFinite(plain)) throw refuse(`is ${plain}`, "use null or a string");
+    if (!Number.isFinite(plain)) throw refuse(path, `is ${plain}`, "use null or a string");
     return Math.abs(plain) > Number.MAX_SAFE_INTEGER ? plain.toExponential() : String(plain);
   }
   if (typeof plain === "bigint") {
-    if (Number.isSafeInteger(Number(plain))) throw refuse("is a bigint that would read back as a number", "use a number or a string");
+    if (Number.isSafeInteger(Number(plain))) throw refuse(path, "is a bigint that would read back as a number", "use a number or a string");
     return String(plain);
   }
-  if (parents.includes(plain) || parents.length > MAX_DEPTH) throw refuse("contains itself, or is nested too deeply", "flatten it");
+  if (parents.includes(plain) || parents.length > MAX_DEPTH) throw refuse(path, "contains itself, or is nested too deeply", "flatten it");
   const inside = [...parents, plain];
   if (Array.isArray(plain)) return `[${Array.from(plain, (one, i) => encode(one, `${path}[${i}]`, inside)).join()}]`;
-  if (plain instanceof Promise) throw refuse("has the type Promise", "await it");
+  if (plain instanceof Promise) throw refuse(path, "has the type Promise", "await it");
   const type = plain?.constructor?.name;
   const members = Object.prototype.toString.call(plain) === "[object Object]" && Object.entries(plain as object);
   const isInstance = type && type !== "Object";
   // An instance without visible members keeps its state in private ones.
-  if (!members || (!members.length && isInstance)) throw refuse(`has the type ${type}`, adviceFor(plain, parents));
-  const defined = members.filter(([, one]) => one !== undefined);
-  return `{${defined.map(([name, one]) => `${encode(name, path)}:${encode(one, `${path}.${name}`, inside)}`).join()}}`;
+  if (!members || (!members.length && isInstance)) throw refuse(path, `has the type ${type}`, adviceFor(plain, parents));
+  let text = ""; // Unlike join, appending does not copy a long string at each level.
+  for (const [name, one] of members) {
+    if (one !== undefined) text += `${text && ","}${encode(name, path)}:${encode(one, `${path}.${name}`, inside)}`;
+  }
+  return `{${text}}`;
 }
 
 export const isStream = (one: unknown) => Symbol.asyncIterator in Object(one) || "textStream" in Object(one);
@@ -57,9 +67,20 @@ export function encoding<T>(path: string, convert: () => T): T {
   }
 }
 
+/** Most of an answer is in its strings, so a walk is much quicker than a search of its text. */
+function hasLargeNumber(parsed: unknown): boolean {
+  for (const left = [parsed]; left.length; ) {
+    const value = left.pop();
+    if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) return true;
+    if (typeof value === "object" && value) for (const inner of Object.values(value)) left.push(inner);
+  }
+  return false;
+}
+
 /** An integer that a number would round, such as a 64-bit id, becomes a bigint. */
 export function decode(text: string): Answer {
-  if (!/[:,[\s]-?\d{16}/.test(text)) return JSON.parse(text);
+  const parsed = JSON.parse(text);
+  if (!hasLargeNumber(parsed) || !/[:,[\s]-?\d{16}/.test(text)) return parsed;
   const mark = randomUUID(); // A reviver of Node 20 does not get a number's digits, so they pass as a marked string.
   const marked = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) =>
     /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token,

@@ -91,6 +91,10 @@ export class Lease {
     return this.loss?.details.your_lease?.cause ?? "";
   }
 
+  get isLive(): boolean {
+    return !this.#over && !this.job.signal.aborted;
+  }
+
   get sending(): boolean {
     return this.#turns.free < MAX_IN_FLIGHT;
   }
@@ -124,7 +128,7 @@ export class Lease {
     const persists = () => !this.loss && !this.gaveUp && (!this.draining.aborted || now() < began + this.grant.ttl_ms);
     for (let failures = 0; ; failures++) {
       try {
-        return await this.session.send(method, path, { ...(this.gaveUp ? PARTING : { persists }), ...call });
+        return await this.session.send(method, path, this.gaveUp ? { ...PARTING, ...call } : { persists, ...call });
       } catch (error) {
         if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
         this.gaveUp ||= !persists();

@@ -166,7 +166,7 @@ export class Session {
         const answer = parse(reply, call);
         this.#members.note(endpoint, reply.headers["raftboard-members"] as string | undefined);
         if (reply.status < 500) this.#answeredAt = now();
-        if (onBoard) await this.#note(reply, call, seenRev);
+        if (onBoard && this.#note(reply, call) < seenRev) await this.#checkRev(seenRev);
         if (reply.status < 300) return answer;
         cause = new RaftboardError(answer);
       } catch (error) {
@@ -220,33 +220,41 @@ export class Session {
   }
 
   #target(path: string, call: Call): string {
-    const pair = (name: string) => (value: string | number | boolean) => `${name}=${encodeURIComponent(value)}`;
-    const pairs = Object.entries(call.query ?? {}).flatMap(([name, values]) => [values ?? []].flat().map(pair(name)));
     const whole = path.startsWith("/") ? path : `/v1/boards/${this.board}/${path}`;
-    return whole.split("/").map(encodeURIComponent).join("/") + (pairs.length ? `?${pairs.join("&")}` : "");
+    const escaped = /^[\w./~-]*$/.test(whole) ? whole : whole.split("/").map(encodeURIComponent).join("/");
+    if (!call.query) return escaped;
+    const pair = (name: string) => (value: string | number | boolean) => `${name}=${encodeURIComponent(value)}`;
+    const pairs = Object.entries(call.query).flatMap(([name, values]) => [values ?? []].flat().map(pair(name)));
+    return escaped + (pairs.length ? `?${pairs.join("&")}` : "");
   }
 
   #headers(call: Call, onBoard: boolean, leaderWaitMs: number): Record<string, string> {
-    const all = Object.entries({
-      "user-agent": "raftboard-typescript",
-      ...this.credentials(),
-      "idempotency-key": call.idempotencyKey,
-      "raftboard-incarnation": onBoard ? this.incarnation : "",
-      "raftboard-leader-wait-ms": String(Math.ceil(leaderWaitMs)),
-      ...call.headers,
-    }).filter((pair): pair is [string, string] => Boolean(pair[1]));
-    for (const [name, value] of all) if (/[^ -~]/.test(value)) throw new TypeError(`${name} may contain only printable ASCII characters`);
-    return Object.fromEntries(all);
+    const headers = this.credentials();
+    headers["user-agent"] = "raftboard-typescript";
+    headers["raftboard-leader-wait-ms"] = String(Math.ceil(leaderWaitMs));
+    if (call.idempotencyKey) headers["idempotency-key"] = call.idempotencyKey;
+    if (onBoard && this.incarnation) headers["raftboard-incarnation"] = this.incarnation;
+    Object.assign(headers, call.headers);
+    for (const name of Object.keys(headers)) {
+      const value = headers[name];
+      if (!value) delete headers[name];
+      else if (/[^ -~]/.test(value)) throw new TypeError(`${name} may contain only printable ASCII characters`);
+    }
+    return headers;
   }
 
-  /** Notices a board that has lost acknowledged writes, on which old versions and leases would mean something else. */
-  async #note({ headers }: Reply, call: Call, seenRev: number): Promise<void> {
+  /** Returns the revision at which the answer shows the board to be now, or Infinity if it does not show that. */
+  #note({ headers }: Reply, call: Call): number {
     this.incarnation ??= headers["raftboard-incarnation"] as string | undefined;
     this.#crowded ||= "raftboard-forget-lane" in headers;
     const rev = Number(headers["raftboard-rev"]);
-    if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return;
+    if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return Infinity;
     this.rev = Math.max(this.rev, rev);
-    if (rev >= seenRev || call.waitMs || headers["idempotent-replayed"] || headers["raftboard-stale"]) return;
+    return call.waitMs || headers["idempotent-replayed"] || headers["raftboard-stale"] ? Infinity : rev;
+  }
+
+  /** Notices a board that has lost acknowledged writes, on which old versions and leases would mean something else. */
+  async #checkRev(seenRev: number): Promise<void> {
     // Some answers rightly name an earlier revision, so the board itself is asked. If that fails, the next answer is checked.
     const board = await this.send("GET", `/v1/boards/${this.board}`, { urgentMs: FIRST_TRY_MS }).catch(() => undefined);
     if (!board || board.incarnation !== this.incarnation || board.rev >= seenRev) return;

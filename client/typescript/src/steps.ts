@@ -8,9 +8,12 @@ import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
 import type { Lease } from "./lease.js";
+import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
 const MAX_NAME_BYTES = 256;
+/** For so long, a grant or a stored step stands in for a read that shows that the lease holds. */
+const CONFIRMED_MS = 100;
 const NO_STEPS = { code: "not_active", message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" };
 const OWN_NAME = "give each step its own name, for example with the index of its loop";
 const PLAIN_DATA = "return the data that you need from the step as a plain object, and retry the item with --forget-steps";
@@ -20,6 +23,7 @@ export const currentStep = new AsyncLocalStorage<string>();
 
 /** What has happened to one name in this attempt. */
 interface Use {
+  calls: number;
   running: number;
   returned?: boolean;
   storing?: Promise<unknown>;
@@ -37,6 +41,9 @@ function nameOfMembers(name: string): string {
 
 export class Steps {
   running = 0;
+  /** The job has seen the handle of its lease, has called a tool, or has returned. So others may store steps, or the lease may be over. */
+  mustRead = false;
+  #confirmedAt = now();
   readonly #uses = new Map<string, Use>();
   readonly #warned = new Set<string>();
   readonly #classes = new Map<Answer, string>();
@@ -69,8 +76,9 @@ export class Steps {
     if (typeof fn !== "function") throw new TypeError(`a step takes a function, not its result: write step("${name}", () => …)`);
     if (this.#closed) await setImmediate(); // A job that retries its step for ever must not starve the worker.
     this.#checkOpen(name);
-    const use = this.#uses.get(name) ?? { running: 0 };
+    const use = this.#uses.get(name) ?? { calls: 0, running: 0 };
     this.#uses.set(name, use);
+    use.calls++;
     use.running++;
     this.running++;
     try {
@@ -131,7 +139,8 @@ export class Steps {
   }
 
   async #obtain(name: string, use: Use, fn: () => unknown): Promise<Kept> {
-    const found = await this.#lookUp(name); // This also shows that the lease still holds.
+    // Even without a read, the function must not run before `step` has returned.
+    const found = await (this.#isKnownNew(use) ? undefined : this.#lookUp(name));
     this.#checkOpen(name);
     if (found && !use.forgetting) {
       if (!use.returned) this.journal.log(`the step ${name} has run before, so its stored result is used`);
@@ -151,6 +160,13 @@ export class Steps {
     }
   }
 
+  /** Whether a read would neither find the step nor refuse it. */
+  #isKnownNew(use: Use): boolean {
+    const isNew = this.lease.grant.no_steps && !this.mustRead && use.calls === 1;
+    return isNew && this.lease.isLive && now() - this.#confirmedAt < CONFIRMED_MS;
+  }
+
+  /** This also shows that the lease still holds. */
   async #lookUp(name: string): Promise<Kept | undefined> {
     const values = new Map<string, unknown>();
     let after: string | undefined;
@@ -163,20 +179,21 @@ export class Steps {
     return values.has(name) ? { value: values.get(name), members: (values.get(nameOfMembers(name)) ?? []) as Kept["members"] } : undefined;
   }
 
-  async #store(name: string, { value, members }: Kept): Promise<Kept> {
-    const steps = [{ name, value }];
+  async #store(name: string, capture: Capture, members: Kept["members"] = capture.members): Promise<Kept> {
+    const steps: Answer[] = [{ name, value: capture.encoded }];
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
     try {
-      await this.journal.withUnsentTotals((totals) => this.#commit(steps, totals));
-      return { value, members };
+      const answer = await this.journal.withUnsentTotals((totals) => this.#commit(steps, totals));
+      if (!answer.replayed) this.#confirmedAt = now();
+      return { value: capture.value, members };
     } catch (error) {
       if (members === "too_large" || !members.length || !hasCode(error, "too_large")) throw error;
-      return this.#store(name, { value, members: "too_large" });
+      return this.#store(name, capture, "too_large");
     }
   }
 
   /** The commit carries the totals, so that no crash keeps a result and loses its cost. An older node gets them first. */
-  async #commit(steps: Answer[], totals?: Answer): Promise<unknown> {
+  async #commit(steps: Answer[], totals?: Answer): Promise<Answer> {
     if (totals?.rising) {
       try {
         return await this.lease.send("POST", "steps", { body: { steps, ...totals } });

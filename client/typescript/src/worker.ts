@@ -37,6 +37,7 @@ export class Worker {
   readonly #reporter: Reporter;
   readonly #keeper: Keeper;
   #claim: Answer = {};
+  #jobOptions: WorkOptions = {};
   #error: unknown;
   #counting = false;
   #explainIdleAt = now() + QUIET_IDLE_MS;
@@ -81,6 +82,7 @@ export class Worker {
     const chores = [this.#noticeEndings, this.#stayPresent, this.#stopIfEmpty, () => this.#reporter.send(call)].map(repeat);
     try {
       this.#claim = { next: this.pattern, ttl_ms: ttlMs, time_limit_ms: timeLimitMs, max_attempts: await this.#attemptLimit() };
+      this.#jobOptions = { ...this.options, maxAttempts: this.#claim.max_attempts };
       this.#standing.loop = await this.#openLoop(this.#id, this.#untilDrained);
       await Promise.all(Array.from({ length: concurrency }, (_, number) => this.#serve({ number, nonce: "" })));
     } catch (error) {
@@ -154,8 +156,7 @@ export class Worker {
 
   async #attempt({ grant, askedAt }: Granted, slot: Slot): Promise<Granted | undefined> {
     const lease = new Lease(this.session, grant, this.#draining, !this.options.untilEmpty, () => this.#keeper.renewedAt(slot.loop));
-    const options = { ...this.options, maxAttempts: this.#claim.max_attempts };
-    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, options);
+    const attempt = new Attempt(lease, new Journal(grant.lease, this.#reporter), slot, this.#jobOptions);
     this.#keeper.expect(grant.ttl_ms);
     this.#running.add(attempt);
     try {
