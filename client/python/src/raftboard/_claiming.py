@@ -185,6 +185,7 @@ class Claim:
     def _hold(self, grant: Object, sent: float) -> Hold:
         hold = Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
         hold.slot = self.slot.number if self.slot else None
+        hold.steps.knows_all = bool(self.slot and grant.get("no_steps"))
         self.session.endings.watch(hold)
         return hold
 
@@ -304,6 +305,9 @@ class ChainedClaim(Claim):
     async def complete(self, request: Request) -> None:
         self._asking = asyncio.create_task(self._send(request))
         await asyncio.shield(self._asking)  # `close` needs the answer.
+        hold = self.holds[0]
+        if not (hold.over.is_set() or hold.needs_renewal):  # This saves the worker a trip to the engine.
+            hold.keep()
 
     async def _request(self, request: Request) -> None:
         if not request.path.endswith("/complete"):

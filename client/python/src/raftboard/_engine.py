@@ -31,13 +31,16 @@ log = logging.getLogger("raftboard")
 _jitter = random.SystemRandom()  # The program's seeded random numbers stay untouched.
 
 
-def now() -> float:
+def _choose_clock() -> Callable[[], float]:
     """A monotonic clock that, where possible, also counts the time for which the machine slept."""
     if sys.platform == "win32":
-        return time.monotonic()
+        return time.monotonic
     if sys.platform == "darwin":
-        return time.clock_gettime(time.CLOCK_MONOTONIC)
-    return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
+        return partial(time.clock_gettime, time.CLOCK_MONOTONIC)
+    return partial(time.clock_gettime, time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic
+
+
+now = _choose_clock()
 
 
 def backoff(failures: int) -> float:
@@ -171,6 +174,13 @@ class Runner:
     async def __call__(self, work: Coro[T]) -> T:
         return await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(work, engine().loop))
 
+    async def wait_for(self, future: concurrent.futures.Future[T]) -> T:
+        """Wait for work that the engine already runs, without ever cancelling it."""
+        return await asyncio.shield(asyncio.wrap_future(future))
+
+    async def let_others_run(self) -> None:
+        await asyncio.sleep(0)
+
     async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
         """Run a long computation without blocking an event loop."""
         return await in_thread(partial(function, *arguments))
@@ -190,12 +200,18 @@ class BlockingRunner(Runner):
     async def __call__(self, work: Coro[T]) -> T:
         future = asyncio.run_coroutine_threadsafe(work, engine().loop)
         try:
-            while sys.platform == "win32" and not future.done():  # There, Ctrl-C does not end a wait.
-                with suppress(TimeoutError):
-                    future.exception(0.25)
-            return future.result()
+            return await self.wait_for(future)
         finally:
             future.cancel()  # Ctrl-C ends the request too.
+
+    async def wait_for(self, future: concurrent.futures.Future[T]) -> T:
+        while sys.platform == "win32" and not future.done():  # There, Ctrl-C does not end a wait.
+            with suppress(TimeoutError):
+                future.exception(0.25)
+        return future.result()
+
+    async def let_others_run(self) -> None:
+        """Threads need no turn."""
 
     async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
         return function(*arguments)

@@ -258,9 +258,20 @@ class Hold:
     def time_left(self) -> float | None:
         return None if self.limit_at == math.inf else max(self.limit_at - now(), 0.001)
 
+    @property
+    def needs_renewal(self) -> bool:
+        return now() - self.renewed > self.ttl / 3
+
+    @property
+    def is_kept(self) -> bool:
+        return self._keeper is not None
+
     async def start(self) -> None:
-        if now() - self.renewed > self.ttl / 3:  # After a wait, the age of the grant is unknown.
+        if self.needs_renewal:  # After a wait, the age of the grant is unknown.
             await self.renew()
+        self.keep()
+
+    def keep(self) -> None:
         self._keeper = asyncio.create_task(self._keep())
 
     async def renew(self, extend: float | None = None) -> Object:

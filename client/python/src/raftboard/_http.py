@@ -42,16 +42,21 @@ class Node:
         server_name = (config.server_name or url.hostname) if self._tls else None
         self.dialer = Dialer(url.hostname or "", port_of(url), server_name)
         self._busy: set[Connection] = set()
-        self._idle: dict[Connection, asyncio.TimerHandle] = {}
+        self._idle: dict[Connection, float] = {}  # Since when, with the oldest first.
+        self._sweep: asyncio.TimerHandle | None = None
         self.heard_at = self._transfer_moved_at = self._looked_at = 0.0
         self._probe: asyncio.Task[bool] | None = None
 
-    async def connect(self) -> Connection:
+    def take_idle(self) -> Connection | None:
         while self._idle:
-            connection, timer = self._idle.popitem()
-            timer.cancel()
+            connection, _ = self._idle.popitem()
             if not (connection.transport.is_closing() or connection.reader.at_eof()):
                 return connection
+        return None
+
+    async def connect(self) -> Connection:
+        if idle := self.take_idle():
+            return idle
         if isinstance(self._tls, PinnedTLS) and not self._tls.authority:
             self._tls.offer(await self._fetch_authorities())
         connection = await self._open(self._tls.context() if self._tls else None)
@@ -114,7 +119,9 @@ class Node:
         return response
 
     def keep_idle(self, connection: Connection) -> None:
-        self._idle[connection] = asyncio.get_running_loop().call_later(IDLE_TIME, self._drop, connection)
+        self._idle[connection] = now()
+        if not self._sweep:
+            self._drop_old()
         if len(self._idle) > MAX_IDLE:
             self._drop(connection)
 
@@ -162,8 +169,17 @@ class Node:
             return False
         return True
 
+    def _drop_old(self) -> None:
+        """One timer serves all idle connections, because most are used again at once."""
+        self._sweep = None
+        for connection, since in list(self._idle.items()):
+            if (left := since + IDLE_TIME - now()) > 0:
+                self._sweep = asyncio.get_running_loop().call_later(left, self._drop_old)
+                return
+            self._drop(connection)
+
     def _drop(self, connection: Connection) -> None:
-        self._idle.pop(connection).cancel()
+        del self._idle[connection]
         connection.transport.abort()
 
     def close_idle(self) -> None:

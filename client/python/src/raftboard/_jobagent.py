@@ -28,6 +28,8 @@ class JobAgent:
 
     async def send(self, request: Request) -> Object:
         self.claim.was_agent = True
+        for hold in self.claim.holds:
+            hold.steps.knows_all = False  # A tool can end the item.
         # A view tells the jobs of one name apart only by the id of their loop.
         query = {"loop": self.claim._slot_loop} if request.path == "tools/bb_view" else {}
         request, send, answer = replace(request, job_agent=self.claim.nonce, query=query), self.claim.session.send, {}

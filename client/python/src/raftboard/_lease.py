@@ -78,6 +78,18 @@ class ItemGrant(Grant):
             raise TypeError(f"a job gets a lease, not the item's value: write `lease.input[{name!r}]`")
 
     @property
+    def json(self) -> Object:
+        """All that the node sent."""
+        if self._hold:  # Whoever has the handle can store steps too.
+            self._hold.steps.knows_all = False
+        answer: Object = answer_of(self)
+        return answer
+
+    @json.setter
+    def json(self, answer: Object) -> None:
+        vars(self)["json"] = answer
+
+    @property
     def handle(self) -> str:
         """The name of this lease for every client, face and node."""
         return str(self.json.get("lease") or self._held.grant["lease"])
@@ -119,7 +131,7 @@ class ItemGrant(Grant):
 
     @property
     def _may_have_files(self) -> bool:
-        return self._held.adopted or bool(self.json.get("has_attachments"))
+        return self._held.adopted or bool(answer_of(self).get("has_attachments"))
 
     @property
     def needs(self) -> list[Need]:
@@ -199,9 +211,11 @@ class ItemGrant(Grant):
 
     @property
     def _claimed(self) -> Object:
-        if self.handle and "attempt" not in self.json:
+        answer: Object = answer_of(self)
+        is_whole_grant = self._hold and "attempt" in answer
+        if not is_whole_grant and self.handle:  # After a refusal, `handle` raises the right error.
             raise AttributeError("an adopted lease has no input, attempt or past: pass them along with the handle")
-        return self.json
+        return answer
 
 
 class AsyncGrant(Grant):

@@ -25,6 +25,8 @@ class Try:
         self.excused = 0.0  # The time that went into transfers, which does not count against the call's timeout.
 
     async def connect(self) -> Connection:
+        if idle := self._node.take_idle():
+            return idle
         try:
             return await self._watched(self._node.connect_accepted(), self._until_unreachable)
         except TimeoutError:

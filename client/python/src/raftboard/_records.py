@@ -12,9 +12,11 @@ from ._values import to_json
 
 Object = dict[str, Any]
 
+_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=to_json)
+
 
 def encode(value: Any) -> bytes:
-    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=to_json).encode()
+    return _encoder.encode(value).encode()
 
 
 def decode(document: bytes) -> Any:

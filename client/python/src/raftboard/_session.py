@@ -281,14 +281,16 @@ class Call:
         self.crowded = False
         self.causes: dict[Node, Exception] = {}
         self.wait_left = request.wait
-        self.on_board = request.on_board
+        self.on_board, self.kind = request.on_board, request.kind
         self.rev = 0  # Of the answer, if it is about the session's incarnation of the board.
         self.shows_present = False
         self._excuses_left = MAX_EXCUSED_TRIES
         self._renewing: asyncio.Task[None] | None = None
         board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
-        query = {name: str(v).lower() if isinstance(v, bool) else v for name, v in given(**request.query).items()}
-        self.target = f"{board}{quote(request.path)}?{urlencode(query, doseq=True)}".rstrip("?")
+        self.target = board + quote(request.path)
+        if request.query:
+            query = {name: str(v).lower() if isinstance(v, bool) else v for name, v in given(**request.query).items()}
+            self.target = f"{self.target}?{urlencode(query, doseq=True)}".rstrip("?")
         writes = self.on_board and request.method != "GET" and not request.renews
         item = item_behind(session.config.board, session.incarnation) if writes else ""
         names_job = request.path in ("items", "items/retry", "queue") or request.path.startswith("results/")
@@ -301,7 +303,7 @@ class Call:
             "Raftboard-Incarnation": session.incarnation if self.on_board else "",
             "Raftboard-Item": check_header("RAFTBOARD_KEY", item),
             "Raftboard-Job": check_header("RAFTBOARD_KEY", job),
-            "Raftboard-Lean-Grants": "true" if request.kind == "claim" else "",
+            "Raftboard-Lean-Grants": "true" if self.kind == "claim" else "",
         }
         if request.piece and request.method == "GET":
             self.headers["Range"] = f"bytes={request.piece[0]}-{request.piece[-1]}"
@@ -325,12 +327,13 @@ class Call:
         while now() < self.deadline and not self._misconfigured():
             node, token = session.nodes[0], session.token
             rounds, position = divmod(tries, len(session.nodes))
-            pause = backoff(rounds) if position == len(session.nodes) - 1 else 0
+            ends_round = position == len(session.nodes) - 1
             tries += 1
             try:
                 answer = await self._try(node, self._patience(timeouts))
             except OSError as error:
                 self.causes[node], answer = error, {}
+                pause = backoff(rounds) if ends_round else 0
                 timeouts += isinstance(error, TimeoutError)
                 if pause and isinstance(error, Throttled):
                     pause += error.retry_after
@@ -340,8 +343,10 @@ class Call:
                 elif rounds and began + QUIET_TIME < now() < self.deadline:
                     session.warn_of_outage(node, str(error) or "no answer")
             else:
-                code = answer.get("code")
-                if code and self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
+                if not (code := answer.get("code")):
+                    return answer
+                pause = backoff(rounds) if ends_round else 0
+                if self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
                     plainer = self.request.plainer(Error(answer))
                     if plainer != self.request.body:
                         self.request = replace(self.request, body=plainer)
@@ -408,8 +413,8 @@ class Call:
             self.deadline += waited
             self._excuse(attempt)
         self.session.members.note(node, response.headers.get("raftboard-members"))
-        self.session.window.note(request.kind, len(request.body), len(response.body), now() - sent)
-        if request.kind == "claim":
+        self.session.window.note(self.kind, len(request.body), len(response.body), now() - sent)
+        if self.kind == "claim":
             restore_values(answer, response.body)
         if answer.get("proposed") != "unknown" and answer.get("code") != "internal":
             self.unanswered -= 1
@@ -430,7 +435,7 @@ class Call:
     def _arriving(self, start: bytes) -> None:
         if self.request.on_arriving:
             self.request.on_arriving()
-        if not self._renewing and self.request.kind == "claim" and (granted := announced_leases(start)):
+        if not self._renewing and self.kind == "claim" and (granted := announced_leases(start)):
             self._renewing = asyncio.create_task(self._renew(granted["leases"], granted["ttl_ms"] / 1000))
 
     async def _renew(self, handles: list[str], ttl: float) -> None:
@@ -442,6 +447,8 @@ class Call:
                 await self.session.send(renewal)
 
     def _misconfigured(self) -> bool:
+        if not self.causes:
+            return False
         lasting = ssl.SSLError | NotANode | ClientRefused | NotPinned
         return all(isinstance(self.causes.get(node), lasting) for node in self.session.nodes)
 

@@ -1,16 +1,36 @@
 """What one attempt knows about its calls of `step`. Any thread may use it."""
 
 import asyncio
+import os
+import re
 import threading
 from concurrent.futures import Future
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
+from ._engine import now
+
+CONFIRMED_FOR = 0.1  # For so long, a grant or a stored step stands in for a read that shows that the lease holds.
+MAX_NAME_BYTES = 256
+
+_NAME = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]+")
+_forks = 0
+
+
+def _count_fork() -> None:
+    global _forks
+    _forks += 1
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_count_fork)
+
 
 @dataclass
 class StepName:
     text: str
+    calls: int = 0
     under_way: int = 0
     shared: bool = False  # Calls have used it side by side, so no stored result could belong to all of them.
     returned: bool = False
@@ -37,6 +57,9 @@ class StepLedger:
         self.failures = 0
         self.resumed = False  # It has skipped a step of an earlier attempt.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
+        self.knows_all = False  # The item had no steps at its grant to a worker, and the job has not seen the handle.
+        self.confirmed_at = now()
+        self._forks = _forks  # A forked child has the handle without asking for it here.
         self._names: dict[str, StepName] = {}
         self._calls: set[StepCall] = set()
         self._topics: set[object] = set()
@@ -46,6 +69,7 @@ class StepLedger:
         with self._lock:
             name = self._names.setdefault(text, StepName(text))
             name.shared |= name.under_way > 0
+            name.calls += 1
             name.under_way += 1
             self._calls.add(call := StepCall(name))
         call.ended.set_running_or_notify_cancel()  # No waiter can cancel it.
@@ -57,6 +81,12 @@ class StepLedger:
             call.name.returned |= returned
             self._calls.remove(call)
         call.ended.set_result(None)
+
+    def is_known_new(self, name: StepName) -> bool:
+        """Whether a read would neither find the step nor refuse it."""
+        is_new = self.knows_all and self._forks == _forks and name.calls == 1
+        is_valid = bool(_NAME.fullmatch(name.text)) and len(name.text.encode()) <= MAX_NAME_BYTES
+        return is_new and is_valid and now() - self.confirmed_at < CONFIRMED_FOR
 
     def running(self) -> list[StepCall]:
         with self._lock:

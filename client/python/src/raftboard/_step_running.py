@@ -64,7 +64,7 @@ class _Step:
         return self.call.name.text
 
     async def value(self) -> Any:
-        rows = await self.run(read(self.hold, [self.name]))
+        rows = await self._look_up()
         if self.call.name.shared:
             self._warn(f"runs several times side by side, so it is not stored; {_NAME_ADVICE}")
             await self.run(self._forget())
@@ -82,6 +82,14 @@ class _Step:
             self.hold.steps.resumed = True
             self.hold.journal.write(f"the step {self.name} has run before, so its stored result is used\n")
         return self._replay(rows[0])
+
+    async def _look_up(self) -> list[Object]:
+        hold = self.hold
+        await self.run.let_others_run()  # Steps that begin together must see each other before any function runs.
+        may_have_ended = hold.ending or hold.over.is_set() or hold.loss()
+        if not may_have_ended and hold.steps.is_known_new(self.call.name):
+            return []
+        return await self.run(read(hold, [self.name]))
 
     def _is_from_another_client(self, row: Object) -> bool:
         """Several programs can adopt the lease of one attempt."""
@@ -148,7 +156,7 @@ class _Step:
     async def _hand_in(self, data: bytes) -> None:
         storing = self.hold.session.engine.clean_up(self._store(data))
         try:
-            await self.run(linger(storing, None))
+            await self.run.wait_for(storing)
         except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
             with suppress(Exception):  # The caller must get its own exception.
                 await self.run(linger(storing, PARTING_TIME))

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from ._causes import RetryAfter, StopWork
-from ._engine import backoff, log
+from ._engine import backoff, log, now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._holding import Hold
 from ._records import Object, encode
@@ -47,6 +47,8 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
             raise
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
+        if not answer.get("replayed"):
+            hold.steps.confirmed_at = now()
 
 
 async def _send_with_counts(hold: Hold, request: Request) -> Object:

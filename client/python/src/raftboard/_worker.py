@@ -596,7 +596,8 @@ class Worker(BaseWorker[ChainedClaim]):
                         await self._attempt(claim, lease)
             if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
                 return
-            await run(claim.holds[0].start())
+            if not claim.holds[0].is_kept:
+                await run(claim.holds[0].start())
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:
         try:
