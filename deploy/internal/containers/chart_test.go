@@ -45,6 +45,7 @@ func TestValuesReachTheManifests(t *testing.T) {
 		{"attachments: null", "", "ATTACHMENTS"}, // as --reuse-values takes them from an older chart
 		{"", `"storage":"10Gi"`, ""},             // without a look into the cluster, this may be the upgrade of an earlier chart
 		{"persistence: {size: 200Gi}", `"storage":"200Gi"`, ""},
+		{"backups: {compress: true}", `"RAFTBOARD_BACKUP_COMPRESS","value":"zstd"`, ""},
 		{"backups: {enabled: false}", "", "RAFTBOARD_BACKUP"},
 		{"{backups: {every: 1d, keep: 30, volume: {size: 50Gi, storageClass: cold}}, maintenance: {enabled: true, command: recover, ordinal: 1}}",
 			`"value":"1d" "value":"30" "storage":"50Gi"}},"storageClassName":"cold" "claimName":"backups-x-raftboard-1"`, ""},

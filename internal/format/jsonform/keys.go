@@ -61,11 +61,6 @@ func List(rev uint64, items []*wirepb.ListItem, next string) Object {
 	return o
 }
 
-// Dump is the content of a board.
-func Dump(board string, rev uint64, entries, leases []Object) Object {
-	return Obj("board", board, "rev", rev, "entries", entries, "leases", leases)
-}
-
 // Watched is one line of a watch: an event, or an entry of the snapshot if e is nil.
 func Watched(e *boardpb.Event, entry *boardpb.Entry, mark *boardpb.Mark, withValue, gone bool) Object {
 	if e == nil {

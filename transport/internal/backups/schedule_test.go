@@ -36,6 +36,7 @@ type machine struct {
 	dir           string
 	name, cluster string
 	keep          int
+	compress      bool
 	schedule      *Schedule
 	stop          func()
 
@@ -57,7 +58,7 @@ func (m *machine) restart() {
 	m.stop()
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var running sync.WaitGroup
-	m.schedule = &Schedule{Every: every, Keep: m.keep, Dir: m.dir, Logger: hclog.NewNullLogger()}
+	m.schedule = &Schedule{Every: every, Keep: m.keep, Compress: m.compress, Dir: m.dir, Logger: hclog.NewNullLogger()}
 	running.Go(func() { m.schedule.Run(ctx, m, m.name, m.cluster) })
 	m.stop = func() { cancel(); running.Wait() }
 	m.t.Cleanup(m.stop)

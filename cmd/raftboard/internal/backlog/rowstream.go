@@ -1,23 +1,20 @@
 package backlog
 
 import (
-	"bytes"
-	"slices"
+	"cmp"
 
+	"raftboard/cmd/raftboard/internal/longlist"
 	"raftboard/cmd/raftboard/render"
 )
 
-// rowStream prints a long list row by row. Only -o yaml keeps the whole list in memory.
+// rowStream prints a long list row by row.
 type rowStream struct {
 	out   *render.Printer
 	table render.Table
 	live  bool // the list has no end, so each row is printed at once and by itself
 
-	summary render.Object
-	member  string
-	objects []render.Object
-	rows    int
-	bytes   int // of the cells in table
+	list  *longlist.List // of a document
+	bytes int            // of the cells in table
 }
 
 func (a *app) newRowStream(columns ...string) *rowStream {
@@ -30,34 +27,20 @@ func (s *rowStream) isDocument() bool {
 
 // begin must precede the rows of a document, which is the summary with the list as one more member.
 func (s *rowStream) begin(summary render.Object, member string) error {
-	if s.summary, s.member = summary, member; s.out.Form != render.FormJSON {
+	if !s.isDocument() {
 		return nil
 	}
-	return s.write(bytes.TrimSuffix(render.AppendJSON(nil, s.document(), false), []byte("]}")))
-}
-
-func (s *rowStream) document() render.Object {
-	return append(slices.Clip(s.summary), render.Field{Name: s.member, Value: s.objects})
-}
-
-func (s *rowStream) write(text []byte) error {
-	_, err := render.Document(s.out.Out, s.out.Terminal).Write(text)
-	return err
+	document := longlist.Document{Printer: s.out}
+	s.list = document.List(member, s.out.Out)
+	return document.Begin(summary)
 }
 
 func (s *rowStream) add(o render.Object, name string, cells ...string) error {
 	const alignedRows = 1000 // a table's columns are measured over this many rows at a time
 	const alignedBytes = 16 << 20
-	switch s.rows++; {
-	case s.isDocument() && s.out.Form == render.FormJSON:
-		var comma []byte
-		if s.rows > 1 {
-			comma = []byte(",")
-		}
-		return s.write(render.AppendJSON(comma, o, false))
+	switch {
 	case s.isDocument():
-		s.objects = append(s.objects, o)
-		return nil
+		return s.list.Add(o)
 	case s.out.Machine():
 		return s.out.Stream(o, name, nil, nil)
 	}
@@ -80,11 +63,8 @@ func (s *rowStream) flush() error {
 
 // end prints what is left.
 func (s *rowStream) end() error {
-	switch s.out.Form {
-	case render.FormJSON:
-		return s.write([]byte("]}\n"))
-	case render.FormYAML:
-		return s.out.Print(render.View{Object: s.document()})
+	if s.isDocument() {
+		return cmp.Or(s.list.End(), longlist.Document{Printer: s.out}.End())
 	}
 	return s.flush()
 }

@@ -88,7 +88,7 @@ func (u *upload) explainNoRoom(err error, name string) error {
 	case boardpb.FieldMemoryBudget:
 		kept, raise = u.there[name].GetMemoryBytes(), u.console.Hint("raise the budget with {memory-budget}")
 	case boardpb.FieldDiskBudget:
-		kept, raise = u.there[name].GetLiveBytes(), "give the nodes larger volumes"
+		kept, raise = u.there[name].GetLiveBytes(), "give the nodes larger volumes, or raise disk_budget if you have set it"
 	default:
 		return err
 	}

@@ -48,9 +48,10 @@ raftboard dump 'results/**' --markdown`,
 	return c
 }
 
-// dump streams page by page: a board may be larger than memory should hold. Only -o json needs the whole.
+// dump streams page by page: a board may be larger than memory should hold.
 func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
-	d := &dumper{a: a, f: f}
+	d := &dumper{a: a, f: f, document: newDumpDocument(a.console)}
+	defer d.document.close()
 	for after := ""; ; {
 		answer, read, err := b.Dump(ctx, cli.AsPattern(f.namespace), 200, after, a.remote.ReadingAt(f.atRev))
 		if err != nil {
@@ -83,14 +84,14 @@ func (a *app) dump(ctx context.Context, b *client.Board, f dumpFlags) error {
 
 // dumper collects or streams what dump reads.
 type dumper struct {
-	a       *app
-	f       dumpFlags
-	rev     uint64
-	entries []jsonform.Object
-	leases  []jsonform.Object
-	rows    [][]render.Cell // of the page
-	count   int
-	last    string // the key whose history was shown: an append key has an entry for each of its items
+	a        *app
+	f        dumpFlags
+	rev      uint64
+	document *dumpDocument
+	rows     [][]render.Cell // of the page
+	rowBytes int
+	count    int
+	last     string // the key whose history was shown: an append key has an entry for each of its items
 }
 
 // collects tells whether the form wants one document.
@@ -131,8 +132,7 @@ func (d *dumper) version(e *boardpb.Entry, mark *boardpb.Mark) error {
 	d.a.console.WarnOfMark(mark)
 	d.count++
 	if d.collects() {
-		d.entries = append(d.entries, jsonform.MarkedEntry(e, mark))
-		return nil
+		return d.document.entries.Add(render.From(jsonform.MarkedEntry(e, mark)))
 	}
 	if d.f.markdown {
 		_, err := fmt.Fprintf(render.Document(d.a.console.Stdout, d.a.console.StdoutTerminal),
@@ -143,6 +143,9 @@ func (d *dumper) version(e *boardpb.Entry, mark *boardpb.Mark) error {
 	if !d.a.console.Out.Machine() {
 		d.rows = append(d.rows, []render.Cell{{Text: e.GetKey()}, {Text: cli.Num(e.GetVersion())}, {Text: cli.Num(e.GetRev())},
 			{Text: e.GetAuthor()}, {Text: string(e.GetValue())}})
+		if d.rowBytes += len(e.GetValue()); d.rowBytes >= heldBytes { // a history has no bound
+			return d.flush()
+		}
 		return nil
 	}
 	return d.a.console.Out.Stream(append(render.Obj("type", "entry"), render.From(jsonform.MarkedEntry(e, mark))...), e.GetKey(), nil, nil)
@@ -151,7 +154,7 @@ func (d *dumper) version(e *boardpb.Entry, mark *boardpb.Mark) error {
 // flush draws the rows of a page together, so that they stand in columns.
 func (d *dumper) flush() error {
 	rows := d.rows
-	d.rows = nil
+	d.rows, d.rowBytes = nil, 0
 	if len(rows) == 0 {
 		return nil
 	}
@@ -161,8 +164,7 @@ func (d *dumper) flush() error {
 func (d *dumper) lease(l *boardpb.Lease, now int64) error {
 	o := jsonform.Lease(jsonform.LeaseAt(l, now))
 	if d.collects() {
-		d.leases = append(d.leases, o)
-		return nil
+		return d.document.leases.Add(render.From(o))
 	}
 	if d.a.console.Out.Form != render.FormLines && d.a.console.Out.Form != render.FormTemplate {
 		return nil // people read claims
@@ -172,7 +174,7 @@ func (d *dumper) lease(l *boardpb.Lease, now int64) error {
 
 func (d *dumper) end() error {
 	if d.collects() {
-		return d.a.console.Out.Print(render.View{Object: render.From(jsonform.Dump(d.a.g.Board, d.rev, d.entries, d.leases))})
+		return d.document.print(d.a.g.Board, d.rev)
 	}
 	switch {
 	case d.count > 0 || d.a.console.Out.Machine():

@@ -78,8 +78,8 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 	var toFetch []transfer.Version
 	var first error
 	shown := uint64(0)
-	view := render.View{Table: &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES",
-		"+SOURCE", "VALUE")}}
+	view := getOutput{printer: a.console.Out}
+	view.Table = &render.Table{Columns: render.Cols("KEY", "VERSION", "REV", "TIME", "AUTHOR", "+BYTES", "+SOURCE", "VALUE")}
 	keys = cli.AsPatterns(keys)
 	hasPattern := slices.ContainsFunc(keys, isPattern)
 	miss := func(err error) {
@@ -137,6 +137,9 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 			}
 			continue
 		}
+		if err := view.makeRoom(len(e.GetValue())); err != nil {
+			return err
+		}
 		view.Lines = append(view.Lines, render.From(jsonform.Get(answer, read.TMs, !f.meta)))
 		view.Names = append(view.Names, e.GetKey())
 		value := string(e.GetValue())
@@ -151,10 +154,8 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		view.Object = view.Lines[0]
 		defer a.noteCapturedTable(keys[0], f)
 	}
-	if len(view.Lines) > 0 {
-		if err := a.console.Out.Print(view); err != nil {
-			return err
-		}
+	if err := view.end(); err != nil {
+		return err
 	}
 	if err := files.Fetch(ctx, toFetch...); err != nil {
 		miss(err)

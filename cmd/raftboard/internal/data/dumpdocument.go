@@ -1,0 +1,45 @@
+package data
+
+import (
+	"cmp"
+	"io"
+
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/longlist"
+	"raftboard/cmd/raftboard/internal/spool"
+	"raftboard/cmd/raftboard/render"
+)
+
+// heldBytes is about how much of a long output a command holds in memory.
+const heldBytes = 4 << 20
+
+// dumpDocument gathers a dump in JSON or YAML, so that one which fails prints no part of a document.
+type dumpDocument struct {
+	document             longlist.Document
+	entries, leases      *longlist.List
+	entryText, leaseText spool.Spool
+}
+
+func newDumpDocument(console *cli.Console) *dumpDocument {
+	empty := spool.Spool{Memory: heldBytes, NoDisk: func(cause error) {
+		console.Warn("note: the dump stays in memory (%v); use -o jsonl, or set %s to a folder with room for it", cause, spool.DirVariable())
+	}}
+	d := &dumpDocument{document: longlist.Document{Printer: console.Out}, entryText: empty, leaseText: empty}
+	d.entries, d.leases = d.document.List("entries", &d.entryText), d.document.List("leases", &d.leaseText)
+	return d
+}
+
+func (d *dumpDocument) print(board string, rev uint64) error {
+	if err := cmp.Or(d.entries.End(), d.leases.End(), d.document.Begin(render.Obj("board", board, "rev", rev))); err != nil {
+		return err
+	}
+	if _, err := io.Copy(d.document.Printer.Out, io.MultiReader(d.entryText.Reader(), d.leaseText.Reader())); err != nil {
+		return err
+	}
+	return d.document.End()
+}
+
+func (d *dumpDocument) close() {
+	d.entryText.Close()
+	d.leaseText.Close()
+}

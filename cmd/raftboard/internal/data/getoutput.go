@@ -1,0 +1,56 @@
+package data
+
+import (
+	"raftboard/cmd/raftboard/internal/longlist"
+	"raftboard/cmd/raftboard/render"
+)
+
+// getOutput prints the rows of get at the end, or in parts once they are too large for that.
+type getOutput struct {
+	render.View // what has not been printed
+	printer     *render.Printer
+	bytes       int
+	inParts     bool
+	list        *longlist.List // of -o json in parts
+}
+
+// makeRoom comes before each row.
+func (o *getOutput) makeRoom(valueBytes int) (err error) {
+	const rowBytes = 1 << 10
+	if o.bytes >= heldBytes {
+		err = o.printPart()
+	}
+	o.bytes += rowBytes + valueBytes
+	return err
+}
+
+func (o *getOutput) printPart() error {
+	defer func() { o.Lines, o.Names, o.Table.Rows, o.bytes, o.inParts = nil, nil, nil, 0, true }()
+	switch {
+	case !o.printer.Machine():
+		return o.printer.StreamRows(o.Table.Columns, o.Table.Rows)
+	case o.printer.Form != render.FormJSON:
+		return o.printer.Print(o.View)
+	case o.list == nil:
+		o.list = longlist.Document{Printer: o.printer}.List("", o.printer.Out)
+	}
+	for _, line := range o.Lines {
+		if err := o.list.Add(line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *getOutput) end() error {
+	switch {
+	case len(o.Lines) == 0:
+		return nil
+	case !o.inParts:
+		return o.printer.Print(o.View)
+	}
+	if err := o.printPart(); err != nil || o.list == nil {
+		return err
+	}
+	return o.list.End()
+}
