@@ -156,6 +156,9 @@ func (g *guardedTransport) sendAppend(id raft.ServerID, to raft.ServerAddress,
 	return err
 }
 
+// resendBytesPerSecond is how much of its snapshot a leader reads, on average, for a node that gives no sign of life.
+const resendBytesPerSecond = 8 << 20
+
 // InstallSnapshot counts and says what a follower costs that is behind the log: one that never
 // gets there is seen by it (RAFT P15).
 func (g *guardedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress,
@@ -170,6 +173,10 @@ func (g *guardedTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddre
 	err := g.Transport.InstallSnapshot(id, to, req, resp, data)
 	if g.noteRefusal(id, err); err != nil {
 		log.Log(failure, "the snapshot was not sent", "after", g.mono()-began, "error", err)
+		// Each attempt begins by reading the whole file, which must not keep a leader's disk busy for a node that is down.
+		if pause := time.Duration(req.Size/resendBytesPerSecond) * time.Second; pause > 0 {
+			g.awaitPeer(id, pause)
+		}
 		return err
 	}
 	log.Info("the snapshot was sent", "after", g.mono()-began, "taken", resp.Success)
