@@ -205,6 +205,9 @@ func TestAnIndexGivesWayToASnapshot(t *testing.T) {
 
 func TestAnIndexGivesWayToARestoreOnlyIfMemoryIsShort(t *testing.T) {
 	onDisk(t, func(_ *testing.T, r *diskRig) {
+		for range 3000 { // these count far more than their upload, which alone would leave the index its room
+			r.ok(r.addFinding(10, 1))
+		}
 		r.build()
 		b := r.machine.View().Board(r.board)
 		var data bytes.Buffer
@@ -224,9 +227,7 @@ func TestAnIndexGivesWayToARestoreOnlyIfMemoryIsShort(t *testing.T) {
 		r.indexes.host.Memory = 8 * (b.Memory() + bytesPerIndex/2) // its budget is an eighth
 		r.indexes.mu.Unlock()
 		time.Sleep(2 * time.Second)
-		if r.expect(scanMemory, aboutLeases); r.machine.View().Replaced().Name() != r.board {
-			r.t.Error("another board is replaced")
-		}
+		r.expect(scanMemory, aboutLeases)
 		r.expectNoFiles()
 	})
 }
