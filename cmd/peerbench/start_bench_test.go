@@ -20,7 +20,7 @@ import (
 var (
 	restartItems  = flag.Int("restart-items", 20_000, "finished items of 8 KB with results of 4 KB in BenchmarkRestart")
 	restartRounds = flag.Int("restart-rounds", 5, "how often it starts each binary")
-	restartInLog  = flag.Int("restart-log-percent", 0, "how many of those items come after the snapshot")
+	restartInLog  = flag.Int("restart-log-percent", 0, "how many of those items follow the snapshot that it asks for; a node may take another")
 )
 
 // BenchmarkVersion measures what every command costs before it does anything.
