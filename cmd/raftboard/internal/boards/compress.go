@@ -22,7 +22,7 @@ type compression struct {
 }
 
 func (z *compression) declare(c *cobra.Command) {
-	z.flag = c.Flags().VarPF(&z.on, "compress", "", "compress with zstd (default: if the file's name ends in .zst)")
+	z.flag = c.Flags().VarPF(&z.on, "compress", "", "compress the file with zstd (default: if its name ends in .zst)")
 	z.flag.NoOptDefVal = "true"
 	checkCount := c.Args
 	c.Args = func(c *cobra.Command, args []string) error {
