@@ -40,7 +40,8 @@ type Host struct {
 
 // indexSizes are in bytes. Only tests change them.
 type indexSizes struct {
-	largeBoard   int // above this, a search waits for the index, because a scan would be slow too
+	largeBoard   int // above this, an index takes long to build
+	scannedBoard int // see isTooLargeToScan
 	shortUpdate  int // a search keeps its turn while an update reads so much
 	round        int // see update
 	batch        int // at most; see rank.Storage
@@ -115,7 +116,7 @@ func (b *Build) Unfinished() *boardpb.Result {
 // NewIndexes returns a node's indexes, of which there are none until the first search.
 func NewIndexes(host Host) *Indexes {
 	return &Indexes{host: host, building: make(chan struct{}, 1), slots: map[slotName]*slot{},
-		sizes:    indexSizes{largeBoard: 64 << 20, shortUpdate: 1 << 20, round: 64 << 20, batch: 16 << 20, smallSegment: 64 << 10},
+		sizes:    indexSizes{largeBoard: 64 << 20, scannedBoard: 1 << 30, shortUpdate: 1 << 20, round: 64 << 20, batch: 16 << 20, smallSegment: 64 << 10},
 		searches: map[string]uint64{byIndex: 0, scanNarrow: 0, scanBuilding: 0, scanMemory: 0, scanDisk: 0, scanFailed: 0, scanUnindexed: 0}}
 }
 
@@ -133,9 +134,14 @@ func (c *Indexes) isLarge(b *state.Board) bool {
 	return b.Head().LiveBytes > uint64(c.sizes.largeBoard)
 }
 
+// isTooLargeToScan tells that a scan would outlast a usual timeout. A board beyond the memory budget may not fit the page cache.
+func (c *Indexes) isTooLargeToScan(b *state.Board) bool {
+	return c.isLarge(b) && b.Head().LiveBytes > min(uint64(c.sizes.scannedBoard), state.BudgetOf(b.Cluster()).Bytes)
+}
+
 // Search calls read with a View that newest has just returned, and a context with which Answer uses the index of that
 // View if there is one. An index cannot go back, so a search must not bring a View of its own.
-// If the index of a large board is not ready, it returns a Build instead, after which the caller tries again.
+// If the index is not ready and the board is too large to scan, it returns a Build instead, after which the caller tries again.
 func (c *Indexes) Search(ctx context.Context, newest func() *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest,
 	read func(context.Context, *state.View)) *Build {
 	view := newest()
@@ -173,7 +179,7 @@ func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb
 	if isNarrow && !c.beatsScan(name, b, actor, request) {
 		return nil, scanNarrow, false
 	}
-	return c.slotFor(view, name), scanMemory, c.isLarge(b) && !isNarrow
+	return c.slotFor(view, name), scanMemory, c.isTooLargeToScan(b) && !isNarrow
 }
 
 // slotFor returns nil if there is no room for the index.
