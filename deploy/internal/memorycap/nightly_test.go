@@ -186,7 +186,7 @@ func (n *night) fillArchive() {
 	archive := n.Client.BoardOf("archive", "")
 	for i, size := 0, 60_000; size > 100; i++ {
 		// Each text is another one, or a restored board would keep only one of them.
-		message := &boardpb.Post{NoParent: true, Content: fmt.Sprintf("%d %s", i, text(size))}
+		message := &boardpb.Post{Under: &boardpb.Post_NoParent{NoParent: true}, Content: fmt.Sprintf("%d %s", i, text(size))}
 		_, err := archive.Do(n.t.Context(), &boardpb.Command{Op: &boardpb.Command_Post{Post: message}})
 		if isOverBudget(err, boardpb.FieldMemoryBudget) {
 			size /= 2
