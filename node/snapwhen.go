@@ -175,7 +175,7 @@ func (n *Node) snapshotLoop() {
 		}
 		switch {
 		case holdsPurgedData(kept, next):
-			trailing = 1 // the log still reaches back to the oldest snapshot
+			trailing = 1 + n.shortTail(last) // the log still reaches back to the oldest snapshot
 		case shortensReplay && !grown.tooSoon(size, time.Since(newest.at)):
 		case n.isTight() && grown.freesSpace(size, next):
 		default:

@@ -24,6 +24,7 @@ type space struct {
 	volume           atomic.Uint64             // the last measurement of Node.Volume
 	snapshotted      atomic.Pointer[stateSize] // the state that the newest snapshot holds
 	optionalSnapshot atomic.Bool               // snapshotLoop is taking one, which nobody waits for
+	cutBefore        uint64                    // the last index of cutLogBefore; only reclaimLoop uses it
 
 	files   sync.Mutex // held while the reserve or the older snapshots change
 	checked string     // the snapshot that keepOneSnapshot last read back,

@@ -154,10 +154,32 @@ func (n *Node) cutLogBefore(index uint64) error {
 	first, firstErr := n.cachedLog.FirstIndex()
 	last, lastErr := n.cachedLog.LastIndex()
 	index = min(index, last)
-	if err := errors.Join(firstErr, lastErr); err != nil || index <= first {
+	if err := errors.Join(firstErr, lastErr); err != nil || index == n.space.cutBefore {
 		return err
 	}
-	return n.cachedLog.DeleteRange(first, index-1)
+	n.space.cutBefore = index
+	if keepFrom := index - n.shortTail(index); keepFrom > first {
+		return n.cachedLog.DeleteRange(first, keepFrom-1)
+	}
+	return nil
+}
+
+// shortTail is how many entries before an index stay in a log that is cut to free space. A follower that has restarted asks
+// for the last entries that it knows again (see wantsOverlap), and would get a whole snapshot if they were gone.
+func (n *Node) shortTail(index uint64) (entries uint64) {
+	const leastEntries, mostBytes = 2, 2 << 20
+	for bytes := 0; entries < index; entries++ {
+		isEnough := bytes >= mostBytes || entries >= n.cfg.TrailingLogs
+		if isEnough && entries >= leastEntries {
+			break
+		}
+		var entry raft.Log
+		if n.cachedLog.GetLog(index-entries-1, &entry) != nil {
+			break
+		}
+		bytes += len(entry.Data)
+	}
+	return entries
 }
 
 // relieveFullVolume is for a node that cannot go on without space. It may run while Open does.

@@ -25,7 +25,8 @@ func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *tes
 			var free atomic.Uint64
 			free.Store(1 << 40)
 			var pattern string
-			c := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: func(i int) node.Stores {
+			shortLog := func(_ int, cfg *node.Config) { cfg.TrailingLogs = 1 }
+			c := nodetest.Start(t, nodetest.Options{Nodes: 1, Configure: shortLog, Stores: func(i int) node.Stores {
 				s := disks.stores(i)
 				s.Free = func() (uint64, error) { return free.Load(), nil }
 				pattern = filepath.Join(s.Where, "raft", "snapshots", "*", "state.bin")
@@ -33,21 +34,28 @@ func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *tes
 			}})
 			n := c.WaitLeader().Node
 			for _, name := range []string{"a", "b", "c"} {
-				mustPropose(t, n, create(name))
+				for _, suffix := range []string{"", "2", "3"} {
+					mustPropose(t, n, create(name+suffix))
+				}
 				if err := n.Library().Snapshot().Error(); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if files, _ := filepath.Glob(pattern); damaged {
-				if err := os.Truncate(files[2], 10); err != nil {
+			if damaged {
+				newest, _ := filepath.Glob(strings.Replace(pattern, "*", fmt.Sprintf("*-%d-*", n.Status().SnapshotIndex), 1))
+				if err := os.Truncate(newest[0], 10); err != nil {
 					t.Fatal(err)
 				}
 			}
+			firstBefore := n.Status().FirstLog
 			free.Store(0)
 			time.Sleep(3 * time.Second)
 			files, _ := filepath.Glob(pattern)
-			if first := n.Status().FirstLog; len(files) != wantSnapshots || (first == 1) != damaged {
+			if first := n.Status().FirstLog; len(files) != wantSnapshots || (first == firstBefore) != damaged {
 				t.Errorf("damaged: %v; the log begins at %d, and these snapshots stay: %v", damaged, first, files)
+			}
+			if s := n.Status(); s.FirstLog >= s.SnapshotIndex {
+				t.Errorf("the log begins at %d, so a restarted follower would need the snapshot", s.FirstLog)
 			}
 
 			c.Crash(0)

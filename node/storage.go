@@ -118,11 +118,20 @@ func openSnapshots(base string, logger hclog.Logger) (*aheadSnapshots, error) {
 	if err := dropUnfinished(filepath.Join(base, "snapshots")); err != nil {
 		return nil, err
 	}
-	store, err := raft.NewFileSnapshotStoreWithLogger(base, snapshotsKept, logger)
+	store, err := raft.NewFileSnapshotStoreWithLogger(base, snapshotsKept, quietOnUnfinished{logger})
 	if err != nil {
 		return nil, err
 	}
 	return openAhead(checkedSnapshots{store, filepath.Join(base, "snapshots"), logger}), nil
+}
+
+// quietOnUnfinished drops the library's warning at each listing during a snapshot, which a tight node makes often.
+type quietOnUnfinished struct{ hclog.Logger }
+
+func (l quietOnUnfinished) Warn(message string, args ...any) {
+	if message != "found temporary snapshot" {
+		l.Logger.Warn(message, args...)
+	}
 }
 
 // dropUnfinished removes snapshots that a process was writing when it ended. The library passes them over

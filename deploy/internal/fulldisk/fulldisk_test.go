@@ -38,6 +38,7 @@ func TestThreeNodesWithFullVolumesRestartPurgeAndTakeWritesAgain(t *testing.T) {
 		t.Fatalf("a post on full volumes: %v\n%s", err, out)
 	}
 
+	c.awaitNodes("no node has had to send a snapshot", func(n *wirepb.NodeState) bool { return n.SnapshotsSent == 0 })
 	c.purge("old")
 	c.awaitNodes("all nodes take writes", (*wirepb.NodeState).GetReady)
 	c.awaitVolumes("the purged items leave all files", func(v volume) bool { return v.bytes("snapshots")+v.bytes("values") < 12<<20 })
@@ -77,7 +78,7 @@ func TestANodeWithoutRoomForAValueStopsAndLosesNothing(t *testing.T) {
 
 func TestAValueThatFindsTheVolumeFullUsesTheSpaceThatWasSetAside(t *testing.T) {
 	c := start(t)
-	c.post("before", 18)
+	c.post("before", 22)
 	c.snapshotAll()
 	c.awaitVolumes("space is set aside", hasReserve)
 	full, v := c.follower()
