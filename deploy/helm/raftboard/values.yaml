@@ -21,7 +21,7 @@ resources:
 
 persistence:
   # Kubernetes does not let an upgrade change size or storageClass.
-  # Empty: a new release gets 64Gi, which suits 2Gi of memory, and an existing one keeps its size.
+  # Empty: a new release gets 96Gi, which suits 2Gi of memory, and an existing one keeps its size.
   # Argo CD and `helm template` cannot tell the two apart and get 10Gi, so give them a size.
   size: ""
   storageClass: "" # empty: the cluster's default

@@ -62,7 +62,7 @@ func TestANewReleaseGetsALargeVolumeAndAnUpgradeKeepsItsSize(t *testing.T) {
 		helm install old $chart --set persistence.size=10Gi
 		helm upgrade old $chart --reset-values
 		helm upgrade new $chart --reset-values
-		kubectl get statefulsets -o 'jsonpath={range .items[*]}{.metadata.name}={..storage} {end}'`), "new-raftboard=64Gi", "old-raftboard=10Gi")
+		kubectl get statefulsets -o 'jsonpath={range .items[*]}{.metadata.name}={..storage} {end}'`), "new-raftboard=96Gi", "old-raftboard=10Gi")
 }
 
 func TestTheChartChangesMembersOnlyOnPurpose(t *testing.T) {

@@ -40,7 +40,7 @@ affinity:
   {{- end }}
 {{- else }}
   {{- /* A cluster answers with a list, even an empty one. */}}
-  {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}{{ $size = "64Gi" }}{{ end }}
+  {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}{{ $size = "96Gi" }}{{ end }}
 {{- end }}
 {{- $size }}
 {{- end }}
