@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, TypeVarTuple
 
 from ._causes import StopWork
-from ._engine import PARTING_TIME, BlockingRunner, Runner, linger
+from ._engine import PARTING_TIME, BlockingRunner, Runner, linger, now
 from ._errors import LeaseLost
 from ._holding import Hold
 from ._records import Object, decode, encode
@@ -156,7 +156,8 @@ class _Step:
     async def _hand_in(self, data: bytes) -> None:
         storing = self.hold.session.engine.clean_up(self._store(data))
         try:
-            await self.run.wait_for(storing)
+            if await self.run.wait_for(storing):  # The answer to a read would take as long to reach this thread.
+                self.hold.steps.confirmed_at = now()
         except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
             with suppress(Exception):  # The caller must get its own exception.
                 await self.run(linger(storing, PARTING_TIME))
@@ -164,11 +165,14 @@ class _Step:
         finally:
             storing.cancel()
 
-    async def _store(self, data: bytes) -> None:
+    async def _store(self, data: bytes) -> bool:
+        """Return whether the board has shown that the lease holds now."""
         async with self.call.name.writing:
-            if not self.call.name.shared:
-                self.call.name.stored_here = True
-                await store(self.hold, {self.name: data})
+            if self.call.name.shared:
+                return False
+            self.call.name.stored_here = True
+            answer = await store(self.hold, {self.name: data})
+            return not answer.get("replayed")
 
     async def _forget(self) -> None:
         async with self.call.name.writing:

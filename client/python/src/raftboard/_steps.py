@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from ._causes import RetryAfter, StopWork
-from ._engine import backoff, log, now
+from ._engine import backoff, log
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._holding import Hold
 from ._records import Object, encode
@@ -34,7 +34,7 @@ async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> 
         query["after"] = page["next"]
 
 
-async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = ()) -> None:
+async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = ()) -> Object:
     """Store encoded values and forget others in one commit, which takes up to 256 names and 1 MiB."""
     rows = b",".join(b'{"name":%b,"value":%b}' % (encode(name), value) for name, value in steps.items())
     body = b'{"steps":[%b],"forget":%b}' % (rows, encode(list(forget)))
@@ -47,8 +47,7 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
             raise
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)
-        if not answer.get("replayed"):
-            hold.steps.confirmed_at = now()
+        return answer
 
 
 async def _send_with_counts(hold: Hold, request: Request) -> Object:
