@@ -1,3 +1,3 @@
-// Package jsonscan finds the parts of a JSON text without decoding or checking them. It jumps over strings,
+// Package jsonscan checks a JSON text and finds its parts without decoding them. It jumps over strings,
 // which are most of a prompt or an answer, whereas encoding/json calls a function for each byte.
 package jsonscan

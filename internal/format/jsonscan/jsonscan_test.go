@@ -48,3 +48,19 @@ func TestAnOutlineKeepsOnlyTheStringsThatAreNames(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestValidAgreesWithTheStandardLibraryAfterAnyChangeOfOneByte(t *testing.T) {
+	const document = `{"a\\":["\"\u00e4\n/ä","\uD83d",-1.5,null],"":"\\\""} `
+	for at := range len(document) {
+		texts := []string{document[:at], document[at:], document[:at] + document[at+1:]}
+		for c := range 256 {
+			start := document[:at] + string([]byte{byte(c)})
+			texts = append(texts, start+document[at:], start+document[at+1:])
+		}
+		for _, text := range texts {
+			if got := Valid([]byte(text)); got != json.Valid([]byte(text)) {
+				t.Fatalf("Valid(%q) is %t", text, got)
+			}
+		}
+	}
+}

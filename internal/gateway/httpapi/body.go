@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"raftboard/client"
-	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonscan"
 	"raftboard/internal/format/strictjson"
@@ -83,11 +82,7 @@ func (q *request) readBody() ([]byte, error) {
 }
 
 func checkJSON(body []byte) error {
-	// The board's own check is much quicker, but also stricter, so only its approval is final.
-	if code, _, _ := board.CheckJSON(body); code == boardpb.Code_CODE_UNSPECIFIED {
-		return nil
-	}
-	if utf8.Valid(body) && json.Valid(body) {
+	if utf8.Valid(body) && jsonscan.Valid(body) {
 		return nil
 	}
 	res := &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Field: "body", Hint: "encode it as UTF-8"}
