@@ -179,7 +179,7 @@ func (g *guardedLog) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
-	if from == first && to < last {
+	if from <= first && to < last { // reclaimLoop may have cut since the caller looked
 		if to = min(to, g.cutLimit()); to < from {
 			return nil
 		}

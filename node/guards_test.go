@@ -262,6 +262,7 @@ func TestP21TheLogReachesBackToTheOldestKeptSnapshot(t *testing.T) {
 		wantFirst, wantTo uint64
 	}{
 		{"a cut of the beginning is clipped", nil, 1, 90, 41, 100},
+		{"a cut from before the beginning is clipped", nil, 0, 90, 41, 100},
 		{"a cut of the end passes", nil, 50, 100, 1, 49},
 		{"a cut of everything passes", nil, 1, 100, 0, 0},
 		{"an unreadable newest snapshot keeps the log", map[string]bool{"95": true}, 1, 90, 1, 100},

@@ -276,17 +276,17 @@ func (n *Node) prepare(s Stores) error {
 		Snapshots: snapshots,
 		Close:     s.Close, Free: s.Free, Where: s.Where, Values: s.Values, raftDir: s.raftDir, onDisk: s.onDisk,
 	}
-	if free, _, known := n.Space(); known && free < reserveBytes {
-		n.relieveFullVolume()
-	}
 	if planted.Bug("M24") { // the bug: a vote is two records
 		n.stores.Stable = s.Stable
 	}
-	snap, unreadable, err := checkSnapshots(s, n.restoreFrom(snapshots), n.cfg.ID, n.log.Warn)
+	snap, unreadable, err := checkSnapshots(s, n.space.notingDamage(n.restoreFrom(snapshots)), n.cfg.ID, n.log.Warn)
 	if err != nil {
 		return err
 	}
 	snapshots.unreadable, snapshots.restored = unreadable, snap
+	if free, _, known := n.Space(); known && free < reserveBytes { // only now is it known which snapshot the node needs
+		n.relieveFullVolume()
+	}
 	if n.skipped = skippedSnapshots(s.Where, snap, unreadable); snap != nil {
 		n.startIndex = snap.Index
 	}

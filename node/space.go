@@ -26,9 +26,10 @@ type space struct {
 	optionalSnapshot atomic.Bool               // snapshotLoop is taking one, which nobody waits for
 	cutBefore        uint64                    // the last index of cutLogBefore; only reclaimLoop uses it
 
-	files   sync.Mutex // held while the reserve or the older snapshots change
-	checked string     // the snapshot that keepOneSnapshot last read back,
-	damage  error      // and what it found
+	files      sync.Mutex // held while the reserve or the older snapshots change
+	checked    string     // the snapshot that keepOneSnapshot last read back,
+	damage     error      // and what it found
+	unloadable []string   // the snapshots that the start could not load, even if they match their CRC
 }
 
 // Space returns the free bytes on the log's volume, and how many the node requires to accept writes.

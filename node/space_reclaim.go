@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -106,13 +107,26 @@ func (n *Node) giveUpSpares() error {
 	return err
 }
 
+// notingDamage wraps the start's restore, so that keepOneSnapshot never relies on a snapshot which that has refused.
+func (s *space) notingDamage(restore func(id string) error) func(id string) error {
+	return func(id string) error {
+		err := restore(id)
+		if err != nil {
+			s.files.Lock()
+			defer s.files.Unlock()
+			s.unloadable = append(s.unloadable, id)
+		}
+		return err
+	}
+}
+
 // keepOneSnapshot reads the newest snapshot back, and removes the older ones if it is whole. It returns the index of
 // that snapshot, or 0 if the node cannot rely on it.
 func (n *Node) keepOneSnapshot() uint64 {
 	n.space.files.Lock()
 	defer n.space.files.Unlock()
 	kept, err := n.cuts.snaps.List()
-	if err != nil || len(kept) == 0 {
+	if err != nil || len(kept) == 0 || slices.Contains(n.space.unloadable, kept[0].ID) {
 		return 0
 	}
 	newest := kept[0]

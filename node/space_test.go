@@ -1,8 +1,11 @@
 package node_test
 
 import (
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc64"
 	"os"
 	"path/filepath"
 	"strings"
@@ -73,6 +76,59 @@ func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *tes
 			}
 		})
 	}
+}
+
+// halveSnapshot leaves a snapshot that matches its CRC and cannot be loaded.
+func halveSnapshot(t *testing.T, dir string) {
+	t.Helper()
+	statePath, metaPath := filepath.Join(dir, "state.bin"), filepath.Join(dir, "meta.json")
+	content, stateErr := os.ReadFile(statePath)
+	text, metaErr := os.ReadFile(metaPath)
+	var meta map[string]any
+	if err := errors.Join(stateErr, metaErr, json.Unmarshal(text, &meta)); err != nil {
+		t.Fatal(err)
+	}
+	content = content[:len(content)/2]
+	meta["CRC"] = binary.BigEndian.AppendUint64(nil, crc64.Checksum(content, crc64.MakeTable(crc64.ECMA)))
+	text, err := json.Marshal(meta)
+	if err := errors.Join(err, os.WriteFile(statePath, content, 0o600), os.WriteFile(metaPath, text, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestANodeThatIsShortOfSpaceKeepsTheOlderSnapshotThatItStartedFrom(t *testing.T) {
+	t.Parallel()
+	disks := openDirs(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		disks.t = t
+		var free atomic.Uint64
+		free.Store(1 << 40)
+		var snapshots string
+		c := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: func(i int) node.Stores {
+			s := disks.stores(i)
+			s.Free = func() (uint64, error) { return free.Load(), nil }
+			snapshots = filepath.Join(s.Where, "raft", "snapshots")
+			return s
+		}})
+		n := c.WaitLeader().Node
+		for _, name := range []string{"a", "b"} {
+			mustPropose(t, n, create(name))
+			if err := n.Library().Snapshot().Error(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		newest, _ := filepath.Glob(filepath.Join(snapshots, fmt.Sprintf("*-%d-*", n.Status().SnapshotIndex)))
+		halveSnapshot(t, newest[0])
+		free.Store(0)
+		for range 2 {
+			c.Crash(0)
+			c.Restart(0)
+			if view := c.WaitLeader().Node.View(); view.Board("a") == nil || view.Board("b") == nil {
+				t.Fatalf("the boards are %v", view.BoardNames())
+			}
+			time.Sleep(3 * time.Second) // the node frees what it can
+		}
+	})
 }
 
 func TestASnapshotIsGivenUpWhenAnotherWriterTakesItsRoom(t *testing.T) {
