@@ -79,7 +79,7 @@ func (s *state) Collect(ch chan<- prometheus.Metric) {
 	o.gauge("raftboard_sessions", "Session streams that are open.", float64(now.Sessions))
 	o.gauge("raftboard_watchers", "Watches that are open.", float64(now.Watchers))
 	o.counter("raftboard_admission_refused_total", "Calls, sessions and watches turned away because there were too many.", now.Refused)
-	o.gauge("raftboard_log_bytes", "Files of the Raft log and its snapshots.", float64(now.LogBytes))
+	o.gauge("raftboard_log_bytes", "Files of the Raft log, its snapshots and the large values.", float64(now.LogBytes))
 	if !now.CertExpires.IsZero() {
 		o.gauge("raftboard_tls_cert_expiry_timestamp_seconds", "When this node's certificate ends.", float64(now.CertExpires.Unix()))
 	}

@@ -133,7 +133,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 			answer.Warnings = append(answer.Warnings, state.CertificateWarning)
 		}
 	}
-	answer.Notes = append(answer.Notes, slices.Concat(graceNotes(view, answer.Nodes), refusedUploadNotes(answer.Nodes))...)
+	answer.Notes = slices.Concat(answer.Notes, graceNotes(view, answer.Nodes), refusedUploadNotes(answer.Nodes), smallVolumeNotes(answer.Disk, answer.Nodes))
 	s.judge(answer, voters, local)
 	return answer
 }

@@ -21,7 +21,7 @@ func (s *Monitor) volume(n *node.Node) (bytes uint64, copies uint32) {
 	return bytes + backupBytes, copies + backupCopies
 }
 
-// diskWarnings says that the disk budget is nearly used up, or that a member's volume may not hold it.
+// diskWarnings says that the disk budget is nearly used up, or that a member's volume may not hold one that was set.
 func diskWarnings(d *wirepb.DiskBudget, boards []*wirepb.BoardRow, nodes []*wirepb.NodeState) (warnings []string) {
 	if d.GetBudgetBytes() == 0 {
 		return nil
@@ -36,16 +36,25 @@ func diskWarnings(d *wirepb.DiskBudget, boards []*wirepb.BoardRow, nodes []*wire
 		warnings = append(warnings, fmt.Sprintf("the boards use %d %% of the disk budget of %s, and new work is refused at 100 %%%s; for more room, %s",
 			percent, units.Size(d.BudgetBytes), largestBoardAdvice(boards, (*wirepb.BoardRow).GetLiveBytes), more))
 	}
-	holds := fmt.Sprintf("node %s has %s for %d copies of the boards, which is sure to hold only %s",
-		d.SmallestNode, units.Size(d.SmallestNodeBytes), d.Copies, units.Size(d.SafeBytes))
-	switch {
-	case isSet && d.BudgetBytes > d.SafeBytes:
+	if isSet && d.BudgetBytes > d.SafeBytes {
 		warnings = append(warnings, fmt.Sprintf("an operator has set the disk budget to %s, but %s: run `raftboard node settings disk_budget=auto`, or %s",
-			units.Size(d.BudgetBytes), holds, remedy))
-	case d.Source == boardpb.BudgetFromMemory && d.UsedBytes > d.SafeBytes: // a small volume is no fault while the boards are small too
-		warnings = append(warnings, fmt.Sprintf("the boards take %s, but %s: %s", units.Size(d.UsedBytes), holds, remedy))
+			units.Size(d.BudgetBytes), smallestVolume(d), remedy))
 	}
 	return warnings
+}
+
+// smallVolumeNotes says that the boards have outgrown what a volume is sure to hold. That is no warning, because most of
+// the volume may be free, and a cluster that passed `status --check` before it had a disk budget must still pass it.
+func smallVolumeNotes(d *wirepb.DiskBudget, nodes []*wirepb.NodeState) []string {
+	if d.GetSource() != boardpb.BudgetFromMemory || d.UsedBytes <= d.SafeBytes {
+		return nil
+	}
+	return []string{fmt.Sprintf("the boards take %s, but %s: %s", units.Size(d.UsedBytes), smallestVolume(d), largerVolumeAdvice(d.SmallestNode, nodes))}
+}
+
+func smallestVolume(d *wirepb.DiskBudget) string {
+	return fmt.Sprintf("node %s has %s for %d copies of the boards, which is sure to hold only %s",
+		d.SmallestNode, units.Size(d.SmallestNodeBytes), d.Copies, units.Size(d.SafeBytes))
 }
 
 func largerVolumeAdvice(name string, nodes []*wirepb.NodeState) string {

@@ -22,10 +22,14 @@ func TestWarningsOfTheDiskBudgetNameTheBoardAndTheRemedy(t *testing.T) {
 		{"operator", 100, 200, 80, "disk_budget=SIZE`$"},
 		{"operator", 100, 99, 0, "^an operator.*disk_budget=auto"},
 		{"memory", 100, 10, 10, "^$"},
-		{"memory", 100, 10, 11, "^the boards take.*larger volume"},
+		{"memory", 100, 10, 11, "^note: the boards take.*larger volume"},
 	} {
 		d := &wirepb.DiskBudget{Source: c.source, BudgetBytes: c.budget, SafeBytes: c.safe, UsedBytes: c.used, SmallestNode: "n2"}
-		if got := strings.Join(diskWarnings(d, boards, nodes), "\n"); !regexp.MustCompile(c.want).MatchString(got) {
+		lines := diskWarnings(d, boards, nodes)
+		for _, note := range smallVolumeNotes(d, nodes) {
+			lines = append(lines, "note: "+note)
+		}
+		if got := strings.Join(lines, "\n"); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
