@@ -24,7 +24,8 @@ type ContentQuery struct {
 	FromByte, ToByte uint64 // the first byte is 0, ToByte is the first one left out; 0: to the end
 	LimitBytes       uint32 // 0: 16 KiB; at most 256 KiB
 	Itemized         bool   // fill in Content.Items, and end the part where their labels reach 16 KiB
-	Sparse           bool   // Entries gets only the newest version and those with a mark, which may lack their values
+	Sparse           bool   // Entries gets only the newest version and those with a mark
+	Headers          bool   // with Sparse, those may leave their values out
 }
 
 // Content is a part of what a key says: the bytes From up to To of all Bytes there are. A part
@@ -73,7 +74,7 @@ func ContentOf(b *state.Board, q ContentQuery) (*Content, *boardpb.Result) {
 		return nil, bad("range", "the range ends before it begins")
 	}
 	c := &Content{}
-	if r = c.find(b, ref, q.Sparse); r != nil || c.Count == 0 {
+	if r = c.find(b, ref, q); r != nil || c.Count == 0 {
 		return c, r
 	}
 	from, to := c.measure(q)
@@ -123,7 +124,7 @@ func (c *Content) itemize() {
 }
 
 // find looks up what a content is made of.
-func (c *Content) find(b *state.Board, ref state.Ref, sparse bool) *boardpb.Result {
+func (c *Content) find(b *state.Board, ref state.Ref, q ContentQuery) *boardpb.Result {
 	if ref.Number > 0 || ref.Kind == state.RefFile {
 		e, r := entryOf(b, ref)
 		if r != nil {
@@ -148,10 +149,13 @@ func (c *Content) find(b *state.Board, ref state.Ref, sparse bool) *boardpb.Resu
 	header := new(boardpb.Entry)
 	for i := range c.Count {
 		switch isNewest := i == c.Count-1; {
-		case !sparse:
+		case !q.Sparse:
 			c.Entries = append(c.Entries, c.items.At(i))
 		case isNewest || b.Invalidations() > 0:
 			if c.items.ReadHeader(i, header); isNewest || b.Mark(header) != nil {
+				if !q.Headers {
+					c.items.Read(i, header)
+				}
 				c.Entries, header = append(c.Entries, header), new(boardpb.Entry)
 			}
 		}

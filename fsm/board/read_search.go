@@ -25,9 +25,10 @@ type SearchFilter struct {
 	OldestFirst bool // return the items that were claimed longest ago, in one page
 	Limit       uint32
 	After       string
+	Headers     bool // the entries of each Match leave their values out
 }
 
-// Match is a key that Search found. It has an entry, a lease or both. Its entries come without their values.
+// Match is a key that Search found. It has an entry, a lease or both.
 type Match struct {
 	Key   string
 	Entry *boardpb.Entry
@@ -246,5 +247,15 @@ func (s *search) match(key string) Match {
 			m.Matched = s.versionWithText(key, k)
 		}
 	}
+	if !s.Headers {
+		m.Entry, m.Matched = s.withValue(m.Entry), s.withValue(m.Matched)
+	}
 	return m
+}
+
+func (s *search) withValue(header *boardpb.Entry) *boardpb.Entry {
+	if header == nil {
+		return nil
+	}
+	return s.b.EntryAt(header.Key, header.Version)
 }

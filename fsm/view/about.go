@@ -9,7 +9,7 @@ import (
 )
 
 // A Ranker picks the most relevant entries, the best first, and counts all that are relevant. It may walk them several
-// times, and must not keep one. Only the first walk has their values.
+// times, and must not keep one.
 type Ranker func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int)
 
 // rank replaces the newest items that are not pinned with the most relevant ones.
@@ -22,7 +22,7 @@ func (p *plan) rank(b *state.Board, c *found) {
 			switch {
 			case pin >= 0:
 				return true
-			case walks == 1:
+			case walks == 1 || !p.headers:
 				return each(cur.Peek(&e))
 			}
 			cur.PeekHeader(&e)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	boardpb "raftboard/fsm/pb"
@@ -91,7 +92,7 @@ func checkView(t *rapid.T, b *state.Board, q view.Request, v *view.View) {
 			if pinned++; shown > 0 {
 				t.Fatalf("the pin %s comes behind one that is none", e.Key)
 			}
-		case rest[shown].Key != e.Key || rest[shown].Version != e.Version:
+		case !proto.Equal(rest[shown], e):
 			t.Fatalf("line %d is %s@%d, want %s@%d", shown, e.Key, e.Version, rest[shown].Key, rest[shown].Version)
 		default:
 			shown++
@@ -105,7 +106,7 @@ func checkView(t *rapid.T, b *state.Board, q view.Request, v *view.View) {
 	if v.NotShown > 0 {
 		want++
 		missing := slices.DeleteFunc(append(pins, rest...), func(e *boardpb.Entry) bool {
-			return slices.ContainsFunc(v.Shown, func(s *boardpb.Entry) bool { return s.Key == e.Key && s.Version == e.Version })
+			return slices.ContainsFunc(v.Shown, func(s *boardpb.Entry) bool { return proto.Equal(s, e) })
 		})
 		slices.SortFunc(missing, func(x, y *boardpb.Entry) int { return int(x.Rev) - int(y.Rev) })
 		times := fmt.Sprintf("%s to %s", view.Wall(missing[0].WallMs), view.Wall(missing[len(missing)-1].WallMs))

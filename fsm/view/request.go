@@ -31,6 +31,7 @@ type Request struct {
 	LimitTokens uint32   // 0: DefaultTokens
 	Nonce       string   // in the tags of the fence, so that no text can know them
 	Ranker      Ranker   // orders what is not pinned; nil: the newest come first
+	Headers     bool     // View.Shown, and the Ranker's walks after the first, leave the values out
 
 	// Hides, if set, leaves out more items. It sees every item that the patterns match, and must not keep one.
 	Hides func(*state.Current) bool
@@ -44,6 +45,7 @@ type plan struct {
 	name      string // of the viewer
 	viewer    uint32 // the same, as its items are numbered
 	mine      bool   // the viewer's items are shown too
+	headers   bool
 	nonce     string
 	ranker    Ranker
 	hides     func(*state.Current) bool
@@ -166,7 +168,7 @@ func check(b *state.Board, q Request) (*plan, *boardpb.Result) {
 		return nil, r
 	}
 	p := &plan{chars: 4*limit - 1, name: q.Viewer, viewer: b.Author(q.Viewer), mine: q.Mine, nonce: q.Nonce, ranker: q.Ranker,
-		hides: q.Hides, passage: q.Passage}
+		hides: q.Hides, passage: q.Passage, headers: q.Headers}
 	var refused *boardpb.Result
 	if p.subscribe, refused = matchers(b, "subscribe", q.Subscribe, q.Everything); refused != nil {
 		return nil, refused

@@ -14,7 +14,7 @@ import (
 // View is what a worker is shown of a board.
 type View struct {
 	Text        string           // "" when there is nothing to show
-	Shown       []*boardpb.Entry // in the order of the text, also those that were cut, but without their values
+	Shown       []*boardpb.Entry // in the order of the text, also those that were cut
 	NotShown    int              // items that would have been, but for the budget
 	MissingPins int              // those of them that are pinned
 
@@ -42,6 +42,11 @@ func Render(b *state.Board, q Request) (*View, *boardpb.Result) {
 	}
 	if s.room < 0 { // not even the fence and the footer fit; a bare count has no agent's words to fence
 		return &View{Text: fmt.Sprintf("(%d not shown)", s.dropped()), NotShown: s.dropped(), MissingPins: s.missingPins}, nil
+	}
+	if !p.headers {
+		for i, e := range s.shown {
+			s.shown[i] = b.EntryAt(e.Key, e.Version)
+		}
 	}
 	return p.write(b, s), nil
 }

@@ -43,7 +43,7 @@ func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boa
 
 func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	c, refused := board.ContentOf(b, board.ContentQuery{Ref: q.Key, FromLine: q.FromLine, ToLine: q.ToLine,
-		FromByte: q.FromByte, ToByte: q.ToByte, LimitBytes: q.LimitBytes, Itemized: q.Itemized, Sparse: true})
+		FromByte: q.FromByte, ToByte: q.ToByte, LimitBytes: q.LimitBytes, Itemized: q.Itemized, Sparse: true, Headers: true})
 	if refused != nil {
 		return board.Explain(refused)
 	}

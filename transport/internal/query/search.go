@@ -12,7 +12,7 @@ const desksPerPage = 1000
 
 func search(b *state.Board, actor *boardpb.Actor, q *wirepb.SearchQuery, answer *wirepb.ReadResponse) (refused *boardpb.Result) {
 	filter := board.SearchFilter{Pattern: q.Pattern, Text: q.Text, Status: q.Status, Holder: q.Holder,
-		Count: q.Count, OldestFirst: q.OldestFirst, Limit: q.Limit, After: q.After}
+		Count: q.Count, OldestFirst: q.OldestFirst, Limit: q.Limit, After: q.After, Headers: true}
 	var failure func(*boardpb.Lease) bool
 	if q.Failure != "" {
 		if failure, refused = insight.InGroup(q.Failure); refused != nil {

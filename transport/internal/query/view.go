@@ -18,7 +18,7 @@ import (
 func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop string, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	request := view.Request{Viewer: state.Principal(actor),
 		Everything: state.ReadsEverything(actor),
-		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine}
+		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine, Headers: true}
 	var about *scan
 	if q.About != "" {
 		if len(q.Subscribe) == 0 { // a search shows as much
