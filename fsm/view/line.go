@@ -13,11 +13,19 @@ const shortestLine = 40
 // whole is the item's line in full.
 func (it *item) whole() rendered {
 	if it.full == nil {
-		it.loaded = it.board.EntryAt(it.entry.Key, it.entry.Version)
+		it.loaded = it.load()
 		line := join(plain(it.lead()+": "), harmlessJSON(it.loaded.Value))
 		it.full = &line
 	}
 	return *it.full
+}
+
+// load avoids a look-up where it can: on a board that is narrowed to an execution, each one passes all versions of the key.
+func (it *item) load() *boardpb.Entry {
+	if it.current != nil {
+		return it.current.Peek(new(boardpb.Entry))
+	}
+	return it.board.EntryAt(it.entry.Key, it.entry.Version)
 }
 
 func join(x, y rendered) rendered { return rendered{x.text + y.text, x.chars + y.chars} }

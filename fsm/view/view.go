@@ -92,11 +92,12 @@ var footerAdvice = hint.Shell(hint.New("see {list}, get, history"))
 
 // item is one entry that may be shown, and its text in full once it was asked for.
 type item struct {
-	board  *state.Board
-	entry  *boardpb.Entry // a header: most items are not shown, and their values stay unread
-	place  int            // in the walk: newest first
-	full   *rendered
-	loaded *boardpb.Entry // set together with full
+	board   *state.Board
+	entry   *boardpb.Entry // a header: most items are not shown, and their values stay unread
+	place   int            // in the walk: newest first
+	current *state.Current // nil if a Ranker chose it
+	full    *rendered
+	loaded  *boardpb.Entry // set together with full
 }
 
 // bucket is the newest items of one kind: as many as a view can hold at all, and the number
@@ -109,7 +110,8 @@ type bucket struct {
 
 func (k *bucket) add(b *state.Board, cur *state.Current, place, most int) {
 	if k.count++; len(k.items) <= most {
-		k.items = append(k.items, &item{board: b, entry: headerOf(cur), place: place})
+		kept := *cur
+		k.items = append(k.items, &item{board: b, entry: headerOf(cur), place: place, current: &kept})
 	}
 	k.oldest = *cur
 }
