@@ -152,7 +152,8 @@ func liveHeap() float64 {
 	return float64(m.HeapAlloc)
 }
 
-func TestTenTimesTheEntriesCostAboutTenTimesTheMemory(t *testing.T) {
+func TestTenTimesTheEntriesCostAtMostTenTimesTheMemory(t *testing.T) {
+	rigOfFindings(t, 2000, 1).build() // what a process allocates only for its first search is no part of an index
 	measure := func(count int) float64 {
 		r := rigOfFindings(t, count, 1)
 		before := liveHeap()
@@ -161,9 +162,9 @@ func TestTenTimesTheEntriesCostAboutTenTimesTheMemory(t *testing.T) {
 		if t.Logf("%d entries take %.0f bytes and count as %.0f", count, size, counted); counted < size*0.9 || counted > size*1.5 {
 			t.Error("the count is too far off")
 		}
-		return size
+		return float64(r.bytes()) // which, unlike the heap, is the same in every run
 	}
-	if small, large := measure(2000), measure(20_000); large > 12*small { // lists have spare capacity
+	if small, large := measure(2000), measure(20_000); large > 10*small {
 		t.Errorf("%.0f bytes became %.0f", small, large)
 	}
 }

@@ -98,6 +98,49 @@ func TestTheFirstSearchOfALargeBoardReadsEachValueOnce(t *testing.T) {
 	})
 }
 
+func TestASearchWaitsForABuildOnlyIfTheBoardIsTooLargeToScan(t *testing.T) {
+	const below, above = 2 << 20, 1 << 30 // the size of the board
+	synctest.Test(t, func(t *testing.T) {
+		r := filled(t, fillings()[0], above, 0)
+		for r.machine.View().StateBytes() < below*5/4 {
+			r.ok(r.finishJob(8000, 4000))
+		}
+		r.indexes.building <- struct{}{} // as by the build for another board
+		r.indexes.sizes.shortUpdate = 1000
+		for _, c := range []struct {
+			large, scanned, budget int
+			pattern                string
+			waits                  bool
+		}{
+			{large: above, scanned: below, budget: below},
+			{large: below, scanned: above, budget: above},
+			{large: below, scanned: below, budget: above, waits: true},
+			{large: below, scanned: above, budget: below, waits: true},
+			{large: below, scanned: below, budget: below, pattern: "claims/job-000001*"},
+		} {
+			r.indexes.sizes.largeBoard, r.indexes.sizes.scannedBoard = c.large, c.scanned
+			r.ok(r.manage(`cluster_set {memory_budget_bytes: %d}`, c.budget))
+			request, scanned := r.request(`find {text: "lease" pattern: %q}`, c.pattern), false
+			build := r.indexes.Search(t.Context(), r.machine.View, nil, request, func(context.Context, *state.View) { scanned = true })
+			if waits := build != nil; waits != c.waits || scanned == waits {
+				t.Errorf("%+v: it waited: %v, it scanned: %v", c, waits, scanned)
+			}
+		}
+	})
+}
+
+func TestTheShareOfTheIndexesShrinksAsTheBoardsPassTheirReserve(t *testing.T) {
+	r := rigOfFindings(t, 100, 1)
+	used := int(r.machine.View().MemoryUsed())
+	for usedPercent, wantPercent := range map[int]int{50: 83, 100: 33, 125: 33, 150: 8, 200: 0} { // of the budget
+		budget := 100 * used / usedPercent
+		r.indexes.host.Memory = uint64(8 * budget) // its budget is an eighth
+		if got := max(0, 100*r.indexes.freeMemory(r.machine.View())/budget); got != wantPercent {
+			t.Errorf("beside boards that take %d %% of the budget, the indexes may take %d %%, want %d %%", usedPercent, got, wantPercent)
+		}
+	}
+}
+
 func TestALargeIndexOutlastsIdleDaysABurstOfWritesAndNewSettings(t *testing.T) {
 	onDisk(t, func(t *testing.T, r *diskRig) {
 		r.build()

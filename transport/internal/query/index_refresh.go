@@ -56,7 +56,8 @@ func (u *update) refresh(name string, onlyVersions bool) {
 	n := u.sourceOf(name)
 	var now []uint32
 	was, dependents, from := u.sources[n], u.dependents[n], uint64(0)
-	if onlyVersions && k.Live() && k.OldestVersion() == was.oldest && len(was.documents) > 0 {
+	keepsOldest := k.Live() && k.OldestVersion() == was.oldest
+	if onlyVersions && keepsOldest && len(was.documents) > 0 {
 		if last := u.documents[was.documents[len(was.documents)-1]].version; u.all.isCurrent(state.Ref{Key: name, Number: last}) {
 			now, from = was.documents, last+1
 			was, dependents = source{}, nil

@@ -136,8 +136,10 @@ func (c *Indexes) tidy(newest func() *state.View) {
 	defer c.mu.Unlock()
 	view := newest()
 	for _, s := range c.oldestFirst() {
-		switch b, disk := view.Board(s.name.board), s.disk; {
-		case b == nil, c.freeMemory(view) < 0, c.isOutdated(s, b), c.mayFitNow(s, view, freeDisk):
+		b, disk := view.Board(s.name.board), s.disk
+		isUseless := b == nil || c.isOutdated(s, b)
+		switch {
+		case isUseless, c.freeMemory(view) < 0, c.mayFitNow(s, view, freeDisk):
 			c.drop(s)
 			freeDisk += disk
 		case freeDisk < 0 && disk > 0:

@@ -68,8 +68,12 @@ func (d *document) isArchived() bool { return d.flags&(docArchived|docRemoved) =
 
 // part is that of a document whose source is searched.
 func (d *document) part(causeSearched, causeWithheld bool) rank.Part {
-	switch f := d.flags; {
-	case f&(docRemoved|docHidden) != 0, f&docCopy != 0 && causeSearched, causeWithheld != (f&docWithheld != 0), f&(docCauseDeleted|docWithheld) == docCauseDeleted:
+	f := d.flags
+	isGone := f&(docRemoved|docHidden) != 0 || f&(docCauseDeleted|docWithheld) == docCauseDeleted
+	repeatsCause := f&docCopy != 0 && causeSearched
+	isForOtherReaders := causeWithheld != (f&docWithheld != 0)
+	switch {
+	case isGone, repeatsCause, isForOtherReaders:
 		return 0
 	case f&docDemoted != 0:
 		return rank.Searched | rank.Last
@@ -119,7 +123,9 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 		}
 		viewer, hasWritten := x.names.Find(q.Viewer)
 		for id, d := range x.documents {
-			if d.flags&(docViewed|docRemoved|docWithheld) == docViewed && within[d.source] && !hidden[id] && (q.Mine || !hasWritten || d.author != viewer) {
+			isViewed := d.flags&(docViewed|docRemoved|docWithheld) == docViewed && within[d.source] && !hidden[id]
+			isOwn := hasWritten && d.author == viewer
+			if isViewed && (q.Mine || !isOwn) {
 				if d.flags&docTriggered != 0 && x.withholds(scope, d) {
 					id++
 				}
