@@ -45,14 +45,27 @@ func owner(node, clusterID string) string {
 	return node + "-" + clusterID[:8]
 }
 
-func (s *Schedule) nameAt(t time.Time) string {
-	return namePrefix + t.UTC().Format(timeLayout) + "-" + s.owner + ".snap"
+func plainName(t time.Time, owner string) string {
+	return namePrefix + t.UTC().Format(timeLayout) + "-" + owner + ".snap"
+}
+
+// parseName tells whether a file is one that the schedule counts and removes, and when it was taken. A node that does
+// not compress leaves compressed files alone, because an operator may have made them in order to keep them.
+func (s *Schedule) parseName(name, owner string) (taken time.Time, isOwn bool) {
+	if s.Compress {
+		name = strings.TrimSuffix(name, compressed.Suffix)
+	}
+	stamp, _, _ := strings.Cut(strings.TrimPrefix(name, namePrefix), "-")
+	taken, err := time.Parse(timeLayout, stamp)
+	return taken, err == nil && name == plainName(taken, owner)
 }
 
 func (s *Schedule) path(name string) string { return filepath.Join(s.Dir, name) }
 
 // tempPath is the same for every backup of this node, so crashes leave one file at most.
-func (s *Schedule) tempPath() string { return s.path(namePrefix + s.owner + ".tmp") }
+func (s *Schedule) tempPath() string { return s.path(tempName(s.owner)) }
+
+func tempName(owner string) string { return namePrefix + owner + ".tmp" }
 
 // list returns this node's backups, the newest first. It reads only their headers.
 func (s *Schedule) list(ctx context.Context) ([]file, error) {
@@ -62,9 +75,8 @@ func (s *Schedule) list(ctx context.Context) ([]file, error) {
 	}
 	var files []file
 	for _, entry := range entries {
-		stamp, _, _ := strings.Cut(strings.TrimPrefix(entry.Name(), namePrefix), "-")
-		taken, err := time.Parse(timeLayout, stamp)
-		if err != nil || strings.TrimSuffix(entry.Name(), compressed.Suffix) != s.nameAt(taken) || !entry.Type().IsRegular() {
+		taken, isOwn := s.parseName(entry.Name(), s.owner)
+		if !isOwn || !entry.Type().IsRegular() {
 			continue
 		}
 		info, err := entry.Info()

@@ -47,7 +47,7 @@ type Schedule struct {
 	Every    time.Duration
 	Keep     int // at least 1
 	Dir      string
-	Compress bool // new files; both kinds count for Keep
+	Compress bool // new files; only then do compressed files count for Keep
 	Logger   hclog.Logger
 
 	BesideData bool // Dir is on the volume of the node's data

@@ -2,7 +2,6 @@ package backups
 
 import (
 	"os"
-	"strings"
 
 	"raftboard/internal/system/platform"
 )
@@ -16,10 +15,10 @@ func (s *Schedule) OnDataVolume(nodeName, clusterID string) (bytes uint64, copie
 	if s == nil || !s.BesideData {
 		return 0, 0
 	}
-	mark := "-" + owner(nodeName, clusterID) + "."
-	entries, _ := os.ReadDir(s.Dir) // the next backup reports a fault of the directory
+	self := owner(nodeName, clusterID) // Run may not have begun
+	entries, _ := os.ReadDir(s.Dir)    // the next backup reports a fault of the directory
 	for _, entry := range entries {
-		if !strings.Contains(entry.Name(), mark) || strings.HasSuffix(entry.Name(), damagedSuffix) {
+		if _, isOwn := s.parseName(entry.Name(), self); !isOwn && entry.Name() != tempName(self) {
 			continue // the schedule will never remove it
 		}
 		if info, err := entry.Info(); err == nil {

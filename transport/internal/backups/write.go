@@ -33,7 +33,7 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 	if err := os.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) { // before the room is measured
 		return file{}, err
 	}
-	made, expected, writeTo := file{name: s.nameAt(taken), taken: taken}, src.StateBytes(), src.WriteSnapshot
+	made, expected, writeTo := file{name: plainName(taken, s.owner), taken: taken}, src.StateBytes(), src.WriteSnapshot
 	if s.Compress {
 		made.name += compressed.Suffix
 		expected /= hopedRatio
