@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/encoding/prototext"
+	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/values"
 	"raftboard/internal/system/valuefile"
@@ -165,5 +167,15 @@ func TestCommandsOnManyKeysReadNoValues(t *testing.T) {
 		if reads := r.file.Reads() - before; reads > 1 { // an answer may hold one
 			t.Errorf("%s read %d values", command, reads)
 		}
+	}
+}
+
+func TestATraceShowsNoMoreOfAVersionInARowThanAtItsStart(t *testing.T) {
+	r := newValuesRig(t)
+	r.must(`append {key: "findings/b" value: "1" cites: "findings/a@1"}`)
+	start, _, _, _, _ := board.TraceOf(r.fsm.View().Board("default"), "findings/a@1", 0, 0)
+	_, rows, _, _, refused := board.TraceOf(r.fsm.View().Board("default"), "findings/b", 0, 0)
+	if len(rows) != 1 || !proto.Equal(rows[0].Entry, start) {
+		t.Errorf("the rows are %v (%v), want only %v", rows, refused, start)
 	}
 }

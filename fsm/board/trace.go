@@ -53,7 +53,7 @@ func TraceOf(b *state.Board, text string, limit, after uint32) (
 	page := newPage(limit, traceMost, traceMost)
 	for i := int(after); i < len(all); i++ {
 		row := all[i]
-		row.Entry, row.Invalidation = b.HeaderByRef(row.Ref), b.Invalidation(row.Ref)
+		row.Entry, row.Invalidation = withoutValue(b.HeaderByRef(row.Ref)), b.Invalidation(row.Ref)
 		if !page.fits(proto.Size(row.Entry)) {
 			return withoutValue(e), rows, uint32(i), cut || cut2, nil
 		}
