@@ -9,7 +9,7 @@ import (
 
 // Raft reads committed entries as fast as it can, and queues up to 1,024 of them for the state machine. In a replay, or
 // on a follower that applies slowly, those could take 512 MiB. So a read waits while too many bytes are ahead of its entry,
-// as Raft would at a full queue. The bound is far above the batch that Raft has read and not queued yet.
+// as Raft would at a full queue.
 const (
 	maxBacklogBytes   = 4 * maxAppendBytes
 	countedEntryBytes = maxBacklogBytes / 1024 // a whole queue of smaller entries is within the bound
@@ -70,17 +70,19 @@ func (p *pacedLog) GetLog(index uint64, entry *raft.Log) error {
 
 // admits counts only earlier entries. Later ones may have been read for a follower, and cannot be applied before this one.
 func (p *pacedLog) admits(index uint64, size int) bool {
-	applied, ahead := p.progress.applied(), 0
+	applied, entriesAhead, bytesAhead := p.progress.applied(), 0, 0
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.waiting, func(at uint64, _ int) bool { return at <= applied })
 	for at, bytes := range p.waiting {
 		if at < index {
-			ahead += bytes
+			entriesAhead++
+			bytesAhead += bytes
 		}
 	}
 	p.waiting[index] = size
-	return ahead < maxBacklogBytes
+	// Raft reads a whole batch before it queues any of it, so a wait for fewer entries might never end.
+	return entriesAhead < maxAppendEntries || bytesAhead < maxBacklogBytes
 }
 
 // LoggedBytes grows by the size of each entry that this node stores.

@@ -73,3 +73,12 @@ func TestAReplayHoldsFewLargeEntriesAtOnce(t *testing.T) {
 		succeed(t, n.Close(context.Background()))
 	})
 }
+
+func TestAReplayReadsOneWholeBatchHoweverLargeItsEntriesAre(t *testing.T) {
+	log := &pacedLog{waiting: map[uint64]int{}, progress: logProgress{applied: func() uint64 { return 0 }}}
+	for index := uint64(1); index <= maxAppendEntries+1; index++ {
+		if got, want := log.admits(index, 3<<20), index <= maxAppendEntries; got != want {
+			t.Errorf("entry %d is admitted: %v, want %v", index, got, want)
+		}
+	}
+}
