@@ -110,7 +110,10 @@ func (p purger) considerItem(key string, o *boardpb.Purge) {
 // considerResult removes an owned key if all the items that it was written for are in the wanted state.
 // What was written for no item, or for one that is gone, counts as done.
 func (p purger) considerResult(key string, o *boardpb.Purge) {
-	if e := p.x.Key(key).NewestHeader(); o.KeepResults || !isOwned(p.x.Space(key)) || !live(e) || !p.oldEnough(e.WallMs, o) {
+	if o.KeepResults || !isOwned(p.x.Space(key)) {
+		return
+	}
+	if e := p.x.Key(key).NewestHeader(); !live(e) || !p.oldEnough(e.WallMs, o) {
 		return
 	}
 	needed := false
@@ -182,7 +185,8 @@ func resultKeys(x *state.Txn, l *boardpb.Lease) (keys []string) {
 	stays := func(e *boardpb.Entry) bool { return e.Keep || e.ForClaim.GetKey() != l.Key }
 	for _, ref := range refs {
 		key, _, _ := strings.Cut(ref, "@")
-		if key != l.Key && x.Key(key).Live() && isOwned(x.Space(key)) && !slices.Contains(keys, key) && !x.AnyHeader(key, stays) {
+		isOwnedResult := key != l.Key && x.Key(key).Live() && isOwned(x.Space(key))
+		if isOwnedResult && !slices.Contains(keys, key) && !x.AnyHeader(key, stays) {
 			keys = append(keys, key)
 		}
 	}

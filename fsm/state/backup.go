@@ -210,7 +210,7 @@ func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
 	})
 }
 
-// record is what an exported record adds to the digest, for the kinds that a conversion can change. A nil
+// record is what an exported record adds to the digest, for all kinds but events and those of phases. A nil
 // record adds nothing.
 func (e *encoder) record(r *boardpb.SnapshotRecord) Sum {
 	switch v := r.GetRecord().(type) {

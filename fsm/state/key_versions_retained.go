@@ -302,7 +302,9 @@ func (s *soundness) spared() {
 		s.bytes += p.entryBytes()
 		s.must(areSoundFiles(e.Attachments), "the files of %q are not valid", e.Key)
 		s.must(hasSoundOrigin(e), "the cause of %q is not valid", e.Key)
-		return s.must(k != nil && e.Version > 0 && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev && !e.Deleted && p.valueLength() > 0 &&
-			within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs, "a spared version of %q does not go before its history", e.Key)
+		isBeforeHistory := k != nil && e.Version < k.versions[0].Version && e.Rev <= k.versions[0].Rev
+		isComplete := e.Version > 0 && !e.Deleted && p.valueLength() > 0
+		hasSoundTimes := within(e.TMs) && e.WallMs >= 0 && e.WallMs <= lastWallMs
+		return s.must(isBeforeHistory && isComplete && hasSoundTimes, "a spared version of %q does not go before its history", e.Key)
 	})
 }

@@ -62,7 +62,9 @@ func (x *Txn) recordAncestry(l *boardpb.Lease, resultRef string, lostInputs bool
 			v.Refs = append(v.Refs, keyRef(splitRef(sentBack.ResultRef)))
 		}
 	}
-	if input := x.HeaderAt(l.Key, l.PostedVersion); len(input.GetCites()) > 0 && !input.Triggered || input != nil && x.Invalidation(EntryRef(input)) != nil {
+	input := x.HeaderAt(l.Key, l.PostedVersion)
+	posterCited := len(input.GetCites()) > 0 && !input.Triggered
+	if posterCited || input != nil && x.Invalidation(EntryRef(input)) != nil {
 		v.Refs = append(v.Refs, EntryRef(input))
 	}
 	room := maxListedInputs

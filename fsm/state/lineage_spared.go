@@ -57,7 +57,10 @@ func (b *board) wants(entry string, rev uint64) bool {
 
 // SpareExpired keeps an expired item if a step waits for its files, and tells whether it has.
 func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
-	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed+len(x.b.lineage.parked) == 0 || !isDone(l) || len(x.HeaderAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
+	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed+len(x.b.lineage.parked) == 0 {
+		return false
+	}
+	if !isDone(l) || len(x.HeaderAt(splitRef(l.ResultRef)).GetAttachments()) == 0 {
 		return false
 	}
 	entries := []string{l.Key}

@@ -244,8 +244,11 @@ func (s *soundness) jobSteps() {
 		v := r.newest()
 		s.bytes += jobStepBytes(v)
 		_, dropping := followUpTable.on(s.b).get(followUpID(stepsLeft, v.Key))
-		return s.must((dropping || v.Generation <= s.b.lease(v.Key).GetGeneration()) && v.Name != "" && len(v.Name) <= boardpb.MaxStepNameBytes &&
-			v.valueLength() > 0 && v.valueLength() <= MaxValueBytes && v.WallMs >= 0 && v.WallMs <= lastWallMs, "a step of %q is not valid", v.Key)
+		hasAttempt := dropping || v.Generation <= s.b.lease(v.Key).GetGeneration()
+		isComplete := hasAttempt && v.Name != "" && v.valueLength() > 0
+		isWithinLimits := len(v.Name) <= boardpb.MaxStepNameBytes && v.valueLength() <= MaxValueBytes
+		hasSoundTime := v.WallMs >= 0 && v.WallMs <= lastWallMs
+		return s.must(isComplete && isWithinLimits && hasSoundTime, "a step of %q is not valid", v.Key)
 	})
 }
 
