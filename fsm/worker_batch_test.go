@@ -344,6 +344,8 @@ func TestAnUnknownFieldIsFoundAnywhereInAFrequentCommand(t *testing.T) {
 	wantUnknownFieldsFound(t, batch)
 	wantUnknownFieldsFound(t, &boardpb.Command{Op: &boardpb.Command_Set{Set: &boardpb.Set{}}})
 	wantUnknownFieldsFound(t, &boardpb.Command{Op: &boardpb.Command_Append{Append: &boardpb.Append{}}})
+	wantUnknownFieldsFound(t, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: &boardpb.Complete{}}})
+	wantUnknownFieldsFound(t, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{}}}}})
 }
 
 func wantUnknownFieldsFound(t *testing.T, c *boardpb.Command) {
