@@ -50,6 +50,7 @@ func TestRoomForEightTimesTheFinishedJobsThroughFailuresAndARestore(t *testing.T
 		if t.Logf("%d finished jobs fit, and %d on 0.5.0", now, before); now < 8*before {
 			t.Error("that is less than eight times as many")
 		}
+		c.timeSearches()
 		c.wantWithinLimit()
 		c.timed("killing the leader and reading all results", func() { c.killLeader(now) })
 		c.timed("replacing a node", c.replaceLeader)
@@ -64,6 +65,12 @@ func TestRoomForEightTimesTheFinishedJobsThroughFailuresAndARestore(t *testing.T
 		c.timed("reading all results", func() { c.wantJobs(now) })
 		c.wantWithinLimit()
 	})
+}
+
+// timeSearches leaves an index on one node.
+func (c *jobCluster) timeSearches() {
+	c.timeCommand("search", "--timeout", "10m", word(300), word(4000))
+	c.timeCommand("search", "--timeout", "10m", word(500), word(9000))
 }
 
 // killLeader also removes its file of values, which it must not need.
