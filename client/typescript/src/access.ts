@@ -43,10 +43,11 @@ export class Access {
     this.tls = { servername: options.serverName ?? setting("SERVER_NAME") };
 
     let login = namedLogin(options);
-    if (!login && (options.profile ?? setting("PROFILE")) === undefined && !(hasCredential && (this.tls.servername || (urls && ca)))) {
-      login = currentProfileFor(urls, ca);
-    }
-    if (login && !trusts(login, ca) && !(options.cacert && hasCredential)) {
+    const hasChosen = login || (options.profile ?? setting("PROFILE")) !== undefined;
+    const namesCluster = this.tls.servername || (urls && ca);
+    if (!hasChosen && !(hasCredential && namesCluster)) login = currentProfileFor(urls, ca);
+    const overridesLogin = options.cacert && hasCredential;
+    if (login && !trusts(login, ca) && !overridesLogin) {
       throw new Error(`${ca} has another authority than ${login.origin}: leave out cacert and RAFTBOARD_CACERT, or the login`);
     }
     const home = inherits && given.tokenFile && dirname(given.tokenFile); // `raftboard work` hands its profile's token on.
@@ -65,7 +66,8 @@ export class Access {
     this.#files = { token: credential?.tokenFile, ca: ca || login?.cacert, cert, key: options.keyFile ?? setting("KEY_FILE") ?? cert };
     this.#clusters = this.#clustersOfFiles();
     this.#load();
-    const plain = this.urls.find((one) => one.protocol === "http:" && (needsTls || (this.token && !isLoopback(one))));
+    const mustUseTls = (one: URL) => needsTls || (this.token && !isLoopback(one));
+    const plain = this.urls.find((one) => one.protocol === "http:" && mustUseTls(one));
     if (plain) throw new Error(`${plain.origin} does not use TLS: write https, or leave out the login, token and certificates`);
   }
 

@@ -295,7 +295,8 @@ export class Attempt {
         const belowLevel6 = { kind: undefined, disk_limit: undefined };
         return this.#end(route, { ...body, ...belowLevel6 }, plain && { ...plain, ...belowLevel6 });
       }
-      if (!plain || !(isUnsupported(error) || (hasCode(error, "forbidden") && error.details.field === "hook"))) throw error;
+      const isFromHook = hasCode(error, "forbidden") && error.details.field === "hook";
+      if (!plain || !(isUnsupported(error) || isFromHook)) throw error;
       this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without a reason or a pause of the worker: ${error}`);
       return this.#end(route, plain);
     }

@@ -9,6 +9,11 @@ const BATCH_NEEDS = 4096;
 const BATCH_BYTES = 256 << 10;
 const KEPT_BYTES = 32 << 20; // Later rows are encoded again when they are sent, so that a long list is not in memory twice.
 
+type Part = { rows: Answer[]; offset: number; bytes: number; needs: number };
+
+const hasRoom = (part: Part, bytes: number, needs: number) =>
+  part.rows.length < BATCH_ITEMS && part.bytes + bytes <= BATCH_BYTES && part.needs + needs <= BATCH_NEEDS;
+
 const prerequisites = (item: Item) => [...new Set(item.needs), ...new Set(item.after)];
 
 /** Matches keys as the board does. */
@@ -30,7 +35,7 @@ export function batches(list: Iterable<Item>): Answer[] {
   const dependents = new Map<string, number>(); // keep_done must spare an item until these have arrived.
   for (const key of items.flatMap(prerequisites)) dependents.set(key, (dependents.get(key) ?? 0) + 1);
   const hash = createHash("sha256");
-  const parts: { rows: Answer[]; offset: number; bytes: number; needs: number }[] = [];
+  const parts: Part[] = [];
   let total = 0;
   for (const [offset, item] of items.entries()) {
     const row = { ...itemJson(item), expected_dependents: dependents.get(item.key) };
@@ -40,7 +45,7 @@ export function batches(list: Iterable<Item>): Answer[] {
     const [bytes, needs] = [Buffer.byteLength(text), prerequisites(item).length];
     total += bytes;
     let part = parts.at(-1);
-    if (!part || part.rows.length === BATCH_ITEMS || part.bytes + bytes > BATCH_BYTES || part.needs + needs > BATCH_NEEDS) {
+    if (!part || !hasRoom(part, bytes, needs)) {
       part = { rows: [], offset, bytes: 0, needs: 0 };
       parts.push(part);
     }

@@ -125,7 +125,8 @@ export class Lease {
   }
 
   async #insist(method: string, path: string, call: Call, began: number): Promise<Answer> {
-    const persists = () => !this.loss && !this.gaveUp && (!this.draining.aborted || now() < began + this.grant.ttl_ms);
+    const hasTime = () => !this.draining.aborted || now() < began + this.grant.ttl_ms;
+    const persists = () => !this.loss && !this.gaveUp && hasTime();
     for (let failures = 0; ; failures++) {
       try {
         return await this.session.send(method, path, this.gaveUp ? { ...PARTING, ...call } : { persists, ...call });

@@ -14,7 +14,8 @@ export function secretsIn(environment: Record<string, string | undefined>): stri
   const patterns = (environment.RAFTBOARD_MASK ?? "").split(/[\s,]+/);
   const added = new RegExp(`^(${patterns.map((one) => one.replace(/\W/g, (c) => (c === "*" ? ".*" : `\\${c}`))).join("|")})$`, "i");
   const values = Object.entries(environment).flatMap(([name, value = ""]) => {
-    const isSecret = ((SECRET_PART.test(name) || SECRET_WORD.test(name)) && !PUBLIC_NAME.test(name)) || added.test(name);
+    const looksSecret = SECRET_PART.test(name) || SECRET_WORD.test(name);
+    const isSecret = (looksSecret && !PUBLIC_NAME.test(name)) || added.test(name);
     return isSecret ? [value, ...jsonStrings(value)].flatMap((text) => [text, ...passwords(text)]) : passwords(value);
   });
   // Each line counts too, because a job may log a private key line by line.

@@ -70,7 +70,8 @@ export class Session {
     this.timeoutMs = options.timeoutMs ?? milliseconds(setting("TIMEOUT") ?? "10s");
     if (!(this.timeoutMs > 0)) throw new RangeError("give timeoutMs a positive number, or RAFTBOARD_TIMEOUT a duration such as 30s");
     this.warn = options.warn ?? printWarning;
-    if (!(options.url || options.board || options.profile || options.login)) this.incarnation = setting("INCARNATION");
+    const namesCluster = options.url || options.profile || options.login;
+    if (!namesCluster && !options.board) this.incarnation = setting("INCARNATION");
     const stated = options.as ?? options.name ?? (setting("AS") === setting("AS_IMPLIED") ? undefined : setting("AS"));
     this.#name = stated ?? (this.access.token || this.access.tls.cert ? undefined : systemUser());
     if (options.agent && !stated && this.#name) {

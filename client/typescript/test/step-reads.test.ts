@@ -10,7 +10,8 @@ const clock = { ms: 0 };
 /** Returns the result of one item, and how many requests its steps have cost. */
 async function runItem(t: TestContext, run: (job: Job, board: Board) => Promise<unknown>, losesFirstAnswer = false) {
   const { board, options } = await freshBoard(node);
-  const relay = await startRelay(t, node, (route, nth) => route === "steps" && nth === 1 && losesFirstAnswer && "lose");
+  const isFirstStep = (route: string, nth: number) => route === "steps" && nth === 1;
+  const relay = await startRelay(t, node, (route, nth) => losesFirstAnswer && isFirstStep(route, nth) && "lose");
   await board.post("claims/a", 1);
   clock.ms = performance.now();
   t.mock.method(performance, "now", () => clock.ms);
