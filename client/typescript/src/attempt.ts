@@ -42,6 +42,20 @@ export const CLAIM_HEADERS = { "raftboard-attachments": "true", "raftboard-lean-
 /** The attempt whose job makes a call. */
 export const currentAttempt = new AsyncLocalStorage<Attempt>();
 
+const MAKE_OUTPUT_DIR = Symbol("makeOutputDir");
+
+/** All jobs share this getter, because V8 is slow to give each object one of its own. */
+const OUTPUT_DIR = {
+  configurable: true,
+  get(this: { [MAKE_OUTPUT_DIR]: () => string }) {
+    return this[MAKE_OUTPUT_DIR]();
+  },
+};
+
+function withOutputDir(members: Omit<Job<never>, "outputDir">, make: () => string): Job<never> {
+  return Object.defineProperty(withHidden(members, { [MAKE_OUTPUT_DIR]: make }), "outputDir", OUTPUT_DIR) as typeof members as Job<never>;
+}
+
 export class Attempt {
   /** The item that the completion has claimed. */
   next: Granted | undefined;
@@ -199,12 +213,7 @@ export class Attempt {
         return (await session.send("GET", `keys/${ref}`, { signal: job.signal, persists: () => !this.lease.loss })).value;
       },
     };
-    const makeOutputDir = () => this.#makeOutputDir();
-    const whole = withHidden(members, {
-      get outputDir() {
-        return makeOutputDir();
-      },
-    });
+    const whole = withOutputDir(members, () => this.#makeOutputDir());
     const onHandle = () => (this.#steps.mustRead = true);
     return guidedJob(whole, session, (message) => this.#steps.complain(message), onHandle);
   }
