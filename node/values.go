@@ -21,6 +21,8 @@ const (
 	largeShrinkShare = 16
 	// The first collection finds the unused Views, and the second the values that only those showed.
 	collectionsToFree = 2
+	// A snapshot that began before the shrink holds the values until it is written, so collections are repeated.
+	looksAfterShrink, looksPerRepeat = 60, 3
 )
 
 // openValues opens the file of large values. It returns nil for a directory in memory, where a file would save nothing.
@@ -64,7 +66,8 @@ func (n *Node) trimValuesLoop() {
 			continue // the replay may need all blocks that the file had
 		}
 		n.fsm.ForgetReplaced()
-		if store.Used() > largeShrinkBytes && shrinking.needsCollection(n.fsm.View().DiskUsed()) {
+		stored := uint64(store.Used())
+		if stored > largeShrinkBytes && shrinking.needsCollection(n.fsm.View().DiskUsed(), stored) {
 			runtime.GC()
 		}
 		if err := store.Trim(); err != nil {
@@ -75,20 +78,23 @@ func (n *Node) trimValuesLoop() {
 
 // shrinkWatch notices that the boards have become much smaller.
 type shrinkWatch struct {
-	peak, last  uint64
-	collections int // that are still due
+	peak, last uint64
+	looksLeft  int // of those that follow a shrink
 }
 
-func (w *shrinkWatch) needsCollection(size uint64) bool {
+// needsCollection takes the size of the boards, and that of the values in the file.
+func (w *shrinkWatch) needsCollection(size, stored uint64) bool {
 	w.peak = max(w.peak, size)
 	stillShrinks := size < w.last
 	w.last = size
 	if !stillShrinks && w.peak-size > max(largeShrinkBytes, w.peak/largeShrinkShare) {
-		w.peak, w.collections = size, collectionsToFree
+		w.peak, w.looksLeft = size, looksAfterShrink
 	}
-	if w.collections == 0 {
+	if w.looksLeft == 0 {
 		return false
 	}
-	w.collections--
-	return true
+	look := looksAfterShrink - w.looksLeft
+	w.looksLeft--
+	stillHeld := stored > size+largeShrinkBytes
+	return look < collectionsToFree || stillHeld && look%looksPerRepeat == 0
 }
