@@ -64,7 +64,7 @@ func TestARestoreAndAForkKeepValuesOutOfMemoryAlsoAcrossARestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer store.Close()
+	defer func() { _ = store.Close() }()
 	before := heap()
 	r, restarts := boardOfLargeValues(t, store, 600), 0
 	for _, c := range []*boardpb.Command{r.upload(), forkAs("copy", 0)} {

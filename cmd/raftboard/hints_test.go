@@ -25,8 +25,8 @@ import (
 
 var flagWord = regexp.MustCompile(`--[a-z][a-z-]*[a-z]`)
 
-// foreignFlags are those of Claude Code, Codex, jq and Git that texts name.
-var foreignFlags = regexp.MustCompile(`--allowedTools|Codex: --sandbox|^"--arg(json)?"$|git (rm|add|commit|pull|rev-parse) --[a-z-]+`)
+// foreignFlags are those of Claude Code, Codex, jq, zstd and Git that texts name.
+var foreignFlags = regexp.MustCompile(`--allowedTools|zstd -d --long|Codex: --sandbox|^"--arg(json)?"$|git (rm|add|commit|pull|rev-parse) --[a-z-]+`)
 
 // flagNames are those of every command, with dashes.
 func flagNames(root *cobra.Command) map[string]bool {

@@ -149,7 +149,7 @@ func (s *State) Adopt(name string) {
 			s.DropBoard(name)
 		}
 		s.sum = s.sum.plus(b.sum).plus(b.counted)
-		s.share = s.share.plus(b.share)
+		s.share = s.plus(b.share)
 		s.deadlines.replace(name, scratch.deadlines.boards[name])
 		s.delays.replace(name, scratch.delays.boards[name])
 		s.usedUpRates.replace(name, scratch.usedUpRates.boards[name])

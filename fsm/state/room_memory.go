@@ -176,7 +176,7 @@ func surplusOfLease(rec storedLease, l *boardpb.Lease) int {
 func (s *State) reprice(b *board) {
 	was := b.share
 	b.share = s.priced(b)
-	s.share = s.share.minus(was).plus(b.share)
+	s.share = s.minus(was).plus(b.share)
 }
 
 // MemoryUsed is what all boards count against the budget, with the parts of a restore that is under way.
@@ -266,7 +266,7 @@ func (s *State) ShortageForCopy(of *State, name string) *BudgetError {
 }
 
 func (s *State) shortageFor(added share) *BudgetError {
-	switch total := s.share.plus(added); {
+	switch total := s.plus(added); {
 	case s.memoryLoad(total.memory, 0) > withinBudget:
 		return &BudgetError{Memory: total.memory}
 	case s.diskLoad(total.disk, 0) > withinBudget:

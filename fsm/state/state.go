@@ -232,7 +232,7 @@ func (s *State) DropBoard(name string) {
 	s.sortGrants()
 	b := s.boards[name]
 	s.sum = s.sum.minus(b.sum).minus(b.counted)
-	s.share = s.share.minus(b.share)
+	s.share = s.minus(b.share)
 	s.deadlines.replace(name, nil)
 	s.delays.replace(name, nil)
 	s.usedUpRates.replace(name, nil)

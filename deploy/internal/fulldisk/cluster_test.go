@@ -135,7 +135,7 @@ func (c *cluster) wantEveryValue(n *localcluster.Node) {
 	}
 	direct, err := client.Dial(client.Config{Endpoints: []string{n.GRPC}, As: "tester", Dialer: onlyThere})
 	check(c.t, err)
-	defer direct.Close()
+	defer func() { _ = direct.Close() }()
 	for group, count := range c.posted {
 		for i := range count {
 			want := item(group, i)

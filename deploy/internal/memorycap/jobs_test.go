@@ -10,6 +10,7 @@ import (
 	"hash/crc64"
 	"io"
 	"io/fs"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -128,13 +129,34 @@ func (c *jobCluster) post(posts int) (taken int) {
 }
 
 // finishUntilFull posts and finishes jobs until the memory budget takes no more, and returns their number.
-func (c *jobCluster) finishUntilFull() (finished int) {
-	for taken := c.post(postsAhead); taken > 0; taken = c.post(postsAhead) {
-		check(c.t, c.board.Work(c.t.Context(), client.WorkOptions{Pattern: "claims/**", Concurrency: 32, UntilEmpty: true},
+func (c *jobCluster) finishUntilFull() int { return c.finishUpTo(math.MaxInt) }
+
+// finishUpTo also stops at a number.
+// One worker runs them all, because a board remembers the ended loops of each worker for an hour.
+func (c *jobCluster) finishUpTo(most int) (finished int) {
+	ctx, stop := context.WithCancel(c.t.Context())
+	var worker sync.WaitGroup
+	defer worker.Wait()
+	defer stop()
+	worker.Go(func() {
+		err := c.board.Work(ctx, client.WorkOptions{Pattern: "claims/**", Concurrency: 32},
 			func(_ context.Context, l *client.Lease) (client.Done, error) {
 				return client.Done{Result: prose(l.Key(), resultBytes)}, nil
-			}))
+			})
+		if ctx.Err() == nil {
+			c.t.Errorf("the worker has ended: %v", err)
+		}
+	})
+	for finished < most {
+		taken := c.post(postsAhead)
+		if taken == 0 {
+			break
+		}
 		finished += taken
+		c.await("the jobs were not finished", func() bool {
+			queue, _, _ := c.board.Queue(ctx, "claims/**", client.ReadOptions{})
+			return queue.GetCounts().GetDone() == uint64(finished)
+		})
 	}
 	return finished
 }
@@ -153,7 +175,7 @@ func (c *jobCluster) wantJobsOn(n *localcluster.Node, want int) {
 	c.t.Helper()
 	conn, err := grpc.NewClient(n.GRPC, grpc.WithTransportCredentials(insecure.NewCredentials())) // the Go client would choose a node
 	check(c.t, err)
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 	ctx := metadata.AppendToOutgoingContext(c.t.Context(), "raftboard-as", "tester")
 	got, query := 0, &wirepb.ResultsQuery{Pattern: "claims/**"}
 	for more := true; more; more = query.After != "" {
@@ -178,7 +200,7 @@ func (c *jobCluster) wantJobsOn(n *localcluster.Node, want int) {
 func eachFile(path string, visit func(*os.File, fs.FileInfo)) {
 	_ = filepath.WalkDir(path, func(path string, _ fs.DirEntry, _ error) error {
 		if file, err := os.Open(path); err == nil {
-			defer file.Close()
+			defer func() { _ = file.Close() }()
 			if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 				visit(file, info)
 			}
@@ -201,7 +223,7 @@ func (c *jobCluster) diskBytes(path ...string) (total uint64) {
 func (c *jobCluster) metric(n *localcluster.Node, name string) float64 {
 	response, err := http.Get("http://" + n.Admin + "/metrics")
 	check(c.t, err)
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	text, err := io.ReadAll(response.Body)
 	check(c.t, err)
 	line := regexp.MustCompile(`(?m)^` + name + ` .*`).Find(text)

@@ -137,7 +137,8 @@ func (c *jobCluster) heapBytes() (total uint64) {
 
 func TestRoomForAQuarterOfAMillionJobsOnOneNode(t *testing.T) {
 	c, finished := startForJobs(t, program(t), 1, usualNode), 0
-	c.timed("filling", func() { finished = c.finishUntilFull() })
+	c.timed("filling", func() { finished = c.finishUpTo(250_000) })
+	t.Logf("the memory budget: %v", c.Status(t.Context()).GetMemory())
 	if t.Logf("%d finished jobs fit, with %d MiB on disk", finished, c.diskBytes()>>20); finished < 250_000 {
 		t.Error("that is too few")
 	}

@@ -18,7 +18,7 @@ func TestShortGapsGoBackToTheFileSystemAndTheirNeighboursStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.Close()
+	defer func() { _ = s.Close() }()
 	s.Everything = true
 	var kept []*values.Ref
 	var purged []extent

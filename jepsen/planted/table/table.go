@@ -298,7 +298,7 @@ func steps() []Mutant {
 func largeValues() []Mutant {
 	return []Mutant{
 		{Name: "M69", What: "space is reused while a view still reads it", Where: "fsm/state/values.go",
-			Fires: list("checksum"), Driver: Test, Test: "./jepsen/planted -run /M69"},
+			Fires: list("G5"), Driver: Test, Test: "./jepsen/planted -run /M69"},
 	}
 }
 

@@ -32,7 +32,7 @@ func TestASlowExportGoesOnUnlessTheClusterWritesMuchMeanwhile(t *testing.T) {
 		cluster := clustertest.Start(t, clustertest.Options{Nodes: 1})
 		c, err := client.Dial(client.Config{Endpoints: cluster.Addrs(), As: "w", Dialer: cluster.Dialer("w"), NoLeader: time.Minute, Timeout: time.Minute})
 		must(c, err)
-		defer c.Close()
+		defer func() { _ = c.Close() }()
 		ctx, b, value := t.Context(), c.Board(""), fmt.Appendf(nil, "%q", strings.Repeat("x", 60_000))
 		write := func() { must(b.Append(ctx, "facts/a", value, client.AppendOptions{})) }
 		for range 110 {
