@@ -199,8 +199,13 @@ func (n *Node) shortTail(index uint64) (entries uint64) {
 // relieveFullVolume is for a node that cannot go on without space. It may run while Open does.
 func (n *Node) relieveFullVolume() {
 	n.measureSpace() // so that new writes do not take what is freed here
-	if n.stores.raftDir != "" {
-		n.dropReserve()
+	if n.stores.raftDir == "" {
+		return
+	}
+	_, noReserve := os.Stat(n.stores.reservePath())
+	n.dropReserve()
+	// Until a snapshot has loaded, the node may need an older one. Those go only if the caller has to ask again.
+	if noReserve != nil || n.fsm.Applied() > 0 {
 		n.keepOneSnapshot()
 	}
 }

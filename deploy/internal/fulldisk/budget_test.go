@@ -13,7 +13,7 @@ func TestTheCommandLineSetsAndShowsTheDiskBudget(t *testing.T) {
 	c.must("board", "create", "empty")
 	c.post("large", 2)
 	for _, step := range []struct{ command, want string }{
-		{"status", `DISK BUDGET 1.9 MiB of 64.0 MiB used \(3 %\) +equals the memory budget, since node node-. has only 3.* MiB for 9 copies`},
+		{"status", `DISK BUDGET 1.9 MiB of 64.0 MiB used \(3 %\) +equals the memory budget, but only .* MiB is sure to fit: node node-. has 3.* MiB for 9 copies`},
 		{"status --check", `^OK`},
 		{"status -o json", `"disk":\{"budget_bytes":67108864,.*"copies":9,"largest_board":"default".*"volume_copies":9`},
 		{"board list -o wide", `LARGEST BOARD .* on disk: default with 1.9 MiB`},

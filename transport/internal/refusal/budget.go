@@ -68,7 +68,7 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		return
 	}
 	r.LargestBoard, r.LargestBoardBytes = a.largest, a.bytes
-	r.Message += fmt.Sprintf("; the largest board is %s, with %s", a.largest, units.Size(a.bytes))
+	r.Message += fmt.Sprintf("; the largest board is %s, with %s", a.largest, units.Size(a.bytes)) + unfinishedNote(a.view.Board(a.largest))
 	const save = "{status} shows which boards use it; save what you need of board $board, then "
 	switch {
 	case a.view.Board(a.largest).Head().ClosedRev > 0:
@@ -77,4 +77,17 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		hint.Set(r, hint.New(save+"remove its finished items with {purge-done '**' $board}, "+
 			"drop its earlier versions with {board-compact REV $board}, or delete it; "+raise, a.largest))
 	}
+}
+
+// unfinishedNote says why a purge alone would free little of a board, or is "".
+func unfinishedNote(b *state.Board) string {
+	var unfinished, done uint64
+	for _, c := range b.Counts() {
+		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked
+		done += c.Done
+	}
+	if unfinished <= done {
+		return ""
+	}
+	return "; most of its items are unfinished, so run or cancel them before you purge"
 }

@@ -73,7 +73,7 @@ func (a *app) howToRemove(u *wirepb.RoomUse, rev uint64) string {
 	case u.GetMode() == boardpb.Mode_MODE_APPEND:
 		return a.console.Hint("{delete $key} removes that key with all its items", u.GetLargestKey())
 	case u.GetMode() == boardpb.Mode_MODE_LEASED:
-		return a.console.Hint("{purge-done $pattern} removes the finished items", u.GetNamespace())
+		return a.console.Hint("{purge-done $pattern} removes the finished items; run or cancel the others first", u.GetNamespace())
 	case u.GetMode() == boardpb.Mode_MODE_OWNED:
 		segments := strings.Split(u.GetNamespace(), "/")
 		segments[slices.Index(segments, "*")] = u.GetPrincipal() // the first such segment names the owner

@@ -69,10 +69,11 @@ func readSnapshot(r io.Reader, each recordFunc) (*boardpb.SnapshotHeader, error)
 
 // storedBoard is what the first reading learns of a board.
 type storedBoard struct {
-	name    string
-	rev     uint64
-	digest  [16]byte
-	records int
+	name      string
+	rev       uint64
+	digest    [16]byte
+	records   int
+	liveBytes uint64
 }
 
 // contents adds up the boards of a file.
@@ -86,7 +87,7 @@ func (c *contents) take(r *boardpb.SnapshotRecord) error {
 		return err
 	}
 	if head := r.GetHead(); head != nil {
-		c.boards = append(c.boards, &storedBoard{name: head.Name, rev: head.Rev})
+		c.boards = append(c.boards, &storedBoard{name: head.Name, rev: head.Rev, liveBytes: head.LiveBytes})
 	}
 	if len(c.boards) == 0 || c.boards[len(c.boards)-1].name != r.Board {
 		return fmt.Errorf("it holds no head of board %q in front of its records", r.Board)

@@ -24,12 +24,12 @@ func MemoryBudgetSource(m *wirepb.MemoryBudget) string {
 
 // DiskBudgetSource says where a disk budget comes from, or why there is none.
 func DiskBudgetSource(d *wirepb.DiskBudget) string {
-	room := fmt.Sprintf("%s for %d copies", render.Bytes(d.SmallestNodeBytes), d.Copies)
+	room := fmt.Sprintf("%s for %d copies of the boards", render.Bytes(d.SmallestNodeBytes), d.Copies)
 	switch {
 	case d.Source == boardpb.BudgetFromVolume:
 		return fmt.Sprintf("follows node %s, which has %s", d.SmallestNode, room)
 	case d.Source == boardpb.BudgetFromMemory:
-		return fmt.Sprintf("equals the memory budget, since node %s has only %s", d.SmallestNode, room)
+		return fmt.Sprintf("equals the memory budget, but only %s is sure to fit: node %s has %s", render.Bytes(d.SafeBytes), d.SmallestNode, room)
 	case d.Source == boardpb.BudgetFromOperator:
 		return "set by an operator"
 	case d.SmallestNode != "":

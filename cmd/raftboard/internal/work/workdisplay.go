@@ -119,7 +119,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 	if at.Outcome == client.AttemptDone {
 		at.Err = afterCompletion(ending)
 	}
-	reason := reasonOf(at, ending)
+	reason := d.reasonOf(at, ending)
 	repeated := d.isRepeat(at, reason)
 	if at.Outcome == client.AttemptDone && at.Err == nil && !d.a.g.Verbose {
 		return
@@ -150,11 +150,11 @@ func (d *workDisplay) attempt(at client.Attempt) {
 }
 
 // reasonOf says why an attempt did not end well, or is "". The ending is the error of its command.
-func reasonOf(at client.Attempt, ending error) string {
+func (d *workDisplay) reasonOf(at client.Attempt, ending error) string {
 	if at.Err == nil {
 		return ""
 	}
-	reason := cli.Plain(at.Err.Error())
+	reason := cli.Plain(d.a.console.ErrorText(at.Err))
 	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
 	if wasStopped && errors.Is(at.Err, client.ErrTimeLimit) && !strings.HasSuffix(at.Err.Error(), stopped.Output) { // the board ended the attempt first
 		reason += ": " + stopped.Output
