@@ -88,7 +88,7 @@ func OpenStores(d *Dir, logger hclog.Logger) (Stores, error) {
 	var snapsErr error
 	var beside sync.WaitGroup
 	beside.Go(func() { snaps, snapsErr = openSnapshots(base, logger) })
-	logs, err := openLog(d, id.LogStore, logFile, wal.Options{Existing: id.HasState, Progress: reportLogCheck(logger)})
+	logs, err := openLog(d, id.LogStore, logFile, wal.Options{Existing: id.HasState, Progress: new(reportLogCheck(logger))})
 	beside.Wait()
 	if err != nil {
 		if snapsErr == nil {

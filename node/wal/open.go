@@ -16,7 +16,8 @@ type Options struct {
 	// Existing says that there was a log: that there is none is then damage.
 	Existing bool
 	// Progress is told before each segment how many have been checked. It may be nil.
-	Progress func(segments, of uint64)
+	// A plain function here would keep programs from comparing Options.
+	Progress *func(segments, of uint64)
 }
 
 const (
@@ -78,7 +79,7 @@ func (r *recovery) run(o Options) (*Log, error) {
 	}
 	for n := oldest; n <= newest; n++ {
 		if o.Progress != nil {
-			o.Progress(n-oldest, newest-oldest+1)
+			(*o.Progress)(n-oldest, newest-oldest+1)
 		}
 		if err := r.segment(n, n == newest); err != nil {
 			return nil, fmt.Errorf("%s: %w", segmentName(n), err)
