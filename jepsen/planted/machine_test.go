@@ -172,7 +172,8 @@ var machineBugs = []struct {
 		m.claim("b", b, "claims/x", time.Minute)
 		return isOK(m.complete("a", a, "claims/x", first.Generation))
 	}},
-	{"M69", func(m *machine) bool {
+	{"M69", func(usual *machine) bool {
+		m := newMachine(usual.t) // of its own, because a failed read stops it
 		m.append("a", "")
 		pinned, _ := m.f.Snapshot()
 		m.do("a", "", &boardpb.Command{Op: &boardpb.Command_Delete{Delete: &boardpb.Delete{Key: "facts/x"}}})

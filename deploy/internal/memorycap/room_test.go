@@ -151,7 +151,7 @@ func TestRoomForAQuarterOfAMillionJobsOnOneNode(t *testing.T) {
 	t.Logf("it used %.1f s of CPU", c.metric(c.Nodes[0], "process_cpu_seconds_total"))
 	c.timeCommand("stats", "--room")
 	c.timeCommand("claims")
-	c.timeCommand("view")
+	c.timeCommand("view", "claims/**")
 	c.timed("reading all results", func() { c.wantJobs(finished) })
 	c.wantWithinLimit()
 }
