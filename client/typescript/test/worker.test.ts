@@ -87,7 +87,7 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     const code = `await board.work("claims/*", async (job) => {
       job.step("not awaited", () => Promise.reject(new Error("no")));
       const sockets = () => process.getActiveResourcesInfo().filter((kind) => kind === "TCPSocketWrap").length;
-      return Math.max(...await Promise.all(Array.from({ length: 200 }, (_, i) => job.step("s" + i, sockets))));
+      return Math.max(...await Promise.all(Array.from({ length: 200 }, (_, i) => job.step("s" + i, () => i).then(sockets))));
     }, { untilEmpty: true });`;
     assert.deepEqual(await startProgram(t, env, code).exit, [0, null]);
     const most = Number((await resultsOf(board))[0]?.result);
