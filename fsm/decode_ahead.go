@@ -18,6 +18,7 @@ const (
 type prepared struct {
 	command *boardpb.Command
 	hash    [16]byte // of its body, if it has an identity
+	level   uint32   // for which that hash holds
 	passed  bool     // board.Check
 }
 
@@ -36,7 +37,8 @@ type lookahead struct {
 
 // start sends one prepared entry for the data of each log entry, which is nil if it holds no commands. The caller must
 // receive and release them all.
-func (a *lookahead) start(logs [][]byte) <-chan *preparedEntry {
+func (a *lookahead) start(logs [][]byte, level uint32) <-chan *preparedEntry {
+	a.hasher.Level = level
 	for len(a.entries) < len(logs) {
 		a.entries = append(a.entries, new(preparedEntry))
 	}
@@ -64,7 +66,7 @@ func (e *preparedEntry) prepare(data []byte, hasher *state.BodyHasher) {
 		if c.Op != nil && c.Board != state.ClusterBoard {
 			p.command, p.passed = c, board.Check(c) == nil
 			if hasIdentity(c) {
-				p.hash = hasher.Hash(c)
+				p.hash, p.level = hasher.Hash(c), hasher.Level
 			}
 		}
 		e.commands = append(e.commands, p)

@@ -159,7 +159,7 @@ func (f *FSM) prepareAhead(logs []*raft.Log) <-chan *preparedEntry {
 	if bytes < aheadBytes {
 		return nil
 	}
-	return f.ahead.start(data[1:])
+	return f.ahead.start(data[1:], machineOf(f).state.Cluster().Level)
 }
 
 // apply takes an entry, with what was prepared of it or nil.

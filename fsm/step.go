@@ -31,6 +31,8 @@ type machine struct {
 	steps board.Steps
 	ahead prepared // of the command that runs
 
+	hasher state.BodyHasher
+
 	alone  bool // nobody waits for what the commands answer
 	traced bool // but a trace shows it
 
@@ -329,11 +331,12 @@ func (m *machine) introduce(c *boardpb.Command, r *boardpb.Result) {
 
 // bodyHash is needed only where an identity will be remembered.
 func (m *machine) bodyHash(c *boardpb.Command) (hash [16]byte) {
+	m.hasher.Level = m.state.Cluster().Level
 	switch {
-	case m.ahead.command == c:
+	case m.ahead.command == c && m.ahead.level == m.hasher.Level:
 		return m.ahead.hash
 	case hasIdentity(c):
-		return m.state.BodyHash(c)
+		return m.hasher.Hash(c)
 	}
 	return hash
 }

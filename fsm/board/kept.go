@@ -128,13 +128,21 @@ func isOf(id, principal string) bool {
 
 // again gives the first answer to an identity, unless it comes with another body.
 func again(x *state.Txn, k *boardpb.Kept, hash [16]byte) *boardpb.Result {
-	if string(k.BodyHash) != string(hash[:]) {
+	if !hasSameBody(x, k, hash) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_REQUEST_ID_REUSED}
 	}
 	if planted.Bug("M7") { // any answer will do
 		return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: bodyKey(x.Command()), Replayed: true}
 	}
 	return recall(x, k)
+}
+
+// hasSameBody also knows an answer from before level 6, which has the SHA-256 even of a long body.
+func hasSameBody(x *state.Txn, k *boardpb.Kept, hash [16]byte) bool {
+	if string(k.BodyHash) != string(hash[:]) && x.AtLevel(state.Level6) {
+		hash = x.HashOf(x.Command())
+	}
+	return string(k.BodyHash) == string(hash[:])
 }
 
 const (

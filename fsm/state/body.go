@@ -9,17 +9,33 @@ import (
 func (s *State) BodyHash(c *boardpb.Command) [16]byte { return s.enc.bodyHash(c) }
 
 // BodyHasher computes BodyHash on a goroutine that has no state. The zero value is ready.
-type BodyHasher struct{ enc encoder }
+type BodyHasher struct {
+	enc encoder
 
-// Hash is State.BodyHash.
-func (h *BodyHasher) Hash(c *boardpb.Command) [16]byte { return h.enc.bodyHash(c) }
+	// Level is the cluster's feature level. From level 6 on, a long command on a board gets checksums instead.
+	Level uint32
+}
+
+// Hash is what a board remembers of a command's body.
+func (h *BodyHasher) Hash(c *boardpb.Command) [16]byte {
+	h.enc.wholeBody(c)
+	isLongOnBoard := len(h.enc.b) > longBodyBytes && c.Board != ClusterBoard
+	if isLongOnBoard && h.Level >= Level6 {
+		return bodyChecksums(h.enc.b)
+	}
+	return h.enc.sum().Bytes()
+}
 
 func (e *encoder) bodyHash(c *boardpb.Command) [16]byte {
+	e.wholeBody(c)
+	return e.sum().Bytes()
+}
+
+func (e *encoder) wholeBody(c *boardpb.Command) {
 	e.start('B', c.Board)
 	if !e.body(c) {
 		e.anyBody(c)
 	}
-	return e.sum().Bytes()
 }
 
 // anyBody writes any operation field by field.
