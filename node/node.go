@@ -95,7 +95,7 @@ const (
 
 // Node is one member of the cluster, from Open to Close.
 type Node struct {
-	// Scratch is the size of the search indexes' files. They have no names on the log's volume, and go when space is short.
+	// Scratch is the size of the search indexes' files. They are unlinked, so no walk of the directory counts them.
 	Scratch atomic.Int64
 
 	cfg       Config

@@ -175,7 +175,7 @@ func (n *Node) snapshotLoop() {
 		}
 		switch {
 		case holdsPurgedData(kept, next):
-			trailing = 1 + n.shortTail(last) // the log still reaches back to the oldest snapshot
+			trailing = 1 + n.shortTail(last) // guardedLog ends this cut at the oldest kept snapshot
 		case shortensReplay && !grown.tooSoon(size, time.Since(newest.at)):
 		case n.isTight() && grown.freesSpace(size, next):
 		default:

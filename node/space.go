@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -28,6 +29,7 @@ type space struct {
 
 	files      sync.Mutex // held while the reserve or the older snapshots change
 	checked    string     // the snapshot that keepOneSnapshot last read back,
+	checkedAt  time.Time  // when,
 	damage     error      // and what it found
 	unloadable []string   // the snapshots that the start could not load, even if they match their CRC
 }
@@ -70,7 +72,7 @@ func (n *Node) measureSpace() {
 		return
 	}
 	need, was := n.requiredSpace(), n.space.low.Load() != nil
-	if free < need { // the room for a snapshot is not missing while a snapshot takes it
+	if free < need { // unfinished and older snapshots count as free space
 		need -= min(need, n.passingBytes(), n.fsm.View().DiskUsed())
 	}
 	switch {

@@ -19,6 +19,8 @@ const (
 	fitShare       = 16      // a snapshot begins only if this fraction of its estimate is free beside it
 	roomCheckBytes = 1 << 20 // of a snapshot are written between two looks at the free space
 	abandonBelow   = 4 << 20 // free bytes
+
+	recheckAfter = 5 * time.Minute // a failed read of a snapshot may have had a passing cause, such as too many open files
 )
 
 func (s Stores) snapshotsDir() string { return filepath.Join(s.raftDir, "snapshots") }
@@ -121,7 +123,7 @@ func (s *space) notingDamage(restore func(id string) error) func(id string) erro
 }
 
 // keepOneSnapshot reads the newest snapshot back, and removes the older ones if it is whole. It returns the index of
-// that snapshot, or 0 if the node cannot rely on it.
+// the oldest that stays, or 0 if the node cannot rely on the newest.
 func (n *Node) keepOneSnapshot() uint64 {
 	n.space.files.Lock()
 	defer n.space.files.Unlock()
@@ -130,8 +132,10 @@ func (n *Node) keepOneSnapshot() uint64 {
 		return 0
 	}
 	newest := kept[0]
-	if n.space.checked != newest.ID { // guardedLog's proof may be weeks old
+	mayHavePassed := n.space.damage != nil && time.Since(n.space.checkedAt) >= recheckAfter
+	if n.space.checked != newest.ID || mayHavePassed { // guardedLog's proof may be weeks old
 		n.space.checked, n.space.damage = newest.ID, n.cuts.verify(newest.ID)
+		n.space.checkedAt = time.Now()
 		if n.space.damage != nil {
 			n.log.Warn("the newest snapshot cannot be read back, so the older ones stay", "snapshot", newest.ID, "error", n.space.damage)
 		}
@@ -139,14 +143,18 @@ func (n *Node) keepOneSnapshot() uint64 {
 	if n.space.damage != nil {
 		return 0
 	}
+	oldest := newest.Index
 	for _, older := range kept[1:] {
 		if err := n.removeSnapshot(older); err == nil {
 			n.log.Info("removed an older snapshot, because little space is left", "snapshot", older.ID, "bytes", older.Size)
-		} else if !errors.Is(err, os.ErrNotExist) && !platform.IsInUse(err) {
-			n.log.Warn("an older snapshot cannot be removed", "snapshot", older.ID, "error", err)
+		} else if !errors.Is(err, os.ErrNotExist) {
+			oldest = older.Index
+			if !platform.IsInUse(err) {
+				n.log.Warn("an older snapshot cannot be removed", "snapshot", older.ID, "error", err)
+			}
 		}
 	}
-	return newest.Index
+	return oldest
 }
 
 // removeSnapshot first gives it the name of an unfinished one, so that the next start removes what a crash leaves.
@@ -204,7 +212,7 @@ func (n *Node) relieveFullVolume() {
 	}
 	_, noReserve := os.Stat(n.stores.reservePath())
 	n.dropReserve()
-	// Until a snapshot has loaded, the node may need an older one. Those go only if the caller has to ask again.
+	// Until a snapshot has loaded, the node may need an older one. So those go only once the reserve has gone.
 	if noReserve != nil || n.fsm.Applied() > 0 {
 		n.keepOneSnapshot()
 	}

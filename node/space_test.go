@@ -78,6 +78,41 @@ func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *tes
 	}
 }
 
+func TestANodeThatIsShortOfSpaceReadsItsSnapshotAgainAfterAPassingError(t *testing.T) {
+	t.Parallel()
+	disks := openDirs(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		disks.t = t
+		var free atomic.Uint64
+		free.Store(1 << 40)
+		var snapshots string
+		n := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: func(i int) node.Stores {
+			s := disks.stores(i)
+			s.Free = func() (uint64, error) { return free.Load(), nil }
+			snapshots = filepath.Join(s.Where, "raft", "snapshots")
+			return s
+		}}).WaitLeader().Node
+		for _, name := range []string{"a", "b"} {
+			mustPropose(t, n, create(name))
+			if err := n.Library().Snapshot().Error(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		newest, _ := filepath.Glob(filepath.Join(snapshots, fmt.Sprintf("*-%d-*", n.Status().SnapshotIndex), "state.bin"))
+		hidden := os.Rename(newest[0], newest[0]+".away")
+		free.Store(0)
+		time.Sleep(3 * time.Second)
+		if err := errors.Join(hidden, os.Rename(newest[0]+".away", newest[0])); err != nil {
+			t.Fatal(err)
+		}
+		before, _ := os.ReadDir(snapshots)
+		time.Sleep(5 * time.Minute)
+		if after, _ := os.ReadDir(snapshots); len(before) != 2 || len(after) != 1 {
+			t.Errorf("the snapshots were %v, and are %v", before, after)
+		}
+	})
+}
+
 // halveSnapshot leaves a snapshot that matches its CRC and cannot be loaded.
 func halveSnapshot(t *testing.T, dir string) {
 	t.Helper()

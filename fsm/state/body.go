@@ -8,11 +8,11 @@ import (
 // envelope. It decides whether a repeat under one identity is the same request.
 func (s *State) BodyHash(c *boardpb.Command) [16]byte { return s.enc.bodyHash(c) }
 
-// BodyHasher computes BodyHash on a goroutine that has no state. The zero value is ready.
+// BodyHasher hashes bodies on any goroutine, since it needs no state. The zero value is ready.
 type BodyHasher struct {
 	enc encoder
 
-	// Level is the cluster's feature level. From level 6 on, a long command on a board gets checksums instead.
+	// Level is the cluster's feature level. From level 6 on, a long command on a board gets checksums instead of BodyHash.
 	Level uint32
 }
 

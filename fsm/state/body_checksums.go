@@ -10,7 +10,7 @@ const longBodyBytes = 1024
 
 // bodyChecksums stands for a long body, whose values would otherwise pass through SHA-256 twice: here and for the digest.
 // It only has to notice a caller that uses its own identity again by mistake. Whoever forges a collision gets the first
-// answer instead of a refusal, and changes nothing. The two CRCs together are one of 64 bits, and processors compute both.
+// answer instead of a refusal, and changes nothing. Two different CRCs give 64 check bits, and processors have instructions for both.
 func bodyChecksums(body []byte) (sums [16]byte) {
 	binary.BigEndian.PutUint32(sums[0:], crc32.ChecksumIEEE(body))
 	binary.BigEndian.PutUint32(sums[4:], crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))

@@ -26,7 +26,7 @@ type packed struct {
 const (
 	listsCites = 1 << iota
 	listsFiles
-	isApart      // no list, but this byte has room
+	isApart      // the value is in the store
 	copiedReason // see Board.Copied
 	copiedValue
 )

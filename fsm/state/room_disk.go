@@ -92,7 +92,7 @@ func (b *Board) DiskRoom() *DiskRoom {
 	if budget == 0 {
 		return nil
 	}
-	const item = discountedItemMemory - postEventBytes/2 // a usual event, or a list that fits would be refused
+	const item = discountedItemMemory - postEventBytes/2 // assumes an event of the usual size, so that clients refuse no list that fits
 	return &DiskRoom{Left: budget - min(budget, b.view.disk), ItemBytes: item * 4 / 5, ReferenceBytes: referenceMemory * 4 / 5}
 }
 

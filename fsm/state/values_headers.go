@@ -46,8 +46,8 @@ func (b *Board) HeaderAt(key string, version uint64) *boardpb.Entry {
 	return b.packedAt(key, version).header()
 }
 
-// AnyHeader tells whether a version of a key passes a test, which must not keep the header. It looks at the versions since
-// the key's last delete, and at the committed ones that are spared.
+// AnyHeader tells whether a version of a key passes a test. It looks at the versions since the key's last delete, and at
+// the committed ones that are spared. It reuses the header between calls.
 func (x *Txn) AnyHeader(key string, test func(*boardpb.Entry) bool) (found bool) {
 	var e boardpb.Entry
 	fails := func(p *packed) bool {
