@@ -28,7 +28,7 @@ func program(t *testing.T) string {
 // capped returns a program that starts a node under a limit. The kernel enforces the limit if this process may
 // make cgroups below its own. Otherwise the node is told it with --memory, and only peakMemory judges it.
 func capped(t *testing.T, binary string, limit uint64, nodes ...string) string {
-	start := fmt.Sprintf(`exec %q "$@" --memory %d`, binary, limit)
+	start := fmt.Sprintf(`[ "$1" = recover ] || set -- "$@" --memory %d; exec %q "$@"`, limit, binary)
 	if prefix, err := makeGroups(t, limit, nodes); err != nil {
 		t.Logf("no cgroups here, so the nodes get --memory: %v", err)
 	} else {

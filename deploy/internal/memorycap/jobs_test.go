@@ -65,18 +65,20 @@ func prose(key string, size int) []byte {
 	return append(append(value, corpus()[from:][:size-len(value)-1]...), '"')
 }
 
-// jobCluster has nodes with the default settings, which run jobs of a usual size.
+// jobCluster has nodes that run jobs of a usual size.
 type jobCluster struct {
 	*cluster
-	dir    string
-	posted int
+	dir          string
+	cappedBinary string
+	posted       int
 }
 
-func startForJobs(t *testing.T, binary string, nodes int, limit uint64) *jobCluster {
+func startForJobs(t *testing.T, binary string, nodes int, limit uint64, flags ...string) *jobCluster {
 	c := &jobCluster{cluster: &cluster{t: t, binary: binary, limit: limit}, dir: t.TempDir()}
+	c.cappedBinary = capped(t, binary, limit, "node-1", "node-2", "node-3")
 	var err error
-	c.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{Binary: capped(t, binary, limit, "node-1", "node-2", "node-3"),
-		Dir: c.dir, Nodes: nodes, As: "tester", Say: func(who, what string) { t.Log(who, what) }})
+	c.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{Binary: c.cappedBinary,
+		Dir: c.dir, Nodes: nodes, As: "tester", Flags: flags, Say: func(who, what string) { t.Log(who, what) }})
 	t.Cleanup(func() {
 		for _, n := range c.Nodes {
 			if t.Failed() && n.Process != nil {
@@ -179,7 +181,7 @@ func (c *jobCluster) wantJobsOn(n *localcluster.Node, want int) {
 	ctx := metadata.AppendToOutgoingContext(c.t.Context(), "raftboard-as", "tester")
 	got, query := 0, &wirepb.ResultsQuery{Pattern: "claims/**"}
 	for more := true; more; more = query.After != "" {
-		page, err := wirepb.NewBoardClient(conn).Read(ctx, &wirepb.ReadRequest{Board: "default", Query: &wirepb.ReadRequest_Results{Results: query}})
+		page, err := wirepb.NewBoardClient(conn).Read(ctx, &wirepb.ReadRequest{Board: c.board.Name(), Query: &wirepb.ReadRequest_Results{Results: query}})
 		if err != nil || page.Failure != nil {
 			c.t.Fatalf("%s: %v, %v", n.Name, err, page.GetFailure())
 		}

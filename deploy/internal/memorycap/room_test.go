@@ -5,8 +5,11 @@ package memorycap
 import (
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 
 	"raftboard/client"
@@ -59,12 +62,77 @@ func TestRoomForEightTimesTheFinishedJobsThroughFailuresAndARestore(t *testing.T
 		c.wantWithinLimit()
 	})
 	t.Run("restore", func(t *testing.T) {
-		c := startForJobs(t, program(t), 3, smallNode)
+		c := startForJobs(t, program(t), 3, smallNode, "--trailing-logs=8")
 		c.timeCommand("snapshot", "restore", backup, "--new-cluster", "--yes")
 		c.awaitHealthy()
+		c.timed("making a full follower install a snapshot", c.leaveFollowerBehind)
 		c.timed("reading all results", func() { c.wantJobs(now) })
 		c.wantWithinLimit()
+		c.timed("recovering from one node", c.recoverFirstNode)
+		c.wantJobs(now)
+		c.wantWithinLimit()
 	})
+}
+
+// leaveFollowerBehind pauses a follower until the leader's log has moved on. It then holds two states at once.
+func (c *jobCluster) leaveFollowerBehind() {
+	leader, err := c.Leader(c.t.Context())
+	check(c.t, err)
+	follower := c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
+	installed := func() int {
+		log, err := os.ReadFile(filepath.Join(c.dir, leader.Name+".log"))
+		check(c.t, err)
+		return strings.Count(string(log), "the snapshot was sent")
+	}
+	before, saved := installed(), filepath.Join(c.dir, "saved.snap")
+	check(c.t, follower.Signal(syscall.SIGSTOP))
+	const keptSnapshots = 3 // the log reaches back to the oldest
+	for range keptSnapshots {
+		for range 200 {
+			_, err := c.board.Purge(c.t.Context(), "claims/none/*", client.PurgeOptions{})
+			check(c.t, err)
+		}
+		c.must("snapshot", "save", saved)
+		check(c.t, os.Remove(saved))
+	}
+	check(c.t, follower.Signal(syscall.SIGCONT))
+	c.await("the follower installed no snapshot", func() bool { return installed() > before })
+	c.awaitHealthy()
+}
+
+// recoverFirstNode makes a cluster of that node alone, within its limit.
+func (c *jobCluster) recoverFirstNode() {
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	c.Nodes = c.Nodes[:1]
+	survivor := c.Nodes[0]
+	recovery := exec.Command(c.cappedBinary, "recover", "--data-dir", survivor.Name, "--yes") // its third word names the cgroup
+	recovery.Dir = c.dir
+	if out, err := recovery.CombinedOutput(); err != nil {
+		c.t.Fatalf("%v: %s", err, out)
+	}
+	check(c.t, c.Restart(survivor))
+	c.await("the survivor did not become healthy", func() bool {
+		status, _ := c.run("status")
+		return strings.Contains(status, "1/1 voters")
+	})
+}
+
+func TestRoomForAForkOfABoardThatTakesNearlyHalfOfIt(t *testing.T) {
+	c := startForJobs(t, program(t), 1, smallNode)
+	finished := c.finishUpTo(20_000)
+	before := c.valuesBytes()
+	c.timeCommand("board", "fork", "default", "copy")
+	if after := c.valuesBytes(); after > before+before/10 {
+		t.Errorf("the fork does not share its values: their file grew from %d to %d bytes", before, after)
+	}
+	c.must("board", "delete", "default", "--yes")
+	c.board = c.Client.Board("copy")
+	c.wantJobs(finished)
+	c.restartAll()
+	c.wantJobs(finished)
+	c.wantWithinLimit()
 }
 
 // timeSearches leaves an index on one node.
