@@ -160,6 +160,7 @@ func mayImport() map[string][]string {
 		"internal/fsm/lineage":         {"fsm/pb"},
 		"internal/fsm/stall":           {"fsm/pb"},
 		"internal/format/budgettext":   {"fsm/pb", "internal/format/units"},
+		"internal/format/roomtext":     {"fsm/pb"},
 		"internal/format/marktext":     {"fsm/pb"},
 		"internal/fsm/leaseinfo":       {"fsm/pb"},
 		"internal/fsm/dayhistory":      {"fsm/pb"},

@@ -25,7 +25,11 @@ func TestARefusalByABudgetGivesTheRoutesOfTheLargestBoard(t *testing.T) {
 		c.call(200, "POST /v1/boards/busy/append/facts/a", large)
 		refused := c.call(409, "POST /append/facts/a", large)
 		refused.want(`{"field":"memory_budget","largest_board":"busy"}`)
-		if hint, _ := refused.get("hint").(string); !strings.Contains(hint, "POST /v1/boards/busy/purge") {
+		if hint, _ := refused.get("hint").(string); !strings.Contains(hint, "GET /v1/boards/busy/stats/room") || strings.Contains(hint, "purge") {
+			t.Errorf("for a board without items, the hint is %q", hint)
+		}
+		c.call(200, "POST /v1/boards/busy/items", `{"items":[{"key":"claims/a","value":1}]}`)
+		if hint := c.call(409, "POST /append/facts/a", large).text("hint"); !strings.Contains(hint, "POST /v1/boards/busy/purge") {
 			t.Errorf("the hint is %q", hint)
 		}
 	})

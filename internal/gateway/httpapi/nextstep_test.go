@@ -81,6 +81,7 @@ func TestAWaitResumesFromWhatItsLoopWasShown(t *testing.T) {
 func TestTheRouteOfEveryActionExists(t *testing.T) {
 	t.Parallel()
 	named := regexp.MustCompile(`(GET|PUT|POST|DELETE) (/[^ ?\[]*)`)
+	otherBoard := regexp.MustCompile(`\[/v1/boards/\$\d]`)
 	parameter := regexp.MustCompile(`\{\w+\}|\$\d|\bID\b`)
 	run(t, func(t *testing.T, c *session) {
 		served, _ := c.call(200, "GET /", "").get("routes").(map[string]any)
@@ -89,7 +90,7 @@ func TestTheRouteOfEveryActionExists(t *testing.T) {
 			known[parameter.ReplaceAllString(route, "*")] = true
 		}
 		for name, action := range hint.Actions {
-			routes := named.FindAllStringSubmatch(strings.ReplaceAll(action.Route, "[/v1/boards/$2]", ""), -1)
+			routes := named.FindAllStringSubmatch(otherBoard.ReplaceAllString(action.Route, ""), -1)
 			if len(routes) == 0 && action.Command != "" && action.Route != "" {
 				t.Errorf("%s: %q is no route", name, action.Route)
 			}

@@ -1,6 +1,7 @@
 package refusal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/roomtext"
 	"raftboard/internal/format/units"
 )
 
@@ -58,9 +60,9 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		a.field = r.Field
 		a.largest, a.bytes = a.view.LargestBoard(r.Field)
 	}
-	raise := "an operator can raise it with {memory-budget}"
+	raise := "if the nodes have the memory, an operator can raise the budget with {memory-budget}"
 	if r.Field == boardpb.FieldDiskBudget {
-		raise = "an operator can raise it with {disk-budget}"
+		raise = "an operator can give the nodes larger volumes, or raise the budget with {disk-budget} if they have the space"
 	}
 	isHidden := board.Admit(a.view.Cluster(), a.actor, board.Reach{Board: a.largest}) != nil
 	if isHidden || a.bytes < r.Limit/notableShare {
@@ -68,26 +70,19 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		return
 	}
 	r.LargestBoard, r.LargestBoardBytes = a.largest, a.bytes
-	r.Message += fmt.Sprintf("; the largest board is %s, with %s", a.largest, units.Size(a.bytes)) + unfinishedNote(a.view.Board(a.largest))
-	const save = "{status} shows which boards use it; save what you need of board $board, then "
-	switch {
-	case a.view.Board(a.largest).Head().ClosedRev > 0:
-		hint.Set(r, hint.New(save+"delete it with {board-delete $board}, because it is closed; "+raise, a.largest))
-	case a.largest != a.asked:
-		hint.Set(r, hint.New(save+"remove its finished items with {purge-done '**' $board}, "+
-			"drop its earlier versions with {board-compact REV $board}, or delete it; "+raise, a.largest))
+	r.Message += fmt.Sprintf("; the largest board is %s, with %s", a.largest, units.Size(a.bytes))
+	onBoard := "" // the caller's own board needs no name
+	if a.largest != a.asked {
+		onBoard = a.largest
 	}
+	hint.Set(r, hint.New("{status} shows which boards use it; {stats-room $on} shows what takes the room; "+
+		"save what you need of board $board, then "+howToShrink(a.view.Board(a.largest))+"; "+raise, onBoard, a.largest))
 }
 
-// unfinishedNote says why a purge alone would free little of a board, or is "".
-func unfinishedNote(b *state.Board) string {
-	var unfinished, done uint64
-	for _, c := range b.Counts() {
-		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked
-		done += c.Done
+// howToShrink is a part of that template.
+func howToShrink(b *state.Board) string {
+	if b.Head().ClosedRev > 0 {
+		return "delete it with {board-delete $board}, because it is closed"
 	}
-	if unfinished <= done {
-		return ""
-	}
-	return "; most of its items are unfinished, so run or cancel them before you purge"
+	return cmp.Or(roomtext.RemoveItems(b.Counts(), "'**' $on"), "delete keys") + ", or drop earlier versions with {board-compact REV $on}"
 }

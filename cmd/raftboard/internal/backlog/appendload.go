@@ -96,7 +96,7 @@ func (l *load) prepare(ctx context.Context) (err error) {
 			inMemory += uint64(row.inMemory)
 		}
 	}
-	if err := check.roomForEntries(bytes, inMemory); err != nil && l.flags.post.WaitForRoom == 0 {
+	if err := check.roomForEntries(ctx, bytes, inMemory); err != nil && l.flags.post.WaitForRoom == 0 {
 		return err
 	}
 	return l.remote.FillGenerations(ctx, &boardpb.Command{Op: &boardpb.Command_Append{Append: l.common}})

@@ -164,6 +164,7 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	}
 	if fit.LargestBoard != "" {
 		sizes += "; the largest board is " + fit.LargestBoard
+		advice += c.a.console.Hint("{stats-room $board} shows what takes its room; ", fit.LargestBoard)
 	}
 	if fit.LargestBoard != "" || !fit.OverBudget {
 		advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", cmp.Or(fit.LargestBoard, c.board.Name()))
@@ -194,10 +195,14 @@ func (c *backlogCheck) inMemory(bytes uint64, value []byte) uint64 {
 }
 
 // roomForEntries refuses rows that cannot fit. A full board drops old versions, so only the board can tell whether fewer do.
-func (c *backlogCheck) roomForEntries(bytes, inMemory uint64) error {
-	refuse := func(need, left uint64, advice string) error {
-		return cli.Refusal(boardpb.Code_CODE_LIMIT_BOARD_BYTES,
-			fmt.Sprintf("the new rows take %s, and there is room for at most %s, so nothing was appended", render.Bytes(need), render.Bytes(left)), advice)
+func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint64) error {
+	refuse := func(need, left uint64, field, advice string) error {
+		r := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Field: field, Hint: c.a.console.Hint(advice),
+			Message: fmt.Sprintf("the new rows take %s, and there is room for at most %s, so nothing was appended", render.Bytes(need), render.Bytes(left))}
+		if field != "" {
+			c.nameLargestBoard(ctx, r)
+		}
+		return &exitcode.Refused{Result: r}
 	}
 	hasDiskBudget, memoryLeft := c.level3 && c.left.DiskBytes != nil, c.left.GetBudgetBytes()
 	if hasDiskBudget {
@@ -205,13 +210,29 @@ func (c *backlogCheck) roomForEntries(bytes, inMemory uint64) error {
 	}
 	switch {
 	case bytes > c.settings.MaxBoardBytes:
-		return refuse(bytes, c.settings.MaxBoardBytes, c.a.console.Hint("raise max_board_bytes with {board-settings}"))
+		return refuse(bytes, c.settings.MaxBoardBytes, "", "raise max_board_bytes with {board-settings}")
 	case hasDiskBudget && bytes > c.left.GetDiskBytes():
-		return refuse(bytes, c.left.GetDiskBytes(), c.a.console.Hint("{status} shows the boards that use the disk budget, and {disk-budget} raises it"))
+		return refuse(bytes, c.left.GetDiskBytes(), boardpb.FieldDiskBudget,
+			"{status} shows the boards that use the disk budget, and {disk-budget} raises it if the nodes have the space")
 	case c.level3 && inMemory > memoryLeft:
-		return refuse(inMemory, memoryLeft, c.a.console.Hint("{status} shows the boards that use the memory budget, and {memory-budget} raises it"))
+		return refuse(inMemory, memoryLeft, boardpb.FieldMemoryBudget,
+			"{status} shows the boards that use the memory budget, and {memory-budget} raises it if the nodes have the memory")
 	}
 	return nil
+}
+
+// nameLargestBoard only improves a budget's refusal, so it adds nothing if the status cannot be read.
+func (c *backlogCheck) nameLargestBoard(ctx context.Context, r *boardpb.Result) {
+	status, _ := c.a.remote.AskStatus(ctx, true)
+	size := (*wirepb.BoardRow).GetMemoryBytes
+	if r.Field == boardpb.FieldDiskBudget {
+		size = (*wirepb.BoardRow).GetLiveBytes
+	}
+	if largest := jsonform.LargestBoard(status.GetBoards(), size); largest.GetLiveBytes() > 0 {
+		r.LargestBoard = largest.Name
+		r.Message += "; the largest board is " + r.LargestBoard
+		r.Hint += c.a.console.Hint("; {stats-room $board} shows what takes the room", r.LargestBoard)
+	}
 }
 
 func (c *backlogCheck) mostBoardBytes() uint64 {

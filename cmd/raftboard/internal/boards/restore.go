@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"raftboard/client"
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -155,32 +155,17 @@ func (a *app) restore(ctx context.Context, c *client.Client, file savedFile, boa
 	if len(plan) == 0 {
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: file.path + " holds no board", Hint: "raftboard snapshot inspect " + hint.Quote(file.path)}
 	}
-	a.warnBeyondDiskBudget(answer.GetCluster(), boards)
+	diskBudget := state.DiskBudgetOf(cmp.Or(answer.GetCluster(), new(boardpb.ClusterRecord)))
+	a.warnBeyondDiskBudget(diskBudget, sizeAfterRestore(there, boards))
 	if ok, err := a.console.Confirm(yes, "restore "+strings.Join(plan, "; ")); !ok {
 		return err
 	}
 	u := newUpload(a, c, there)
 	if err := u.send(ctx, file, boards); err != nil {
-		return errors.Join(u.printRestored(), err)
+		return errors.Join(u.printRestored(), u.explainNoRoom(err, diskBudget, boards))
 	}
 	// Credentials come last, so that no worker gets in before its board is back.
 	return errors.Join(u.printRestored(), a.restoreCredentials(ctx, c, credentials), a.checkRestored(ctx, u.withFiles))
-}
-
-// warnBeyondDiskBudget tells of boards that are too large even for an empty cluster. Only the nodes can decide
-// whether the reserve takes them.
-func (a *app) warnBeyondDiskBudget(cluster *boardpb.ClusterRecord, boards []*storedBoard) {
-	var total uint64
-	for _, b := range boards {
-		total += b.liveBytes
-	}
-	if cluster == nil {
-		return
-	}
-	if budget := state.DiskBudgetOf(cluster); budget.Bytes > 0 && total > budget.Bytes+budget.Reserve() {
-		a.console.Suggest("warning: the saved boards take $size, and will hardly fit the disk budget of $budget; "+
-			"give the nodes larger volumes, or raise it with {disk-budget}", render.Bytes(total), render.Bytes(budget.Bytes))
-	}
 }
 
 // checkLevel refuses a saved board whose records a cluster at this level cannot store. The nodes

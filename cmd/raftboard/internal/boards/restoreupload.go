@@ -3,13 +3,10 @@ package boards
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 
 	"google.golang.org/protobuf/proto"
 
 	"raftboard/client"
-	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
@@ -40,8 +37,8 @@ func newUpload(a *app, c *client.Client, there map[string]*wirepb.BoardRow) *upl
 
 func (u *upload) send(ctx context.Context, file savedFile, boards []*storedBoard) error {
 	return file.eachRecord(boards,
-		func(r *boardpb.SnapshotRecord) error { return u.explainNoRoom(u.sendRecord(ctx, r), r.Board) },
-		func(b *storedBoard) error { return u.explainNoRoom(u.finish(ctx, b), b.name) })
+		func(r *boardpb.SnapshotRecord) error { return u.sendRecord(ctx, r) },
+		func(b *storedBoard) error { return u.finish(ctx, b) })
 }
 
 func (u *upload) sendRecord(ctx context.Context, r *boardpb.SnapshotRecord) error {
@@ -72,30 +69,6 @@ func (u *upload) finish(ctx context.Context, b *storedBoard) error {
 	u.restored.Lines, u.restored.Names = append(u.restored.Lines, o), append(u.restored.Names, b.name)
 	u.restored.Table.Row(b.name, cli.Num(r.GetRev()), r.GetIncarnation(), was)
 	return nil
-}
-
-// explainNoRoom rewords a budget's refusal of a restore that replaces a board. The usual advice
-// to purge would delete results and still leave too little room.
-func (u *upload) explainNoRoom(err error, name string) error {
-	refused, is := errors.AsType[*exitcode.Refused](err)
-	if !is || u.there[name].GetIncarnation() == "" {
-		return err
-	}
-	r := proto.CloneOf(refused.Result)
-	var kept uint64
-	var raise string
-	switch r.GetField() {
-	case boardpb.FieldMemoryBudget:
-		kept, raise = u.there[name].GetMemoryBytes(), u.console.Hint("raise the budget with {memory-budget}")
-	case boardpb.FieldDiskBudget:
-		kept, raise = u.there[name].GetLiveBytes(), "give the nodes larger volumes, or raise disk_budget if you have set it"
-	default:
-		return err
-	}
-	r.Message += fmt.Sprintf("; board %s, which the restore replaces, keeps its %s until the upload is complete", name, render.Bytes(kept))
-	r.Hint = u.console.Hint("save the board with {board-snapshot $name --to FILE}, delete it with {board-delete $name}, and restore again", name) +
-		"; if the saved board is too large even then, " + raise
-	return &exitcode.Refused{Result: r}
 }
 
 func (u *upload) printRestored() error {

@@ -1,6 +1,7 @@
 package boards
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/roomtext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -47,7 +49,7 @@ func (a *app) printRoom(ctx context.Context) error {
 		return nil
 	}
 	largest := s.GetRoomUses()[0]
-	a.console.Warn("to remove what takes most: %s", a.howToRemove(largest, read.Rev))
+	a.console.Warn("to remove what takes most: %s", a.howToRemove(ctx, largest, read.Rev))
 	a.console.Suggest("to stop $principal, revoke its credentials, which {token-list} shows", largest.GetPrincipal())
 	return nil
 }
@@ -64,7 +66,7 @@ func (a *app) printBudgets(ctx context.Context) {
 }
 
 // howToRemove names the commands by which an operator frees a use. A deleted value stays as history until a compaction.
-func (a *app) howToRemove(u *wirepb.RoomUse, rev uint64) string {
+func (a *app) howToRemove(ctx context.Context, u *wirepb.RoomUse, rev uint64) string {
 	switch {
 	case u.GetNamespace() == state.TranscriptUse && u.GetLargestKey() == "":
 		return "raftboard transcript archive --help says how to remove messages"
@@ -73,11 +75,20 @@ func (a *app) howToRemove(u *wirepb.RoomUse, rev uint64) string {
 	case u.GetMode() == boardpb.Mode_MODE_APPEND:
 		return a.console.Hint("{delete $key} removes that key with all its items", u.GetLargestKey())
 	case u.GetMode() == boardpb.Mode_MODE_LEASED:
-		return a.console.Hint("{purge-done $pattern} removes the finished items; run or cancel the others first", u.GetNamespace())
+		return a.howToRemoveItems(ctx, u.GetNamespace())
 	case u.GetMode() == boardpb.Mode_MODE_OWNED:
 		segments := strings.Split(u.GetNamespace(), "/")
 		segments[slices.Index(segments, "*")] = u.GetPrincipal() // the first such segment names the owner
 		return a.console.Hint("{purge-done $pattern} removes those keys", strings.Join(segments, "/"))
 	}
 	return a.console.Hint("{board-compact $rev} gives up earlier versions", rev+1)
+}
+
+func (a *app) howToRemoveItems(ctx context.Context, namespace string) string {
+	described, err := a.remote.Describe(ctx)
+	if err != nil {
+		a.console.Warn("note: the items were not counted: %v", err)
+	}
+	counts := slices.DeleteFunc(slices.Clone(described.GetCounts()), func(c *boardpb.NamespaceCounts) bool { return c.Pattern != namespace })
+	return a.console.Hint(cmp.Or(roomtext.RemoveItems(counts, "$pattern"), "{purge-done $pattern} removes the finished items"), namespace)
 }

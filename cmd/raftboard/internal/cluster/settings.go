@@ -12,6 +12,7 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/format/units"
 	wirepb "raftboard/transport/pb"
@@ -97,8 +98,15 @@ func settingsView(s *wirepb.SettingsResponse) render.View {
 	return render.View{Object: render.From(o), Names: []string{"grace"}, Text: text}
 }
 
-// warnOfBudgets says that a budget which was just set is too large, or has no effect.
+// warnOfBudgets says that a budget which was just set is too small or too large, or has no effect.
 func (a *app) warnOfBudgets(change settingsChange, s *wirepb.SettingsResponse) {
+	warnIfUsedUp := func(changed *uint64, kind string, used, budget uint64) {
+		if isUsedUp := budget > 0 && used >= budget; isUsedUp && changed != nil {
+			a.console.Warn("warning: the boards already take %s of the %s budget, so new work is refused", render.Bytes(used), kind)
+		}
+	}
+	warnIfUsedUp(change.memory, "memory", s.GetMemory().GetUsedBytes(), s.GetMemory().GetBudgetBytes())
+	warnIfUsedUp(change.disk, "disk", s.GetDisk().GetUsedBytes(), s.GetDisk().GetBudgetBytes())
 	if m := s.GetMemory(); change.memory != nil && m.GetSmallestNodeBytes() > 0 && m.BudgetBytes > m.SafeBytes {
 		a.console.Warn("warning: node %s has %s of memory, which is sure to hold only a budget of %s",
 			m.SmallestNode, render.Bytes(m.SmallestNodeBytes), render.Bytes(m.SafeBytes))
@@ -152,6 +160,10 @@ func parseBudget(name, value string) (*uint64, error) {
 	bytes, err := units.ParseSize(value)
 	if err != nil {
 		return nil, exitcode.Usagef(name+"=4GiB, or "+name+"=auto", "%s: %v", name, err)
+	}
+	if bytes > 0 && bytes < 1<<10 {
+		return nil, &exitcode.Refused{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: name,
+			Message: fmt.Sprintf("%s is only %d bytes", name, bytes), Hint: fmt.Sprintf("give the size with its unit, as in %s=%dGiB", name, bytes)}}
 	}
 	return &bytes, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -114,6 +115,12 @@ func FlagError(cmd *cobra.Command, err error) error {
 	return exitcode.Usagef(hint, "%v", err)
 }
 
+// isSettingOf tells whether a command takes settings as NAME=VALUE, and its help has this name of several words.
+func isSettingOf(cmd *cobra.Command, name string) bool {
+	words := strings.FieldsFunc(cmd.Long, func(r rune) bool { return r != '_' && !unicode.IsLetter(r) })
+	return strings.Contains(cmd.Use, "NAME=VALUE") && strings.Contains(name, "_") && slices.Contains(words, name)
+}
+
 // meantFlag guesses which flag an unknown name stands for, or returns "".
 func meantFlag(cmd *cobra.Command, typed string) string {
 	if slices.Contains([]string{"json", "jsonl", "yaml"}, typed) {
@@ -121,6 +128,9 @@ func meantFlag(cmd *cobra.Command, typed string) string {
 	}
 	if other := map[string]string{"state": "status", "status": "state", "reason": "note", "note": "reason"}[typed]; cmd.Flags().Lookup(other) != nil {
 		return "--" + other
+	}
+	if setting := strings.ReplaceAll(typed, "-", "_"); isSettingOf(cmd, setting) {
+		return setting + "=VALUE"
 	}
 	var misspelled, partial string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {

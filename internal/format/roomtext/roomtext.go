@@ -1,0 +1,26 @@
+package roomtext
+
+import boardpb "raftboard/fsm/pb"
+
+// RemoveItems is the template of a hint that removes most of the counted items, or "" if there are none.
+// A purge takes one state, so advice for the wrong one would free nothing. target has the words for its pattern and board.
+func RemoveItems(counts []*boardpb.NamespaceCounts, target string) string {
+	var done, parked, cancelled, unfinished uint64
+	for _, c := range counts {
+		done += c.Done
+		parked += c.Parked
+		cancelled += c.Cancelled
+		unfinished += c.Ready + c.Held + c.Delayed + c.Blocked
+	}
+	switch max(done, parked, cancelled, unfinished) {
+	case 0:
+		return ""
+	case done:
+		return "remove finished items with {purge-done " + target + "}"
+	case cancelled:
+		return "remove cancelled items with {purge-cancelled " + target + "}"
+	case parked:
+		return "remove parked items with {purge-parked " + target + "}"
+	}
+	return "let workers finish the waiting items and remove them with {purge-done " + target + "}"
+}
