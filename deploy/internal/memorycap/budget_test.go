@@ -77,7 +77,7 @@ func start(t *testing.T, binary string, limit, budget uint64) *cluster {
 	c.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{Binary: capped(t, c.binary, limit, "node-1", "node-2", "node-3"),
 		Dir: t.TempDir(), Nodes: 3, As: "tester", Say: func(who, what string) { t.Log(who, what) },
 		Flags: []string{"--snapshot-threshold", "64", "--trailing-logs", "16", "--snapshot-interval", "1s"}})
-	t.Cleanup(c.Close)
+	t.Cleanup(c.closeAndExplain)
 	check(t, err)
 	check(t, c.Await(t.Context(), 30*time.Second, "the budget did not follow the limit", func() bool {
 		status := c.Status(t.Context())
@@ -85,6 +85,20 @@ func start(t *testing.T, binary string, limit, budget uint64) *cluster {
 	}))
 	c.board = c.Client.Board("default")
 	return c
+}
+
+// closeAndExplain first shows the state of the nodes, if the test has failed.
+func (c *cluster) closeAndExplain() {
+	defer c.Close()
+	if !c.t.Failed() {
+		return
+	}
+	c.t.Log(c.run("status"))
+	for _, n := range c.Nodes {
+		if n.Process != nil {
+			c.t.Logf("%s (alive: %v): %s", n.Name, n.Alive(), n.LastWords())
+		}
+	}
 }
 
 func text(size int) []byte { return []byte(`"` + strings.Repeat("x", size-2) + `"`) }

@@ -79,14 +79,7 @@ func startForJobs(t *testing.T, binary string, nodes int, limit uint64, flags ..
 	var err error
 	c.Cluster, err = localcluster.Start(t.Context(), localcluster.Options{Binary: c.cappedBinary,
 		Dir: c.dir, Nodes: nodes, As: "tester", Flags: flags, Say: func(who, what string) { t.Log(who, what) }})
-	t.Cleanup(func() {
-		for _, n := range c.Nodes {
-			if t.Failed() && n.Process != nil {
-				t.Logf("%s (alive: %v): %s", n.Name, n.Alive(), n.LastWords())
-			}
-		}
-		c.Close()
-	})
+	t.Cleanup(c.closeAndExplain)
 	check(t, err)
 	check(t, c.AwaitLevel(t.Context()))
 	c.await("the budget did not follow the limit", func() bool { return c.Status(t.Context()).GetMemory().GetSmallestNodeBytes() == limit })
