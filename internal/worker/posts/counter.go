@@ -3,7 +3,7 @@ package posts
 import (
 	"context"
 	"fmt"
-	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 )
@@ -48,10 +48,13 @@ func (c *Counter) swapStep(id, name string) (outer string) {
 	return outer
 }
 
-// goroutineID takes the number from a stack trace, which begins with "goroutine 7 [running]".
+// goroutineID takes the caller's number from the stack trace of a new goroutine, which ends with "created by f in goroutine 7".
+// The caller's own trace has it too, but printing that deep stack would take a tenth of a step's CPU time.
 func goroutineID() string {
-	head := make([]byte, 40)
-	return strings.Fields(string(head[:runtime.Stack(head, false)]))[1]
+	trace := make(chan []byte, 1)
+	go func() { trace <- debug.Stack() }()
+	_, creator, _ := strings.Cut(string(<-trace), " in goroutine ")
+	return strings.Fields(creator)[0]
 }
 
 // Call is for [Job.Call].
