@@ -288,7 +288,7 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 	if err != nil {
 		return nil, Read{}, err
 	}
-	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want, held: isSearch(req) || req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs() > 0})
+	ans, err := b.c.call(ctx, request{read: req, repeat: true, want: want, held: isLongRead(req) || req.GetInbox().GetWaitMs()+req.GetNews().GetWaitMs() > 0})
 	if err == nil {
 		err = b.checkRead(seen, opts, ans.read)
 	}

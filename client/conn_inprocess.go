@@ -34,7 +34,7 @@ func InProcess(node inprocess.Conn) *Client {
 func (c *Client) callInProcess(ctx context.Context, req request) (answer, error) {
 	left := c.cfg.NoLeader       // waiting for a turn does not use it up
 	var searchTime time.Duration // that each try has besides
-	if isSearch(req.read) {
+	if isLongRead(req.read) {
 		req.held, searchTime = false, gatewaySearchTime-left
 	} else if req.held {
 		left = heldTry

@@ -140,7 +140,7 @@ func (c *Client) call(ctx context.Context, req request) (answer, error) {
 		}
 		elected = next
 		d := tryTime(until, n)
-		if isSearch(req.read) {
+		if isLongRead(req.read) {
 			d = max(time.Until(until), shortestTry)
 		} else if req.held {
 			d = heldTime(until)

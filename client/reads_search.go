@@ -15,10 +15,10 @@ func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions)
 	return resp.GetFind(), at, err
 }
 
-// isSearch tells a read that waits for its turn at the node, and then may take long. One try gets all its time, because a
-// second one would lose the turn and the work.
-func isSearch(req *wirepb.ReadRequest) bool {
-	return req.GetFind() != nil || req.GetView().GetAbout() != ""
+// isLongRead tells a search, which waits for its turn at the node, or a read that walks a whole board. One try gets all
+// its time, because a second one would lose the turn and the work.
+func isLongRead(req *wirepb.ReadRequest) bool {
+	return req.GetFind() != nil || req.GetView().GetAbout() != "" || req.GetStats().GetRoom()
 }
 
 // gatewaySearchTime bounds a search over HTTP or MCP, whose caller states no time. Hosts and proxies wait for a minute.

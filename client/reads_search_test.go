@@ -13,7 +13,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-func TestASlowSearchGetsOneTryWithAllItsTime(t *testing.T) {
+func TestASlowSearchOrCountOfRoomGetsOneTryWithAllItsTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var tries atomic.Int32
@@ -32,6 +32,9 @@ func TestASlowSearchGetsOneTryWithAllItsTime(t *testing.T) {
 		defer func() { _ = c.Close() }()
 		if _, _, err := c.Board("default").Find(t.Context(), &wirepb.FindQuery{Text: "x"}, client.ReadOptions{}); err != nil || tries.Load() != 1 {
 			t.Errorf("%d tries: %v", tries.Load(), err)
+		}
+		if _, _, err := c.Board("default").StatsWithRoom(t.Context(), client.ReadOptions{}); err != nil || tries.Load() != 2 {
+			t.Errorf("%d tries for the room: %v", tries.Load()-1, err)
 		}
 	})
 }
