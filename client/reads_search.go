@@ -21,7 +21,7 @@ func isLongRead(req *wirepb.ReadRequest) bool {
 	return req.GetFind() != nil || req.GetView().GetAbout() != "" || req.GetStats().GetRoom()
 }
 
-// gatewaySearchTime bounds a search over HTTP or MCP, whose caller states no time. Hosts and proxies wait for a minute.
+// gatewaySearchTime bounds such a read over HTTP or MCP, whose caller states no time. Hosts and proxies wait for a minute.
 const gatewaySearchTime = 45 * time.Second
 
 // Search filters keys and items by a substring, status, holder or failure. It returns no values and records no reads, unless the

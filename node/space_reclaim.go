@@ -20,7 +20,7 @@ const (
 	roomCheckBytes = 1 << 20 // of a snapshot are written between two looks at the free space
 	abandonBelow   = 4 << 20 // free bytes
 
-	recheckAfter = 5 * time.Minute // a failed read of a snapshot may have had a passing cause, such as too many open files
+	recheckAfter = 5 * time.Minute // a failed read of a snapshot may have had a temporary cause, such as too many open files
 )
 
 func (s Stores) snapshotsDir() string { return filepath.Join(s.raftDir, "snapshots") }
@@ -132,8 +132,8 @@ func (n *Node) keepOneSnapshot() uint64 {
 		return 0
 	}
 	newest := kept[0]
-	mayHavePassed := n.space.damage != nil && time.Since(n.space.checkedAt) >= recheckAfter
-	if n.space.checked != newest.ID || mayHavePassed { // guardedLog's proof may be weeks old
+	isRecheckDue := n.space.damage != nil && time.Since(n.space.checkedAt) >= recheckAfter
+	if n.space.checked != newest.ID || isRecheckDue { // guardedLog's proof may be weeks old
 		n.space.checked, n.space.damage = newest.ID, n.cuts.verify(newest.ID)
 		n.space.checkedAt = time.Now()
 		if n.space.damage != nil {

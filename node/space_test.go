@@ -78,7 +78,7 @@ func TestANodeThatIsShortOfSpaceDeletesAndKeepsOnlyASnapshotThatItCanRead(t *tes
 	}
 }
 
-func TestANodeThatIsShortOfSpaceReadsItsSnapshotAgainAfterAPassingError(t *testing.T) {
+func TestANodeThatIsShortOfSpaceReadsItsSnapshotAgainAfterATemporaryError(t *testing.T) {
 	t.Parallel()
 	disks := openDirs(t, 1)
 	synctest.Test(t, func(t *testing.T) {

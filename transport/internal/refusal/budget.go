@@ -79,7 +79,7 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		"save what you need of board $board, then "+howToShrink(a.view.Board(a.largest))+"; "+raise, onBoard, a.largest))
 }
 
-// howToShrink is a part of that template.
+// howToShrink returns a piece of a hint template that uses $on and $board.
 func howToShrink(b *state.Board) string {
 	if b.Head().ClosedRev > 0 {
 		return "delete it with {board-delete $board}, because it is closed"

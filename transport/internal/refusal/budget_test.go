@@ -27,7 +27,7 @@ func TestARefusalNamesTheLargestBoardOnlyToThoseWhoMaySeeIt(t *testing.T) {
 			batch := &boardpb.Result{Results: []*boardpb.Result{{}, step}}
 			return WithLargestBoard(batch, view, &boardpb.Actor{Credential: credential}, "mine").Results[1]
 		}
-		if got := answer("all", 1<<20); got.LargestBoard != "secret" || !strings.Contains(got.Hint, "purge -b secret") {
+		if got := answer("all", 1<<20); got.LargestBoard != "secret" || !strings.Contains(got.Hint, "stats -b secret --room") {
 			t.Errorf("a token for all boards gets %v", got)
 		}
 		for _, got := range []*boardpb.Result{answer("scoped", 1<<20), answer("all", 1<<30)} {

@@ -27,13 +27,18 @@ func sizeAfterRestore(there map[string]*wirepb.BoardRow, saved []*storedBoard) (
 	return total
 }
 
+// restoreLimit is how far the nodes let a restore fill the disk budget: its reserve, and an eighth more.
+func restoreLimit(budget state.Budget) uint64 {
+	return budget.Bytes + budget.Reserve() + budget.Bytes/8
+}
+
 // warnBeyondDiskBudget does not refuse, because only the nodes can decide whether the reserve takes the boards.
 func (a *app) warnBeyondDiskBudget(budget state.Budget, size uint64) {
 	if budget.Bytes == 0 || size <= budget.Bytes {
 		return
 	}
 	outcome := "new work will be refused"
-	if size > budget.Bytes+budget.Reserve() {
+	if size > restoreLimit(budget) {
 		outcome = "the restore will probably fail"
 	}
 	a.console.Suggest("warning: the boards will take $size, which is more than the disk budget of $budget, so $outcome; "+raiseDiskBudget,
@@ -60,7 +65,7 @@ func (u *upload) explainNoRoom(err error, diskBudget state.Budget, saved []*stor
 		deletingHelps = diskBudget.Bytes == 0
 	case boardpb.FieldDiskBudget:
 		kept, r.Hint = old.GetLiveBytes(), u.console.Hint(raiseDiskBudget)
-		deletingHelps = sizeAfterRestore(u.there, saved) <= diskBudget.Bytes+diskBudget.Reserve()
+		deletingHelps = sizeAfterRestore(u.there, saved) <= restoreLimit(diskBudget)
 	default:
 		return err
 	}
@@ -71,7 +76,7 @@ func (u *upload) explainNoRoom(err error, diskBudget state.Budget, saved []*stor
 	}
 	r.Message += "; not restored: " + strings.Join(missing, ", ")
 	if len(missing) < len(saved) {
-		r.Hint += "; to go on, add --only " + strings.Join(missing, ",")
+		r.Hint += "; then restore just the rest, with --only " + strings.Join(missing, ",")
 	}
 	return &exitcode.Refused{Result: r}
 }

@@ -115,7 +115,8 @@ func FlagError(cmd *cobra.Command, err error) error {
 	return exitcode.Usagef(hint, "%v", err)
 }
 
-// isSettingOf tells whether a command takes settings as NAME=VALUE, and its help has this name of several words.
+// isSettingOf tells whether a command takes settings as NAME=VALUE, and its help mentions this name.
+// A name without an underscore could be any word of that help.
 func isSettingOf(cmd *cobra.Command, name string) bool {
 	words := strings.FieldsFunc(cmd.Long, func(r rune) bool { return r != '_' && !unicode.IsLetter(r) })
 	return strings.Contains(cmd.Use, "NAME=VALUE") && strings.Contains(name, "_") && slices.Contains(words, name)
