@@ -36,6 +36,20 @@ func checkPages(t *rapid.T, b *state.Board) {
 		same(fmt.Sprintf("leases %+v", f), collect(t, func(after string) ([]string, string, *boardpb.Result) { return leasePage(b, f, after) }),
 			collect(t, func(after string) ([]string, string, *boardpb.Result) { return leasePage(b, small, after) }))
 	}
+	selected := func(f board.LeaseFilter) []string {
+		return slices.Sorted(slices.Values(collect(t, func(after string) ([]string, string, *boardpb.Result) { return leasePage(b, f, after) })))
+	}
+	walked := map[boardpb.LeaseState][]string{}
+	b.PeekLeases("", func(key string, l *boardpb.Lease) bool {
+		if l.State != boardpb.LeaseState_LEASE_STATE_FREE || l.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED {
+			walked[l.State] = append(walked[l.State], key)
+		}
+		return true
+	})
+	same("expired leases", walked[boardpb.LeaseState_LEASE_STATE_FREE], selected(board.LeaseFilter{Reclaimable: true}))
+	for _, indexed := range []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_PARKED} {
+		same(indexed.String(), walked[indexed], selected(board.LeaseFilter{States: []boardpb.LeaseState{indexed}, Limit: limit}))
+	}
 	same("events", events(t, b, 0), events(t, b, limit))
 }
 

@@ -47,7 +47,7 @@ func Leases(b *state.Board, f LeaseFilter) (rows []LeaseRow, next string, r *boa
 	}
 	page := newPage(f.Limit, listDefault, listMax)
 	last, scanned := "", 0
-	b.PeekLeases(start(want.pattern, f.After), func(key string, l *boardpb.Lease) bool {
+	want.peekCandidates(start(want.pattern, f.After), func(key string, l *boardpb.Lease) bool {
 		if !strings.HasPrefix(key, want.pattern.Prefix()) {
 			return false
 		}
@@ -82,10 +82,7 @@ func reclaimable(b *state.Board, want leaseQuery, f LeaseFilter) (rows []LeaseRo
 		return nil, "", r
 	}
 	var found []*boardpb.Lease
-	b.PeekLeases(want.pattern.Prefix(), func(key string, l *boardpb.Lease) bool {
-		if !strings.HasPrefix(key, want.pattern.Prefix()) {
-			return false
-		}
+	b.ExpiredLeases(want.pattern.Prefix(), func(_ string, l *boardpb.Lease) bool {
 		if _, match := want.row(l); match && (f.After == "" || expiredEarlier(after, l) < 0) {
 			found = append(found, state.CloneLease(l))
 		}
@@ -160,6 +157,21 @@ func newLeaseQuery(b *state.Board, f LeaseFilter) (leaseQuery, *boardpb.Result) 
 		return q, checkAfter(state.CheckKey(f.After))
 	}
 	return q, nil
+}
+
+// peekCandidates is PeekLeases, but uses an index if one has all that the query wants.
+func (q *leaseQuery) peekCandidates(from string, each func(key string, l *boardpb.Lease) bool) {
+	wantsOnly := func(s boardpb.LeaseState) bool { return len(q.f.States) == 1 && q.f.States[0] == s }
+	// Cancelled items have the state of parked ones, and are in no index.
+	hasCancelled := slices.ContainsFunc(q.b.Counts(), func(c *boardpb.NamespaceCounts) bool { return c.Cancelled > 0 })
+	switch {
+	case len(q.f.States) == 0, wantsOnly(held):
+		q.b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, from, each)
+	case wantsOnly(boardpb.LeaseState_LEASE_STATE_PARKED) && !hasCancelled:
+		q.b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_PARKED, from, each)
+	default:
+		q.b.PeekLeases(from, each)
+	}
 }
 
 // row tells whether a lease is wanted, and how it is shown.

@@ -57,6 +57,9 @@ func LoopOpen(x *state.Txn, o *boardpb.LoopOpen) *boardpb.Result {
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Loop: l.Id, TtlMs: l.TtlMs, Renewed: true}
 		}
 	}
+	if r := checkRoomForWorker(x, o.Process); r != nil {
+		return r
+	}
 	if n := x.LoopCount(); n >= state.MaxLoops {
 		oldest := x.OldestEndedLoop()
 		if oldest == "" || !x.AtLevel(state.Level2) {

@@ -59,6 +59,12 @@ func refused(x *state.Txn, r *boardpb.Result) {
 		n.Refusals++
 		ev.Kind = boardpb.Kind_KIND_REFUSED
 	}
+	if r.Code == boardpb.Code_CODE_LIMIT_BOARD_BYTES && x.AtLevel(state.Level6) {
+		if x.Command().GetLoopOpen() != nil {
+			return // the notes of a worker that keeps starting would hide the one that turns it away
+		}
+		noteUnfitWork(x, ev)
+	}
 	if x.ClosedRev() > 0 {
 		return // it stays as it is
 	}

@@ -22,6 +22,10 @@ func inHolderReserve(x *state.Txn, need uint64) bool {
 	if x.Command().GetLockPaths() != nil {
 		return inReserve(x, need)
 	}
+	return inHalfTheReserve(x, need)
+}
+
+func inHalfTheReserve(x *state.Txn, need uint64) bool {
 	return x.LiveBytes()+need <= boardLimit(x)+boardLimit(x)/state.ResultsReserve/2 && x.FitsHalfTheReserve(need)
 }
 

@@ -60,6 +60,7 @@ func Why(b *state.Board, key string) (rows []WhyRow, r *boardpb.Result) {
 		rows = append(rows, whyLease(b, key, shown(b, b.Lease(key)))...)
 		rows = append(rows, whySteered(b, key, b.Lease(key))...)
 		rows = append(rows, whyWaits(b, key)...)
+		rows = append(rows, whyFull(b, b.Lease(key))...)
 		rows = append(rows, whyWorkers(b, b.Lease(key))...)
 	}
 	if k.Live() {

@@ -13414,10 +13414,11 @@ type Event struct {
 	Holder          string                 `protobuf:"bytes,20,opt,name=holder,proto3" json:"holder,omitempty"` // whose lease ended, or who is in the way
 	PriorGeneration uint64                 `protobuf:"varint,21,opt,name=prior_generation,json=priorGeneration,proto3" json:"prior_generation,omitempty"`
 	Cause           EndedBy                `protobuf:"varint,22,opt,name=cause,proto3,enum=raftboard.board.v1.EndedBy" json:"cause,omitempty"`
-	OldestRev       uint64                 `protobuf:"varint,23,opt,name=oldest_rev,json=oldestRev,proto3" json:"oldest_rev,omitempty"`   // compaction
-	Code            Code                   `protobuf:"varint,24,opt,name=code,proto3,enum=raftboard.board.v1.Code" json:"code,omitempty"` // of a refusal
-	Execution       string                 `protobuf:"bytes,25,opt,name=execution,proto3" json:"execution,omitempty"`                     // in which it happened
-	Nested          bool                   `protobuf:"varint,60,opt,name=nested,proto3" json:"nested,omitempty"`                          // of a file: by a loop that has a parent
+	OldestRev       uint64                 `protobuf:"varint,23,opt,name=oldest_rev,json=oldestRev,proto3" json:"oldest_rev,omitempty"`    // compaction
+	Code            Code                   `protobuf:"varint,24,opt,name=code,proto3,enum=raftboard.board.v1.Code" json:"code,omitempty"`  // of a refusal
+	Execution       string                 `protobuf:"bytes,25,opt,name=execution,proto3" json:"execution,omitempty"`                      // in which it happened
+	Nested          bool                   `protobuf:"varint,60,opt,name=nested,proto3" json:"nested,omitempty"`                           // of a file: by a loop that has a parent
+	UnfitBytes      uint64                 `protobuf:"varint,61,opt,name=unfit_bytes,json=unfitBytes,proto3" json:"unfit_bytes,omitempty"` // of a refusal: the room that a job's "result" or "step", as the reason says, would take (feature level 6)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -13632,6 +13633,13 @@ func (x *Event) GetNested() bool {
 		return x.Nested
 	}
 	return false
+}
+
+func (x *Event) GetUnfitBytes() uint64 {
+	if x != nil {
+		return x.UnfitBytes
+	}
+	return 0
 }
 
 type Node struct {
@@ -19070,7 +19078,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03got\x18\x11 \x01(\x04R\x03got\x12\x16\n" +
 	"\x06failed\x18\x12 \x01(\rR\x06failed\x12\x14\n" +
 	"\x05steps\x18\x13 \x01(\fR\x05stepsJ\x04\b\n" +
-	"\x10\v\"\x83\x06\n" +
+	"\x10\v\"\xa4\x06\n" +
 	"\x05Event\x12\x10\n" +
 	"\x03rev\x18\x01 \x01(\x04R\x03rev\x12\x10\n" +
 	"\x03sub\x18\x02 \x01(\rR\x03sub\x12\x11\n" +
@@ -19102,7 +19110,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"oldest_rev\x18\x17 \x01(\x04R\toldestRev\x12,\n" +
 	"\x04code\x18\x18 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x1c\n" +
 	"\texecution\x18\x19 \x01(\tR\texecution\x12\x16\n" +
-	"\x06nested\x18< \x01(\bR\x06nested\"\xd7\x02\n" +
+	"\x06nested\x18< \x01(\bR\x06nested\x12\x1f\n" +
+	"\vunfit_bytes\x18= \x01(\x04R\n" +
+	"unfitBytes\"\xd7\x02\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +

@@ -210,7 +210,7 @@ func (b *olderBackup) Export(each func(*boardpb.SnapshotRecord) error) error {
 	})
 }
 
-// record is what an exported record adds to the digest, for all kinds but events and those of phases. A nil
+// record is what an exported record adds to the digest, for all kinds but those of phases. A nil
 // record adds nothing.
 func (e *encoder) record(r *boardpb.SnapshotRecord) Sum {
 	switch v := r.GetRecord().(type) {
@@ -226,6 +226,8 @@ func (e *encoder) record(r *boardpb.SnapshotRecord) Sum {
 		return e.loop(r.Board, v.Loop)
 	case *boardpb.SnapshotRecord_Kept:
 		return e.kept(r.Board, v.Kept)
+	case *boardpb.SnapshotRecord_Event:
+		return e.event(r.Board, v.Event)
 	case *boardpb.SnapshotRecord_Wait:
 		return e.wait(r.Board, v.Wait)
 	case *boardpb.SnapshotRecord_Posted:

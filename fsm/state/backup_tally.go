@@ -10,13 +10,18 @@ import (
 
 // Tally adds up the digests of saved boards as a Loader would, but keeps only their heads. So it checks a backup of
 // any size in little memory. Its zero value has taken nothing.
-type Tally struct{ heads *Loader }
+type Tally struct{ taken *tallied }
+
+type tallied struct {
+	heads  *Loader
+	prices map[string]*savedPrice // by board
+}
 
 func (t *Tally) loader() *Loader {
-	if t.heads == nil {
-		t.heads = NewLoader()
+	if t.taken == nil {
+		t.taken = &tallied{heads: NewLoader(), prices: map[string]*savedPrice{}}
 	}
-	return t.heads
+	return t.taken.heads
 }
 
 // Take takes one record.
@@ -33,10 +38,14 @@ func (t *Tally) Take(r *boardpb.SnapshotRecord) (err error) {
 	case *boardpb.SnapshotRecord_Digest, *boardpb.SnapshotRecord_ForkSource: // no digest covers these
 		return nil
 	case *boardpb.SnapshotRecord_Head:
+		t.taken.prices[v.Head.Name] = &savedPrice{records: boardMemory, bytes: v.Head.LiveBytes}
 		return l.loadHead(v.Head)
 	}
 	if err := l.enter(r.Board); err != nil {
 		return err
+	}
+	if price := t.taken.prices[r.Board]; price != nil { // the cluster's own records may come without a head
+		price.take(r)
 	}
 	e := &l.s.enc
 	switch v := r.Record.(type) {

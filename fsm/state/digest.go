@@ -222,6 +222,7 @@ func (e *encoder) event(board string, v *boardpb.Event) Sum {
 	if v.Nested { // what was stored before there were files keeps its digest
 		e.flag(true)
 	}
+	e.added(61, v.UnfitBytes)
 	return e.sum()
 }
 

@@ -205,6 +205,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"UnlistedAttempt": 4,
 	"ClusterSet":      4,
 	"ClusterRecord":   15,
+	"Event":           61,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.

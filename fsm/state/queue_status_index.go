@@ -131,3 +131,11 @@ func (b *Board) ItemsUnder(p Pattern, wanted func(boardpb.ItemStatus) bool, each
 		return peek(key, l) && !p.Literal()
 	})
 }
+
+// ExpiredLeases is PeekLeases for the free leases under a prefix that ran out. It decodes no others.
+func (b *Board) ExpiredLeases(prefix string, each func(key string, l *boardpb.Lease) bool) {
+	peek := peeking(each, false)
+	b.packedLeases(prefix, func(key string, l *packed) bool {
+		return strings.HasPrefix(key, prefix) && (!l.hasExpired() || peek(key, l))
+	})
+}

@@ -135,10 +135,15 @@ func (r *reader) entry(e *boardpb.Entry) {
 	}
 }
 
-func (r *reader) lease(l *boardpb.Lease) {
+// leaseStart reads the fields of a lease up to EndedBy.
+func (r *reader) leaseStart(l *boardpb.Lease) {
 	l.Key, l.State, l.Generation, l.Owner, l.Loop = r.str(), boardpb.LeaseState(r.u64()), r.u64(), r.str(), r.str()
 	l.AcquiredTMs, l.AcquiredWallMs, l.HeartbeatTMs, l.ExpiresTMs, l.DurationMs = r.i64(), r.i64(), r.i64(), r.i64(), r.i64()
 	l.GrantSeq, l.LetGo, l.Attempts, l.FreeTMs, l.EndedBy = r.u64(), r.flag(), r.u32(), r.i64(), boardpb.EndedBy(r.u64())
+}
+
+func (r *reader) lease(l *boardpb.Lease) {
+	r.leaseStart(l)
 	l.Reason, l.ResultRef, l.Posted, l.QueuePos = r.str(), r.str(), r.flag(), r.u64()
 	l.Previous, l.Priority, l.Needs = nil, nil, nil
 	for n := r.count(); n > 0 && !r.failed; n-- {
@@ -227,7 +232,8 @@ func (r *reader) event(v *boardpb.Event) {
 	v.Surface, v.Key, v.Version, v.PriorVersion, v.Generation = boardpb.Surface(r.u64()), r.str(), r.u64(), r.u64(), r.u64()
 	v.Reason, v.CallId, v.Label, v.To, v.Holder, v.PriorGeneration = r.str(), r.str(), r.str(), r.str(), r.str(), r.u64()
 	v.Cause, v.OldestRev, v.Code, v.Execution = boardpb.EndedBy(r.u64()), r.u64(), boardpb.Code(r.u64()), r.str()
-	v.Nested = r.more() && r.flag()
+	v.Nested = r.has(1) // the flag is there only if it is true
+	v.UnfitBytes = r.added(61)
 }
 
 // readKept is the other way of encoder.kept.

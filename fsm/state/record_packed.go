@@ -201,6 +201,20 @@ func (p *packed) author() string {
 	return r.str()
 }
 
+// hasExpired tells a lease that is free because it ran out.
+func (p *packed) hasExpired() bool {
+	if p.leaseState() != boardpb.LeaseState_LEASE_STATE_FREE {
+		return false
+	}
+	if l := p.large(); l != nil {
+		return l.lease.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED
+	}
+	var start boardpb.Lease
+	r := p.reader()
+	r.leaseStart(&start)
+	return start.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED
+}
+
 func (p *packed) leaseState() boardpb.LeaseState {
 	if l := p.large(); l != nil {
 		return l.lease.State

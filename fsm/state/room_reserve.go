@@ -82,6 +82,12 @@ func (s *State) memoryLoad(memory, exempt uint64) load {
 // FitsHalfTheReserve tells whether need more live bytes leave half of each reserve of the cluster.
 func (x *Txn) FitsHalfTheReserve(need uint64) bool { return x.fitsWithin(need, withinHalfTheReserve) }
 
+// RestoreLimits is how far a restore may fill each budget, beside what is exempt from the reserves.
+func RestoreLimits(c *boardpb.ClusterRecord) (memory, disk uint64) {
+	m, d := BudgetOf(c), DiskBudgetOf(c)
+	return m.Bytes + m.Reserve() + m.Bytes/restoreMarginShare, d.Bytes + d.Reserve() + d.Bytes/diskMarginShare
+}
+
 // restoreAllows refuses a restore with which the cluster would count so much.
 func (s *State) restoreAllows(total share) error {
 	if s.memoryLoad(total.memory, total.exempt+BudgetOf(s.cluster).Bytes/restoreMarginShare) == beyondReserve {

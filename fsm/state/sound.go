@@ -60,6 +60,7 @@ func (b *board) sound() error {
 		for o := log.first; o < log.next; o++ {
 			ev := log.at(o)
 			s.must((ev.Rev > rev || ev.Rev == rev && ev.Sub > sub) && ev.Rev <= h.rev && within(ev.TMs) && IsNote(ev.Kind) == (log == &b.notes), "its events are not in order")
+			s.must(ev.UnfitBytes <= MaxMemoryBudget, "the size of a refused result is not valid")
 			rev, sub = ev.Rev, ev.Sub
 		}
 	}

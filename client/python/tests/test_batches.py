@@ -196,6 +196,22 @@ def test_a_full_board_takes_the_results_that_fit_and_no_more_is_claimed(board, c
         assert lease.generation == 1
 
 
+def test_a_full_board_does_not_let_the_next_worker_lose_the_same_result(board, configure):
+    post(board, 6)
+    configure("max_board_bytes=1024")
+    runs = []
+
+    def job(lease):
+        runs.append(lease.key)
+        return "x" * 5000
+
+    with pytest.raises(raftboard.Error, match="limit_board_bytes"):
+        board.work_batch("claims/*", lambda leases: [job(lease) for lease in leases], size=2, until_empty=True)
+    with pytest.raises(raftboard.Error, match="the worker takes no item"):
+        board.work("claims/*", job, concurrency=2, until_empty=True)
+    assert runs == ["claims/0", "claims/1"]
+
+
 def test_a_refused_release_does_not_cost_the_results_behind_it(binary, tmp_path):
     with (
         Cluster(binary, tmp_path, size=1, secure=False, flags=("--max-feature-level=2",)) as node,

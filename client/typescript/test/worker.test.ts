@@ -259,6 +259,17 @@ describe("the worker", { concurrency: 6, timeout: 180_000 }, () => {
     assert.equal((await working).done, 1);
   });
 
+  test("a full board does not let the next worker lose the same result", async () => {
+    const { board, command } = await freshBoard(node);
+    await board.post("claims/a", "x".repeat(2000));
+    await command("board", "settings", "max_board_bytes=1024");
+    let runs = 0;
+    const job = () => String(++runs).repeat(5000);
+    await assert.rejects(board.work("claims/*", job, quickly), { code: "limit_board_bytes" });
+    await assert.rejects(board.work("claims/*", job, { ...quickly, concurrency: 2 }), /the worker takes no item/);
+    assert.equal(runs, 1);
+  });
+
   test("SIGTERM lets the job finish, and starts no other", async (t) => {
     const { board, env } = await withItems("a");
     const code = `await board.work("claims/*", (job) => { console.log(job.key); return once(process.stdin.resume(), "end"); }, { concurrency: 2 });`;

@@ -58,6 +58,8 @@ func (w *waiter) whyNotClaimed(ctx context.Context) *boardpb.Result {
 			return w.notYet("held_back", w.key+" cannot start: "+row.About, cmp.Or(row.CommandWording, hint.New("{queue-list}")))
 		case "disk":
 			unserved += ": " + row.About
+		case "full":
+			unserved += "; " + row.About
 		case "unserved":
 			return w.notYet("unserved", unserved, hint.New("start one: {work $pattern -- CMD}", queueOf(w.key)))
 		}

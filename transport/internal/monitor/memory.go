@@ -10,14 +10,20 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+const whatIsRefused = "new work is refused at 100 %, and results at about 125 %"
+
 // budgetWarnings says that the memory budget is nearly used up, or is more than a member can hold.
 func budgetWarnings(m *wirepb.MemoryBudget, boards []*wirepb.BoardRow) (warnings []string) {
 	if m == nil {
 		return nil
 	}
 	if percent := 100 * m.UsedBytes / max(m.BudgetBytes, 1); percent >= board.NearlyFullPercent {
-		warning := fmt.Sprintf("the boards use %d %% of the memory budget of %s, and new work is refused at 100 %%", percent, units.Size(m.BudgetBytes))
-		warnings = append(warnings, warning+largestBoardAdvice(boards, (*wirepb.BoardRow).GetMemoryBytes))
+		more := "give the nodes more memory"
+		if m.Source == boardpb.BudgetFromOperator {
+			more = "raise it with `raftboard node settings memory_budget=SIZE`"
+		}
+		warnings = append(warnings, fmt.Sprintf("the boards use %d %% of the memory budget of %s, and %s%s; for more room, %s",
+			percent, units.Size(m.BudgetBytes), whatIsRefused, largestBoardAdvice(boards, (*wirepb.BoardRow).GetMemoryBytes), more))
 	}
 	if m.SmallestNodeBytes > 0 && m.BudgetBytes > m.SafeBytes {
 		why := "an operator has set it"

@@ -33,8 +33,8 @@ func diskWarnings(d *wirepb.DiskBudget, boards []*wirepb.BoardRow, nodes []*wire
 		if isSet {
 			more = "raise it with `raftboard node settings disk_budget=SIZE`"
 		}
-		warnings = append(warnings, fmt.Sprintf("the boards use %d %% of the disk budget of %s, and new work is refused at 100 %%%s; for more room, %s",
-			percent, units.Size(d.BudgetBytes), largestBoardAdvice(boards, (*wirepb.BoardRow).GetLiveBytes), more))
+		warnings = append(warnings, fmt.Sprintf("the boards use %d %% of the disk budget of %s, and %s%s; for more room, %s",
+			percent, units.Size(d.BudgetBytes), whatIsRefused, largestBoardAdvice(boards, (*wirepb.BoardRow).GetLiveBytes), more))
 	}
 	if isSet && d.BudgetBytes > d.SafeBytes {
 		warnings = append(warnings, fmt.Sprintf("an operator has set the disk budget to %s, but %s: run `raftboard node settings disk_budget=auto`, or %s",

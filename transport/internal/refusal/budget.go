@@ -60,10 +60,7 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 		a.field = r.Field
 		a.largest, a.bytes = a.view.LargestBoard(r.Field)
 	}
-	raise := "if the nodes have the memory, an operator can raise the budget with {memory-budget}"
-	if r.Field == boardpb.FieldDiskBudget {
-		raise = "an operator can give the nodes larger volumes, or raise the budget with {disk-budget} if they have the space"
-	}
+	raise := howToRaise(r.Field)
 	isHidden := board.Admit(a.view.Cluster(), a.actor, board.Reach{Board: a.largest}) != nil
 	if isHidden || a.bytes < r.Limit/notableShare {
 		hint.Set(r, hint.New("{status} shows an operator which boards use it, and where to make room; "+raise))
@@ -77,6 +74,14 @@ func (a *roomAdvice) addTo(r *boardpb.Result) {
 	}
 	hint.Set(r, hint.New("{status} shows which boards use it; {stats-room $on} shows what takes the room; "+
 		"save what you need of board $board, then "+howToShrink(a.view.Board(a.largest))+"; "+raise, onBoard, a.largest))
+}
+
+// howToRaise returns a piece of a hint template for the budget that a refusal's field names.
+func howToRaise(field string) string {
+	if field == boardpb.FieldDiskBudget {
+		return "an operator can give the nodes larger volumes, or raise the budget with {disk-budget} if they have the space"
+	}
+	return "if the nodes have the memory, an operator can raise the budget with {memory-budget}"
 }
 
 // howToShrink returns a piece of a hint template that uses $on and $board.

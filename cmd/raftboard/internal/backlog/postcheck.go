@@ -142,17 +142,18 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	wanted := fit.BoardBytes + fit.Bytes + growth
 	tight := func(bytes uint64, left *uint64) bool {
 		fits := !fit.OverBoard && !fit.OverBudget
-		return fits && left != nil && bytes+growth > *left/5*4
+		return fits && left != nil && bytes > *left/5*4
 	}
 	var field, sizes, advice string
 	switch most := c.mostBoardBytes(); {
-	case fit.OverDisk, tight(fit.Bytes, fit.DiskLeft):
+	case fit.OverDisk, tight(fit.Bytes+growth, fit.DiskLeft):
 		field = boardpb.FieldDiskBudget
 		sizes = fmt.Sprintf("the new items take %s of the cluster's disk budget, and %s are left", render.Bytes(fit.Bytes), render.Bytes(*fit.DiskLeft))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {disk-budget} raises it if the nodes have the space; ")
 	case fit.OverBudget, tight(fit.Memory, fit.MemoryLeft):
-		field = boardpb.FieldMemoryBudget
-		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left", render.Bytes(fit.Memory), render.Bytes(*fit.MemoryLeft))
+		field, growth = boardpb.FieldMemoryBudget, 0 // the price of an unfinished item includes finishing it
+		sizes = fmt.Sprintf("the new items take %s of the cluster's memory budget, and %s are left",
+			render.Bytes(asInStatus(fit.Memory)), render.Bytes(asInStatus(*fit.MemoryLeft)))
 		advice = c.a.console.Hint("{status} shows the budget and the boards that use it; {memory-budget} raises it if the nodes have the memory; ")
 	case fit.OverBoard, wanted > fit.BoardLimit/5*4:
 		sizes = fmt.Sprintf("the new items take %s, and the board holds %s of at most %s", render.Bytes(fit.Bytes), render.Bytes(fit.BoardBytes), render.Bytes(fit.BoardLimit))
@@ -164,10 +165,9 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	}
 	if fit.LargestBoard != "" {
 		sizes += "; the largest board is " + fit.LargestBoard
-		advice += c.a.console.Hint("{stats-room $board} shows what takes its room; ", fit.LargestBoard)
-	}
-	if fit.LargestBoard != "" || !fit.OverBudget {
-		advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", cmp.Or(fit.LargestBoard, c.board.Name()))
+		advice += c.a.console.Hint("{stats-room $board} shows what takes its room, and how to remove that; ", fit.LargestBoard)
+	} else if !fit.OverBudget {
+		advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", c.board.Name())
 	}
 	advice += "with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(list)
 	if fit.OverBoard || fit.OverBudget {
@@ -185,6 +185,9 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	c.a.console.Warn("warning: the board may fill up, and %s: %s\nhint: %s", outcome, sizes, advice)
 	return nil
 }
+
+// asInStatus converts memory from the unit of live bytes, in which a node gives its room, to that of the budget.
+func asInStatus(liveBytes uint64) uint64 { return liveBytes + liveBytes/4 }
 
 // inMemory is how many of an entry's bytes count against the memory budget.
 func (c *backlogCheck) inMemory(bytes uint64, value []byte) uint64 {
@@ -215,7 +218,7 @@ func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint6
 		return refuse(bytes, c.left.GetDiskBytes(), boardpb.FieldDiskBudget,
 			"{status} shows the boards that use the disk budget, and {disk-budget} raises it if the nodes have the space")
 	case c.level3 && inMemory > memoryLeft:
-		return refuse(inMemory, memoryLeft, boardpb.FieldMemoryBudget,
+		return refuse(asInStatus(inMemory), asInStatus(memoryLeft), boardpb.FieldMemoryBudget,
 			"{status} shows the boards that use the memory budget, and {memory-budget} raises it if the nodes have the memory")
 	}
 	return nil

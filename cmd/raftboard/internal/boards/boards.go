@@ -188,9 +188,8 @@ func (a *app) boardDescribeCommand() *cobra.Command {
 			settings := jsonform.EffectiveSettings(h.GetSettings())
 			o := render.From(jsonform.Description(a.g.Board, answer))
 			table := namespaceTable(settings, answer.GetCounts())
-			table.Title = fmt.Sprintf("BOARD %s   %s   rev %d   %s of %s   incarnation %s", a.g.Board, cli.StateWord(h.GetClosedRev()), h.GetRev(),
-				render.Bytes(h.GetLiveBytes()),
-				render.Bytes(jsonform.LimitBytes(answer)), render.Or(h.GetIncarnation()))
+			table.Title = fmt.Sprintf("BOARD %s   %s   rev %d   %s   incarnation %s", a.g.Board, cli.StateWord(h.GetClosedRev()), h.GetRev(),
+				sizeAndLimit(answer), render.Or(h.GetIncarnation()))
 			if h.GetExecution() != "" {
 				table.Title += "   execution " + h.GetExecution()
 			}

@@ -1,7 +1,6 @@
 package boards
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,14 +154,14 @@ func (a *app) restore(ctx context.Context, c *client.Client, file savedFile, boa
 	if len(plan) == 0 {
 		return &exitcode.Error{Status: exitcode.NotFound, Msg: file.path + " holds no board", Hint: "raftboard snapshot inspect " + hint.Quote(file.path)}
 	}
-	diskBudget := state.DiskBudgetOf(cmp.Or(answer.GetCluster(), new(boardpb.ClusterRecord)))
-	a.warnBeyondDiskBudget(diskBudget, sizeAfterRestore(there, boards))
+	forecast := forecastRestore(answer.GetCluster(), there, boards)
+	a.warnBeyondBudgets(forecast)
 	if ok, err := a.console.Confirm(yes, "restore "+strings.Join(plan, "; ")); !ok {
 		return err
 	}
 	u := newUpload(a, c, there)
 	if err := u.send(ctx, file, boards); err != nil {
-		return errors.Join(u.printRestored(), u.explainNoRoom(err, diskBudget, boards))
+		return errors.Join(u.printRestored(), u.explainNoRoom(err, forecast, boards))
 	}
 	// Credentials come last, so that no worker gets in before its board is back.
 	return errors.Join(u.printRestored(), a.restoreCredentials(ctx, c, credentials), a.checkRestored(ctx, u.withFiles))

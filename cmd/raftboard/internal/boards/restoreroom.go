@@ -3,6 +3,7 @@ package boards
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -14,39 +15,64 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-const raiseDiskBudget = "give the nodes larger volumes, or raise the budget with {disk-budget} if they have the space"
+const (
+	raiseMemoryBudget = "give the nodes more memory, or raise the budget with {memory-budget} if they have enough"
+	raiseDiskBudget   = "give the nodes larger volumes, or raise the budget with {disk-budget} if they have the space"
+)
 
-// sizeAfterRestore is what all boards will count against the disk budget.
-func sizeAfterRestore(there map[string]*wirepb.BoardRow, saved []*storedBoard) (total uint64) {
-	for _, row := range there {
-		total += row.GetLiveBytes()
+// budgetForecast compares one budget with what all boards will count against it after a restore.
+type budgetForecast struct {
+	budget uint64 // 0 if the cluster has none
+	limit  uint64 // how far a restore may fill it
+	size   uint64
+}
+
+type restoreForecast struct{ memory, disk budgetForecast }
+
+func forecastRestore(cluster *boardpb.ClusterRecord, there map[string]*wirepb.BoardRow, saved []*storedBoard) (f restoreForecast) {
+	if cluster.GetLevel() < state.Level3 {
+		return f
 	}
+	f.memory.budget, f.disk.budget = state.BudgetOf(cluster).Bytes, state.DiskBudgetOf(cluster).Bytes
+	f.memory.limit, f.disk.limit = state.RestoreLimits(cluster)
+	staying := maps.Clone(there)
 	for _, b := range saved {
-		total = total + b.liveBytes - there[b.name].GetLiveBytes()
+		delete(staying, b.name)
+		f.memory.size += b.tally.Memory(b.name, cluster)
+		f.disk.size += b.liveBytes
 	}
-	return total
+	for _, row := range staying {
+		f.memory.size += row.GetMemoryBytes()
+		f.disk.size += row.GetLiveBytes()
+	}
+	return f
 }
 
-// restoreLimit is how far the nodes let a restore fill the disk budget: its reserve, and an eighth more.
-func restoreLimit(budget state.Budget) uint64 {
-	return budget.Bytes + budget.Reserve() + budget.Bytes/8
+// outcome is "" if the boards stay within the budget.
+func (f budgetForecast) outcome() string {
+	switch {
+	case f.budget == 0, f.size <= f.budget:
+		return ""
+	case f.size <= f.limit:
+		return "new work will be refused"
+	}
+	return "the restore will probably fail"
 }
 
-// warnBeyondDiskBudget does not refuse, because only the nodes can decide whether the reserve takes the boards.
-func (a *app) warnBeyondDiskBudget(budget state.Budget, size uint64) {
-	if budget.Bytes == 0 || size <= budget.Bytes {
-		return
+// warnBeyondBudgets does not refuse, because only the nodes can decide whether the reserves take the boards.
+func (a *app) warnBeyondBudgets(f restoreForecast) {
+	if outcome := f.disk.outcome(); outcome != "" {
+		a.console.Suggest("warning: the boards will take $size, which is more than the disk budget of $budget, so $outcome; "+raiseDiskBudget,
+			render.Bytes(f.disk.size), render.Bytes(f.disk.budget), outcome)
 	}
-	outcome := "new work will be refused"
-	if size > restoreLimit(budget) {
-		outcome = "the restore will probably fail"
+	if outcome := f.memory.outcome(); outcome != "" {
+		a.console.Suggest("warning: the boards will take at least $size, which is more than the memory budget of $budget, so $outcome; "+raiseMemoryBudget,
+			render.Bytes(f.memory.size), render.Bytes(f.memory.budget), outcome)
 	}
-	a.console.Suggest("warning: the boards will take $size, which is more than the disk budget of $budget, so $outcome; "+raiseDiskBudget,
-		render.Bytes(size), render.Bytes(budget.Bytes), outcome)
 }
 
 // explainNoRoom rewords a budget's refusal of a restore. The usual advice to purge would delete what was just restored.
-func (u *upload) explainNoRoom(err error, diskBudget state.Budget, saved []*storedBoard) error {
+func (u *upload) explainNoRoom(err error, forecast restoreForecast, saved []*storedBoard) error {
 	refused, is := errors.AsType[*exitcode.Refused](err)
 	if !is || len(u.restored.Names) == len(saved) {
 		return err
@@ -61,11 +87,11 @@ func (u *upload) explainNoRoom(err error, diskBudget state.Budget, saved []*stor
 	var deletingHelps bool // only the upload needs room beside the old board
 	switch r.GetField() {
 	case boardpb.FieldMemoryBudget:
-		kept, r.Hint = old.GetMemoryBytes(), u.console.Hint("give the nodes more memory, or raise the budget with {memory-budget} if they have enough")
-		deletingHelps = diskBudget.Bytes == 0
+		kept, r.Hint = old.GetMemoryBytes(), u.console.Hint(raiseMemoryBudget)
+		deletingHelps = forecast.disk.budget == 0 && forecast.memory.size <= forecast.memory.limit
 	case boardpb.FieldDiskBudget:
 		kept, r.Hint = old.GetLiveBytes(), u.console.Hint(raiseDiskBudget)
-		deletingHelps = sizeAfterRestore(u.there, saved) <= restoreLimit(diskBudget)
+		deletingHelps = forecast.disk.size <= forecast.disk.limit
 	default:
 		return err
 	}

@@ -50,8 +50,33 @@ func (a *app) printRoom(ctx context.Context) error {
 	}
 	largest := s.GetRoomUses()[0]
 	a.console.Warn("to remove what takes most: %s", a.howToRemove(ctx, largest, read.Rev))
-	a.console.Suggest("to stop $principal, revoke its credentials, which {token-list} shows", largest.GetPrincipal())
+	if a.hasToken(ctx, largest.GetPrincipal()) {
+		a.console.Suggest("to stop $principal, revoke its credentials, which {token-list} shows", largest.GetPrincipal())
+	}
 	return nil
+}
+
+// hasToken only decides on a suggestion, so it is false if the cluster cannot be asked.
+func (a *app) hasToken(ctx context.Context, principal string) bool {
+	c, err := a.remote.Connect(ctx)
+	if err != nil {
+		return false
+	}
+	answer, _ := c.Boards(ctx)
+	return slices.ContainsFunc(answer.GetCluster().GetCredentials(), func(c *boardpb.Credential) bool { return c.Principal == principal })
+}
+
+// sizeAndLimit names a budget that is used up, because the board's limit would then be just its size.
+func sizeAndLimit(board *wirepb.DescribeAnswer) string {
+	bytes, limit := board.GetHead().GetLiveBytes(), jsonform.LimitBytes(board)
+	isOwnLimit := limit == jsonform.EffectiveSettings(board.GetHead().GetSettings()).GetMaxBoardBytes()
+	if isOwnLimit || limit > bytes {
+		return render.Bytes(bytes) + " of " + render.Bytes(limit)
+	}
+	if left := board.GetRoom().DiskBytes; left != nil && *left == 0 {
+		return render.Bytes(bytes) + ", and the cluster's disk budget is used up"
+	}
+	return render.Bytes(bytes) + ", and the cluster's memory budget is used up"
 }
 
 // printBudgets follows a table of sizes, on standard error so that the table stays all of the output.

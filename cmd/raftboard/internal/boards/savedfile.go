@@ -74,6 +74,7 @@ type storedBoard struct {
 	digest    [16]byte
 	records   int
 	liveBytes uint64
+	tally     *state.Tally // of its file
 }
 
 // contents adds up the boards of a file.
@@ -87,7 +88,7 @@ func (c *contents) take(r *boardpb.SnapshotRecord) error {
 		return err
 	}
 	if head := r.GetHead(); head != nil {
-		c.boards = append(c.boards, &storedBoard{name: head.Name, rev: head.Rev, liveBytes: head.LiveBytes})
+		c.boards = append(c.boards, &storedBoard{name: head.Name, rev: head.Rev, liveBytes: head.LiveBytes, tally: &c.tally})
 	}
 	if len(c.boards) == 0 || c.boards[len(c.boards)-1].name != r.Board {
 		return fmt.Errorf("it holds no head of board %q in front of its records", r.Board)

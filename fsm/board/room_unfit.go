@@ -1,0 +1,101 @@
+package board
+
+import (
+	"cmp"
+	"fmt"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+)
+
+// A worker with until_empty does not wait for room, so it loses a result that the board refuses. If a supervisor starts
+// it again, it would pay for the same jobs again and again. From feature level 6 on, the note of the refusal has the size
+// that did not fit, and a full board turns such a worker away until that size fits.
+
+// These are the reasons of such a note.
+const unfitResult, unfitStep = "result", "step"
+
+// noteUnfitWork completes the note of a refusal for lack of room, if the command brought a job's work.
+func noteUnfitWork(x *state.Txn, note *boardpb.Event) {
+	switch op := x.Command().Op.(type) {
+	case *boardpb.Command_Complete:
+		o := op.Complete
+		result := &boardpb.Entry{Key: cmp.Or(o.ResultsKey, o.Key), Value: resultOf(o), Cites: o.Cites,
+			Author: state.Principal(x.Command().Actor), Attachments: withoutTickets(o.Attachments)}
+		if note.Key == result.Key { // and not that of an item which a trigger would post
+			note.Key, note.Generation = o.Key, o.Generation
+			note.Reason, note.UnfitBytes = unfitResult, state.EntryBytes(result)
+		}
+	case *boardpb.Command_StoreSteps:
+		note.Generation = op.StoreSteps.Generation
+		note.Reason, note.UnfitBytes = unfitStep, x.StepGrowth(op.StoreSteps)
+	}
+}
+
+// checkRoomForWorker refuses a worker that would run a job whose work still does not fit. A board that takes new work
+// refuses nobody, because there the job's output was too large, and the job may have been mended since.
+func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
+	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) || x.HasRoom(0) {
+		return nil
+	}
+	for _, note := range x.UnfitWork() {
+		if wouldRunAgain(x, worker, note) && !fitsNow(x, note) {
+			return fullBoard(x, note.Key, note.UnfitBytes)
+		}
+	}
+	return nil
+}
+
+// wouldRunAgain tells whether the worker could be the first to get a note's item since the refusal.
+func wouldRunAgain(x *state.Txn, worker *boardpb.Process, note *boardpb.Event) bool {
+	item := x.Lease(note.Key)
+	if item.Status() != boardpb.ItemStatus_ITEM_STATUS_READY || item.Generation != note.Generation {
+		return false
+	}
+	isInScope := Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{item.Key}}) == nil
+	return isInScope && matches(worker.Pattern, item.Key) && item.MayGoTo(Caller(x))
+}
+
+// fitsNow gives up old history if that makes the room, as the write itself would.
+func fitsNow(x *state.Txn, note *boardpb.Event) bool {
+	fitsReserve := inReserve
+	if note.Reason == unfitStep {
+		fitsReserve = inHalfTheReserve
+	}
+	return fitsReserve(x, note.UnfitBytes) || x.MakeRoom(note.Key, note.UnfitBytes)
+}
+
+// whyFull names the limit that the work on a ready or held item may run into.
+func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
+	canRun := item.Status() == boardpb.ItemStatus_ITEM_STATUS_READY || item.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD
+	if !canRun || !b.AtLevel(state.Level6) {
+		return nil
+	}
+	limit := usedUpLimit(b)
+	if limit == "" {
+		return nil
+	}
+	about := limit + " is used up, so results fit only while its reserve lasts"
+	for _, note := range b.UnfitWork() {
+		if note.Key == item.Key && note.Generation == item.Generation {
+			about = fmt.Sprintf("%s is used up, and a %s of %d bytes was refused", limit, note.Reason, note.UnfitBytes)
+			break
+		}
+	}
+	return []WhyRow{{What: "full", About: about, Wording: hint.New("{status}")}}
+}
+
+// usedUpLimit is "" while the board takes new work.
+func usedUpLimit(b *state.Board) string {
+	underCap, underMemoryBudget := b.Room()
+	switch disk := b.DiskRoom(); {
+	case disk != nil && disk.Left == 0:
+		return "the cluster's disk budget"
+	case underMemoryBudget == 0:
+		return "the cluster's memory budget"
+	case underCap == 0:
+		return "the board's max_board_bytes"
+	}
+	return ""
+}
