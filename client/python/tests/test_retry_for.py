@@ -95,8 +95,11 @@ def test_three_paused_slots_say_so_and_all_leave_the_queue_to_the_healthy_one(bo
     def notices():
         return re.findall(r"slot (\d): ", caplog.text)
 
+    def heard_last_notice():  # caplog.text would have the source lines of tracebacks too.
+        return any("further slots" in message for message in caplog.messages)
+
     def job(lease):
-        return down(lease) if lease.slot else eventually(lambda: "further slots" in caplog.text)
+        return down(lease) if lease.slot else eventually(heard_last_notice)
 
     post(board, 40)
     assert board.work("claims/*", job, concurrency=5, until_empty=True, retry_for=60).done == 40
