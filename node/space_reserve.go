@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"raftboard/internal/system/platform"
 	"raftboard/node/wal"
 )
 
@@ -13,7 +14,7 @@ import (
 const (
 	reserveFileName = "reserve"
 	reserveBytes    = 2 * wal.DefaultSegment
-	reserveStep     = 2 << 20            // written in one second, so that the log never waits long for the disk
+	reserveStep     = 2 << 20            // written in one second where space cannot be allocated, so that the log never waits long for the disk
 	reserveFrom     = wal.DefaultSegment // of live bytes; with fewer, a purge frees nothing worth it
 )
 
@@ -33,7 +34,9 @@ func (n *Node) growReserve() error {
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(make([]byte, reserveStep))
+	if err = platform.Allocate(file, reserveBytes); errors.Is(err, errors.ErrUnsupported) {
+		_, err = file.Write(make([]byte, reserveStep))
+	}
 	return errors.Join(err, file.Sync(), file.Close())
 }
 
