@@ -44,6 +44,20 @@ func (n *Node) Space() (free, required uint64, ok bool) {
 	return free, n.requiredSpace(), err == nil
 }
 
+// SpareSpace is how many bytes others may take before the node refuses writes. It is negative once they have taken too many.
+func (n *Node) SpareSpace() (spare int, ok bool) {
+	free, required, ok := n.Space()
+	if n.isTight() {
+		required = n.lessPassingBytes(required)
+	}
+	return int(free) - int(required), ok
+}
+
+// lessPassingBytes lets unfinished and older snapshots count as free space.
+func (n *Node) lessPassingBytes(required uint64) uint64 {
+	return required - min(required, n.passingBytes(), n.fsm.View().DiskUsed())
+}
+
 func (n *Node) requiredSpace() uint64 {
 	required := n.cfg.MinFree + n.fsm.View().DiskUsed() // a snapshot has to fit, or the log is never cut
 	if n.space.low.Load() != nil {
@@ -72,8 +86,8 @@ func (n *Node) measureSpace() {
 		return
 	}
 	need, was := n.requiredSpace(), n.space.low.Load() != nil
-	if free < need { // unfinished and older snapshots count as free space
-		need -= min(need, n.passingBytes(), n.fsm.View().DiskUsed())
+	if free < need {
+		need = n.lessPassingBytes(need)
 	}
 	switch {
 	case free < need:

@@ -200,3 +200,32 @@ func TestASnapshotIsGivenUpWhenAnotherWriterTakesItsRoom(t *testing.T) {
 		c.Eventually("a later snapshot succeeds", func() bool { return m.Node.Status().SnapshotIndex > 0 })
 	})
 }
+
+func TestAnUnfinishedSnapshotTakesNoSpaceFromOthers(t *testing.T) {
+	t.Parallel()
+	disks := openDirs(t, 1)
+	synctest.Test(t, func(t *testing.T) {
+		disks.t = t
+		const snapshotBytes = 300_000
+		var taken atomic.Uint64
+		var unfinished string
+		c := nodetest.Start(t, nodetest.Options{Nodes: 1, Stores: func(i int) node.Stores {
+			s := disks.stores(i)
+			unfinished = filepath.Join(s.Where, "raft", "snapshots", "next.tmp")
+			s.Free = func() (uint64, error) { return 70<<20 - taken.Load(), nil }
+			return s
+		}})
+		n, post := c.WaitLeader().Node, create("post")
+		item := &boardpb.Item{Key: "claims/a", Value: []byte(`"` + strings.Repeat("x", 400_000) + `"`)}
+		post.Board, post.Op = "default", &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}
+		mustPropose(t, n, post)
+		before, _ := n.SpareSpace()
+		if err := os.WriteFile(unfinished, []byte(strings.Repeat("x", snapshotBytes)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		taken.Store(snapshotBytes)
+		if after, _ := n.SpareSpace(); after < before {
+			t.Errorf("the spare space fell from %d to %d", before, after)
+		}
+	})
+}

@@ -19,11 +19,11 @@ func (s *Server) newIndexes() *query.Indexes {
 		Grew:       func(bytes int64) { s.member.Node.Load().Scratch.Add(bytes) },
 		Warn:       s.cfg.Logger.Named("search").Warn,
 		Spare: func() int {
-			free, required, known := s.member.Node.Load().Space()
+			spare, known := s.member.Node.Load().SpareSpace()
 			if !known {
 				return math.MaxInt
 			}
-			return int(free) - int(required) - indexMargin
+			return spare - indexMargin
 		},
 	}
 	if !platform.IsInMemory(s.cfg.DataDir) {
