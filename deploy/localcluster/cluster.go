@@ -249,14 +249,24 @@ func (c *Cluster) Restart(victim *Node) error {
 
 // AwaitBack waits until a node that was restarted takes part again.
 func (c *Cluster) AwaitBack(ctx context.Context, victim *Node) error {
-	return c.Await(ctx, backWithin, victim.Name+" did not come back", func() bool {
-		for _, n := range c.Status(ctx).GetNodes() {
-			if n.GetName() == victim.Name && n.GetReady() {
-				return true
+	lastHeard := "the status does not list it"
+	err := c.Await(ctx, backWithin, victim.Name+" did not come back", func() bool {
+		status, err := c.ask(ctx)
+		if err != nil {
+			lastHeard = "no node gave the status: " + err.Error()
+		}
+		for _, n := range status.GetNodes() {
+			if n.GetName() == victim.Name {
+				lastHeard = "it was not ready: " + n.GetNote()
+				return n.GetReady()
 			}
 		}
 		return false
 	})
+	if err != nil {
+		return fmt.Errorf("%w; %s", err, lastHeard)
+	}
+	return nil
 }
 
 // Close ends the client and every node. It is safe at any stage.
