@@ -118,7 +118,7 @@ const partingTime = 3 * time.Second
 //
 // Work outlives elections, outages and limits that pass. On a full board it keeps the lease and the
 // result until there is room; with UntilEmpty it gives the item back and returns the refusal.
-// From feature level 6, a later Work with UntilEmpty returns it before any job while the full board cannot take that result.
+// From feature level 6, a later Work with UntilEmpty returns the refusal before any job, while the full board cannot take that result.
 // Refusals that no retry can mend (wrong pattern, forbidden) end Work as an error.
 func (b *Board) Work(ctx context.Context, opts WorkOptions, fn func(context.Context, *Lease) (Done, error)) error {
 	return b.work(ctx, opts, &worker{fn: fn})

@@ -32,7 +32,10 @@ func loseAResult(r budgetRig) (key string) {
 
 func TestAFullClusterTurnsAwayAWorkerThatWouldLoseTheSameResultAgain(t *testing.T) {
 	r := newDiskRig(t, roomyBudget, 1<<20)
+	const running = `loop_open {ttl_ms: 86400000 process {host: "a" worker_id: "running" pattern: "claims/**" policy {until_empty: true}}}`
+	r.wantOK(realJobs().send(r, "", r.command(running)))
 	key := loseAResult(r)
+	r.wantOK(realJobs().send(r, "", r.command(running)))
 	r.fsm = r.restored()
 	for range 1100 { // more than the notes that the board reads
 		if got := startWorker(r, "claims/**", true); got.Field != boardpb.FieldDiskBudget || got.Key != key {

@@ -3,6 +3,7 @@ package board
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
@@ -39,6 +40,11 @@ func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
 	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) || x.HasRoom(0) {
 		return nil
 	}
+	// A worker that is running opens further loops, as to say that it drains.
+	name := state.WorkerOf(&boardpb.Loop{Principal: state.Principal(x.Command().Actor), Process: worker})
+	if worker.Policy.Draining || x.ActiveLoopOf(name) != nil {
+		return nil
+	}
 	for _, note := range x.UnfitWork() {
 		if wouldRunAgain(x, worker, note) && !fitsNow(x, note) {
 			return fullBoard(x, note.Key, note.UnfitBytes)
@@ -51,6 +57,9 @@ func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
 func wouldRunAgain(x *state.Txn, worker *boardpb.Process, note *boardpb.Event) bool {
 	item := x.Lease(note.Key)
 	if item.Status() != boardpb.ItemStatus_ITEM_STATUS_READY || item.Generation != note.Generation {
+		return false
+	}
+	if x.HoldOn(item.Key).Why == boardpb.FieldPaused {
 		return false
 	}
 	isInScope := Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{item.Key}}) == nil
@@ -72,18 +81,20 @@ func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 	if !canRun || !b.AtLevel(state.Level6) {
 		return nil
 	}
-	limit := usedUpLimit(b)
-	if limit == "" {
-		return nil
+	var about []string
+	if limit := usedUpLimit(b); limit != "" {
+		about = append(about, limit+" is used up")
 	}
-	about := limit + " is used up, so results fit only while its reserve lasts"
 	for _, note := range b.UnfitWork() {
 		if note.Key == item.Key && note.Generation == item.Generation {
-			about = fmt.Sprintf("%s is used up, and a %s of %d bytes was refused", limit, note.Reason, note.UnfitBytes)
+			about = append(about, fmt.Sprintf("a %s of %d bytes was refused for lack of room", note.Reason, note.UnfitBytes))
 			break
 		}
 	}
-	return []WhyRow{{What: "full", About: about, Wording: hint.New("{status}")}}
+	if len(about) == 0 {
+		return nil
+	}
+	return []WhyRow{{What: "full", About: strings.Join(about, ", and "), Wording: hint.New("{stats-room}")}}
 }
 
 // usedUpLimit is "" while the board takes new work.

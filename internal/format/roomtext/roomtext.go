@@ -22,5 +22,8 @@ func RemoveItems(counts []*boardpb.NamespaceCounts, target string) string {
 	case parked:
 		return "remove parked items with {purge-parked " + target + "}"
 	}
+	if done > 0 { // the workers may need this room for their results
+		return "remove finished items with {purge-done " + target + "}, and again as workers finish the others"
+	}
 	return "let workers finish the waiting items and remove them with {purge-done " + target + "}"
 }

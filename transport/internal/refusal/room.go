@@ -17,7 +17,8 @@ func WithRoomAdvice(r *boardpb.Result, view *state.View, actor *boardpb.Actor, c
 	switch op := c.GetOp().(type) {
 	case *boardpb.Command_LoopOpen:
 		if r.Key != "" {
-			r.Message = "the worker takes no item, because the output of " + r.Key + " was refused and still does not fit: " + r.Message
+			r.Message = "the worker takes no item, because the output of " + r.Key + " was refused and still does not fit: " + r.Message +
+				"; only workers with the option until_empty are refused"
 		}
 	case *boardpb.Command_BoardFork:
 		if isByBudget(r) && r.LargestBoard == op.BoardFork.GetFrom() { // to purge that would remove what the caller wants a copy of

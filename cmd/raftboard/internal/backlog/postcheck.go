@@ -166,10 +166,13 @@ func (c *backlogCheck) room(fit client.Fit, list *postList, unsent []int) error 
 	if fit.LargestBoard != "" {
 		sizes += "; the largest board is " + fit.LargestBoard
 		advice += c.a.console.Hint("{stats-room $board} shows what takes its room, and how to remove that; ", fit.LargestBoard)
-	} else if !fit.OverBudget {
+	} else if fit.OverBudget {
+		advice += c.a.console.Hint("{stats-room $board} shows what this board takes; ", c.board.Name())
+	} else {
 		advice += c.a.console.Hint("{purge-done PATTERN $board} removes finished items with their results; ", c.board.Name())
 	}
-	advice += "with keep_done and running workers, --wait 10m posts as room appears, but keep_done deletes results whether or not they were read; " + c.followAdvice(list)
+	advice += c.a.console.Hint("with {board-settings -b $board keep_done=1000} and running workers, --wait 10m posts as room appears, ", c.board.Name())
+	advice += "but keep_done deletes results whether or not they were read; " + c.followAdvice(list)
 	if fit.OverBoard || fit.OverBudget {
 		refusal := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "the backlog does not fit, so nothing was posted: " + sizes, Hint: advice}
 		refusal.Field, refusal.LargestBoard = field, fit.LargestBoard

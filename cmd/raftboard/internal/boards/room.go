@@ -46,6 +46,9 @@ func (a *app) printRoom(ctx context.Context) error {
 	}
 	a.printBudgets(ctx)
 	if len(s.GetRoomUses()) == 0 {
+		if read.Rev > s.GetOldestRev() {
+			a.console.Suggest("the board has no values, but its events count as memory; {board-compact $rev} gives them up", read.Rev)
+		}
 		return nil
 	}
 	largest := s.GetRoomUses()[0]

@@ -62,6 +62,9 @@ If the job fails, its steps in the background have a minute to finish.`,
 			}
 			ctx = client.WithOnWait(ctx, func(refusal *boardpb.Result) {
 				a.console.Warn("the step %s waits: %s", args[0], refusal.GetMessage())
+				if refusal.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
+					a.console.Suggest("hint: it goes on by itself once there is room; {stats-room $board} shows how to make some", a.g.Board)
+				}
 			})
 			return a.step(ctx, held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
 		}})

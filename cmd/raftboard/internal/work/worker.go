@@ -62,8 +62,8 @@ The end of what CMD prints goes to the board, where "raftboard logs KEY" shows i
 far it is with "raftboard progress", and read its prerequisites' results with "raftboard needs".
 
 CMD finds the item's files in $RAFTBOARD_IN, and those of its prerequisites' results below needs/KEY
-there. What it leaves in $RAFTBOARD_OUT is attached to the result. Output that cannot be stored stays
-on this machine, and a later attempt stores it without running CMD again. While the store is down,
+there. What it leaves in $RAFTBOARD_OUT is attached to the result. Files that cannot be stored stay
+on this machine, and a later attempt stores them without running CMD again. While the store is down,
 that uses no attempt. Except with --git, --time-limit includes the transfers.
 
 To start one coding agent for each item, run:
