@@ -131,6 +131,12 @@ func TestAStallHasOneNoticeWithItsCause(t *testing.T) {
 		"polling":        {cause: "postponed", items: 1, first: stallRig.hire, minute: func(r stallRig) { r.attempt("release", "retry_after_ms: 30000") }},
 		"postponed once": {cause: "postponed", items: 1, first: func(r stallRig) { r.attempt("release", "retry_after_ms: 3600000") }},
 		"resting":        {cause: "postponed", items: 2, first: func(r stallRig) { r.hire(); r.attempt("release", "pause_worker_ms: 3600000") }},
+		"failing beside a resting worker": {cause: "outage", items: 2, first: func(r stallRig) {
+			r.hire()
+			stallRig{r.slot("other", "poor", "")}.attempt("release", "pause_worker_ms: 3600000")
+			r.attempt("fail", "retry_after_ms: 3600000")
+			r.attempt("fail", "retry_after_ms: 3600000")
+		}},
 		"backing off": {cause: "outage", items: 9, first: func(r stallRig) {
 			r.hire()
 			for range 5 {

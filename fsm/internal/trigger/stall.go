@@ -76,6 +76,11 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	// A pause under retry_for_ms may be longer than the trigger's time.
 	fails := failing > 0 || tried || items.Retrying > 0
 	fails = fails || items.Held == 0 && hasPausingSlot(x, &crew, next)
+	workersRest := resting > failing && items.Held == 0
+	// A worker that succeeds in another queue does not count as failing, although it fails these items.
+	if othersFail := resting < serving && items.Failed > items.Postponed; othersFail && x.AtLevel(state.Level6) {
+		workersRest = workersRest && !fails
+	}
 	switch {
 	case items.Due() == 0 && t.Stall.Parked:
 		return "parked", state.Hold{}
@@ -85,7 +90,7 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return hold.Why, hold
 	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
 		return "no_worker", state.Hold{}
-	case resting > failing && items.Held == 0, failing == 0 && tried && items.Postponed > items.Failed:
+	case workersRest, failing == 0 && tried && items.Postponed > items.Failed:
 		return "postponed", state.Hold{}
 	case fails && !x.HasRoom(0):
 		return "full", state.Hold{}
