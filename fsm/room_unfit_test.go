@@ -50,6 +50,10 @@ func TestAFullClusterTurnsAwayAWorkerThatWouldLoseTheSameResultAgain(t *testing.
 	}
 	r.must(`cluster_set {disk_budget_bytes: %d}`, 1<<20+16<<10) // still full, but the result fits
 	r.wantOK(startWorker(r, "claims/**", true))
+	r.must(`cluster_set {disk_budget_bytes: %d}`, roomyBudget)
+	if rows, _ = board.Why(r.fsm.View().Board("default"), key); strings.Contains(fmt.Sprint(rows), "refused") {
+		t.Error(rows)
+	}
 }
 
 func TestAWorkerStartsOnceTheItemWithTheUnfitResultIsFinished(t *testing.T) {

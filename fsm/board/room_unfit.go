@@ -86,7 +86,8 @@ func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 		about = append(about, limit+" is used up")
 	}
 	for _, note := range b.UnfitWork() {
-		if note.Key == item.Key && note.Generation == item.Generation {
+		isOfLastAttempt := note.Key == item.Key && note.Generation == item.Generation
+		if isOfLastAttempt && note.UnfitBytes > roomLeft(b) {
 			about = append(about, fmt.Sprintf("a %s of %d bytes was refused for lack of room", note.Reason, note.UnfitBytes))
 			break
 		}
@@ -95,6 +96,16 @@ func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 		return nil
 	}
 	return []WhyRow{{What: "full", About: strings.Join(about, ", and "), Wording: hint.New("{stats-room}")}}
+}
+
+// roomLeft is how many bytes fit under all limits, without the reserves.
+func roomLeft(b *state.Board) uint64 {
+	underCap, underMemoryBudget := b.Room()
+	left := min(underCap, underMemoryBudget)
+	if disk := b.DiskRoom(); disk != nil {
+		return min(left, disk.Left)
+	}
+	return left
 }
 
 // usedUpLimit is "" while the board takes new work.

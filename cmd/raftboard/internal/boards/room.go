@@ -47,7 +47,7 @@ func (a *app) printRoom(ctx context.Context) error {
 	a.printBudgets(ctx)
 	if len(s.GetRoomUses()) == 0 {
 		if read.Rev > s.GetOldestRev() {
-			a.console.Suggest("the board has no values, but its events count as memory; {board-compact $rev} gives them up", read.Rev)
+			a.console.Suggest("the board has no values, but its events count as memory; {board-compact $rev} gives them up", read.Rev+1)
 		}
 		return nil
 	}
