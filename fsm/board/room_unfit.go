@@ -40,7 +40,7 @@ func checkRoomForWorker(x *state.Txn, worker *boardpb.Process) *boardpb.Result {
 	if !worker.GetPolicy().GetUntilEmpty() || !x.AtLevel(state.Level6) || x.HasRoom(0) {
 		return nil
 	}
-	// A worker that is running opens further loops, as to say that it drains.
+	// A running worker must be able to open further loops, for example to announce that it drains.
 	name := state.WorkerOf(&boardpb.Loop{Principal: state.Principal(x.Command().Actor), Process: worker})
 	if worker.Policy.Draining || x.ActiveLoopOf(name) != nil {
 		return nil
@@ -75,19 +75,26 @@ func fitsNow(x *state.Txn, note *boardpb.Event) bool {
 	return fitsReserve(x, note.UnfitBytes) || x.MakeRoom(note.Key, note.UnfitBytes)
 }
 
+// ampleRoom is more than any result or step takes. A board with so much left need not read its notes.
+const ampleRoom = 32 << 20
+
 // whyFull names the limit that the work on a ready or held item may run into.
 func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 	canRun := item.Status() == boardpb.ItemStatus_ITEM_STATUS_READY || item.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD
 	if !canRun || !b.AtLevel(state.Level6) {
 		return nil
 	}
+	limit, left := nearestLimit(b)
+	if left >= ampleRoom {
+		return nil
+	}
 	var about []string
-	if limit := usedUpLimit(b); limit != "" {
+	if left == 0 {
 		about = append(about, limit+" is used up")
 	}
 	for _, note := range b.UnfitWork() {
 		isOfLastAttempt := note.Key == item.Key && note.Generation == item.Generation
-		if isOfLastAttempt && note.UnfitBytes > roomLeft(b) {
+		if isOfLastAttempt && note.UnfitBytes > left {
 			about = append(about, fmt.Sprintf("a %s of %d bytes was refused for lack of room", note.Reason, note.UnfitBytes))
 			break
 		}
@@ -98,26 +105,14 @@ func whyFull(b *state.Board, item *boardpb.Lease) []WhyRow {
 	return []WhyRow{{What: "full", About: strings.Join(about, ", and "), Wording: hint.New("{stats-room}")}}
 }
 
-// roomLeft is how many bytes fit under all limits, without the reserves.
-func roomLeft(b *state.Board) uint64 {
-	underCap, underMemoryBudget := b.Room()
-	left := min(underCap, underMemoryBudget)
-	if disk := b.DiskRoom(); disk != nil {
-		return min(left, disk.Left)
-	}
-	return left
-}
-
-// usedUpLimit is "" while the board takes new work.
-func usedUpLimit(b *state.Board) string {
+// nearestLimit names the limit with the least room, and says how many bytes fit under it without its reserve.
+func nearestLimit(b *state.Board) (name string, left uint64) {
 	underCap, underMemoryBudget := b.Room()
 	switch disk := b.DiskRoom(); {
-	case disk != nil && disk.Left == 0:
-		return "the cluster's disk budget"
-	case underMemoryBudget == 0:
-		return "the cluster's memory budget"
-	case underCap == 0:
-		return "the board's max_board_bytes"
+	case disk != nil && disk.Left <= min(underCap, underMemoryBudget):
+		return "the cluster's disk budget", disk.Left
+	case underMemoryBudget <= underCap:
+		return "the cluster's memory budget", underMemoryBudget
 	}
-	return ""
+	return "the board's max_board_bytes", underCap
 }
