@@ -103,6 +103,7 @@ const (
 	TriggerEvent_TRIGGER_EVENT_INVALIDATED TriggerEvent = 4 // a version of a key
 	TriggerEvent_TRIGGER_EVENT_QUESTION    TriggerEvent = 5 // a message to "human"; the pattern matches the name of its author
 	TriggerEvent_TRIGGER_EVENT_STALLED     TriggerEvent = 6 // the pattern has had work that could be due, but no completion (feature level 5)
+	TriggerEvent_TRIGGER_EVENT_SCHEDULE    TriggerEvent = 7 // a time of its schedule has come (feature level 6)
 )
 
 // Enum value maps for TriggerEvent.
@@ -115,6 +116,7 @@ var (
 		4: "TRIGGER_EVENT_INVALIDATED",
 		5: "TRIGGER_EVENT_QUESTION",
 		6: "TRIGGER_EVENT_STALLED",
+		7: "TRIGGER_EVENT_SCHEDULE",
 	}
 	TriggerEvent_value = map[string]int32{
 		"TRIGGER_EVENT_UNSPECIFIED": 0,
@@ -124,6 +126,7 @@ var (
 		"TRIGGER_EVENT_INVALIDATED": 4,
 		"TRIGGER_EVENT_QUESTION":    5,
 		"TRIGGER_EVENT_STALLED":     6,
+		"TRIGGER_EVENT_SCHEDULE":    7,
 	}
 )
 
@@ -1856,6 +1859,7 @@ type Command struct {
 	//	*Command_AttachmentSweep
 	//	*Command_StoreSteps
 	//	*Command_AddCounts
+	//	*Command_ScheduleDue
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2763,6 +2767,15 @@ func (x *Command) GetAddCounts() *AddCounts {
 	return nil
 }
 
+func (x *Command) GetScheduleDue() *ScheduleDue {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ScheduleDue); ok {
+			return x.ScheduleDue
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3127,6 +3140,11 @@ type Command_AddCounts struct {
 	AddCounts *AddCounts `protobuf:"bytes,210,opt,name=add_counts,json=addCounts,proto3,oneof"`
 }
 
+type Command_ScheduleDue struct {
+	// schedules
+	ScheduleDue *ScheduleDue `protobuf:"bytes,211,opt,name=schedule_due,json=scheduleDue,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3298,6 +3316,8 @@ func (*Command_AttachmentSweep) isCommand_Op() {}
 func (*Command_StoreSteps) isCommand_Op() {}
 
 func (*Command_AddCounts) isCommand_Op() {}
+
+func (*Command_ScheduleDue) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -8386,6 +8406,7 @@ type TriggerAdd struct {
 	Existing      bool                   `protobuf:"varint,5,opt,name=existing,proto3" json:"existing,omitempty"`                               // also post an item for what is there already
 	MaxDepth      uint32                 `protobuf:"varint,6,opt,name=max_depth,json=maxDepth,proto3" json:"max_depth,omitempty"`               // a deeper item is posted as parked; 0: 8, at most 1,000
 	StalledForMs  int64                  `protobuf:"varint,7,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"` // for the event stalled: 1 second to 366 days; 0: 15 minutes, or what the same trigger has (feature level 5)
+	Schedule      *Schedule              `protobuf:"bytes,8,opt,name=schedule,proto3" json:"schedule,omitempty"`                                // for the event schedule (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8469,6 +8490,13 @@ func (x *TriggerAdd) GetStalledForMs() int64 {
 	return 0
 }
 
+func (x *TriggerAdd) GetSchedule() *Schedule {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
 // TriggerRemove ends a trigger. Its items stay, and events that it has matched already still get theirs.
 type TriggerRemove struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8534,8 +8562,11 @@ type Trigger struct {
 	StalledForMs       int64  `protobuf:"varint,14,opt,name=stalled_for_ms,json=stalledForMs,proto3" json:"stalled_for_ms,omitempty"`
 	Stall              *Stall `protobuf:"bytes,15,opt,name=stall,proto3" json:"stall,omitempty"`                                                          // absent while the pattern has no work that could be due
 	RoundsNoticeWallMs int64  `protobuf:"varint,16,opt,name=rounds_notice_wall_ms,json=roundsNoticeWallMs,proto3" json:"rounds_notice_wall_ms,omitempty"` // when it last reported an item that keeps being sent back (feature level 6)
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Feature level 6, for the event schedule.
+	Schedule      *Schedule         `protobuf:"bytes,17,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	Progress      *ScheduleProgress `protobuf:"bytes,18,opt,name=progress,proto3" json:"progress,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Trigger) Reset() {
@@ -8678,6 +8709,20 @@ func (x *Trigger) GetRoundsNoticeWallMs() int64 {
 		return x.RoundsNoticeWallMs
 	}
 	return 0
+}
+
+func (x *Trigger) GetSchedule() *Schedule {
+	if x != nil {
+		return x.Schedule
+	}
+	return nil
+}
+
+func (x *Trigger) GetProgress() *ScheduleProgress {
+	if x != nil {
+		return x.Progress
+	}
+	return nil
 }
 
 // Stall is what has happened to a pattern since its last completion, or since its work arrived. The pattern is stalled
@@ -17882,7 +17927,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -17920,7 +17965,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xfa/\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xc10\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -18050,7 +18095,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vstore_steps\x18\xc8\x01 \x01(\v2\x1e.raftboard.board.v1.StoreStepsH\x00R\n" +
 	"storeSteps\x12?\n" +
 	"\n" +
-	"add_counts\x18\xd2\x01 \x01(\v2\x1d.raftboard.board.v1.AddCountsH\x00R\taddCountsB\x04\n" +
+	"add_counts\x18\xd2\x01 \x01(\v2\x1d.raftboard.board.v1.AddCountsH\x00R\taddCounts\x12E\n" +
+	"\fschedule_due\x18\xd3\x01 \x01(\v2\x1f.raftboard.board.v1.ScheduleDueH\x00R\vscheduleDueB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -18506,7 +18552,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"result_ref\x18\x03 \x01(\tR\tresultRef\x12\x16\n" +
 	"\x06worker\x18\x04 \x01(\tR\x06worker\x12\x10\n" +
 	"\x03rev\x18\x05 \x01(\x04R\x03rev\x12\x1b\n" +
-	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\xdb\x01\n" +
+	"\tinput_ref\x18\x06 \x01(\tR\binputRef\"\x95\x02\n" +
 	"\n" +
 	"TriggerAdd\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
@@ -18515,9 +18561,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05event\x18\x04 \x01(\x0e2 .raftboard.board.v1.TriggerEventR\x05event\x12\x1a\n" +
 	"\bexisting\x18\x05 \x01(\bR\bexisting\x12\x1b\n" +
 	"\tmax_depth\x18\x06 \x01(\rR\bmaxDepth\x12$\n" +
-	"\x0estalled_for_ms\x18\a \x01(\x03R\fstalledForMs\"#\n" +
+	"\x0estalled_for_ms\x18\a \x01(\x03R\fstalledForMs\x128\n" +
+	"\bschedule\x18\b \x01(\v2\x1c.raftboard.board.v1.ScheduleR\bschedule\"#\n" +
 	"\rTriggerRemove\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xf4\x03\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xf0\x04\n" +
 	"\aTrigger\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\tR\x02on\x12\x12\n" +
@@ -18537,7 +18584,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"fromNumber\x12$\n" +
 	"\x0estalled_for_ms\x18\x0e \x01(\x03R\fstalledForMs\x12/\n" +
 	"\x05stall\x18\x0f \x01(\v2\x19.raftboard.board.v1.StallR\x05stall\x121\n" +
-	"\x15rounds_notice_wall_ms\x18\x10 \x01(\x03R\x12roundsNoticeWallMs\"\xa3\x02\n" +
+	"\x15rounds_notice_wall_ms\x18\x10 \x01(\x03R\x12roundsNoticeWallMs\x128\n" +
+	"\bschedule\x18\x11 \x01(\v2\x1c.raftboard.board.v1.ScheduleR\bschedule\x12@\n" +
+	"\bprogress\x18\x12 \x01(\v2$.raftboard.board.v1.ScheduleProgressR\bprogress\"\xa3\x02\n" +
 	"\x05Stall\x12\"\n" +
 	"\rsince_wall_ms\x18\x01 \x01(\x03R\vsinceWallMs\x12\x1c\n" +
 	"\n" +
@@ -19575,7 +19624,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rROLE_OPERATOR\x10\x04\x12\x11\n" +
 	"\rROLE_DIGESTER\x10\x05\x12\x11\n" +
 	"\rROLE_OBSERVER\x10\x06\x12\x0f\n" +
-	"\vROLE_BACKUP\x10\a*\xce\x01\n" +
+	"\vROLE_BACKUP\x10\a*\xea\x01\n" +
 	"\fTriggerEvent\x12\x1d\n" +
 	"\x19TRIGGER_EVENT_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13TRIGGER_EVENT_WRITE\x10\x01\x12\x16\n" +
@@ -19583,7 +19632,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x14TRIGGER_EVENT_PARKED\x10\x03\x12\x1d\n" +
 	"\x19TRIGGER_EVENT_INVALIDATED\x10\x04\x12\x1a\n" +
 	"\x16TRIGGER_EVENT_QUESTION\x10\x05\x12\x19\n" +
-	"\x15TRIGGER_EVENT_STALLED\x10\x06*\x9b\x01\n" +
+	"\x15TRIGGER_EVENT_STALLED\x10\x06\x12\x1a\n" +
+	"\x16TRIGGER_EVENT_SCHEDULE\x10\a*\x9b\x01\n" +
 	"\rPhaseStrategy\x12\x1e\n" +
 	"\x1aPHASE_STRATEGY_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PHASE_STRATEGY_MERGE\x10\x01\x12\x18\n" +
@@ -20019,30 +20069,33 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*AttachmentSweep)(nil),  // 187: raftboard.board.v1.AttachmentSweep
 	(*StoreSteps)(nil),       // 188: raftboard.board.v1.StoreSteps
 	(*AddCounts)(nil),        // 189: raftboard.board.v1.AddCounts
-	(*Process)(nil),          // 190: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 191: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 192: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 193: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 194: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 195: raftboard.board.v1.Count
-	(*FileSettings)(nil),     // 196: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 197: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 198: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 199: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 200: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 201: raftboard.board.v1.Watermark
-	(*File)(nil),             // 202: raftboard.board.v1.File
-	(*FileChange)(nil),       // 203: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 204: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 205: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 206: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 207: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 208: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 209: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 210: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 211: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 212: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 213: raftboard.board.v1.JobStep
+	(*ScheduleDue)(nil),      // 190: raftboard.board.v1.ScheduleDue
+	(*Process)(nil),          // 191: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 192: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 193: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 194: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 195: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 196: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 197: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 198: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 199: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 200: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 201: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 202: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 203: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 204: raftboard.board.v1.Watermark
+	(*File)(nil),             // 205: raftboard.board.v1.File
+	(*FileChange)(nil),       // 206: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 207: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 208: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 209: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 210: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 211: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 212: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 213: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 214: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 215: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 216: raftboard.board.v1.JobStep
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -20138,218 +20191,222 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	187, // 90: raftboard.board.v1.Command.attachment_sweep:type_name -> raftboard.board.v1.AttachmentSweep
 	188, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
 	189, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
-	133, // 93: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 94: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	112, // 95: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 96: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	190, // 97: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 98: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 99: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 100: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 101: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	191, // 102: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 103: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 104: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	191, // 105: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 106: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 107: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 108: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 109: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 110: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 111: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 112: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 113: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 114: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	103, // 115: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	163, // 116: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	171, // 117: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 118: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 119: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 120: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 121: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 122: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 123: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	184, // 124: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 125: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 126: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 127: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	192, // 128: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	58,  // 129: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	191, // 130: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	193, // 131: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 132: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 133: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 134: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 135: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 136: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 137: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 138: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 139: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	191, // 140: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 141: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 142: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 143: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 144: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 145: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 146: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 147: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	194, // 148: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 149: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 150: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	195, // 151: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 152: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 153: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 154: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 155: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 156: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 157: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	1,   // 158: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 159: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	91,  // 160: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 161: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	191, // 162: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 163: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 164: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 165: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 166: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 167: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 168: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 169: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 170: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 171: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 172: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 173: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 174: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 175: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	196, // 176: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 177: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 178: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	191, // 179: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 180: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 181: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 182: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 183: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 184: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 185: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 186: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 187: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 188: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 189: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	197, // 190: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 191: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 192: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 193: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 194: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 195: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 196: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 197: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	190, // 198: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 199: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 200: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 201: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 202: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 203: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 204: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 205: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 206: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 207: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 208: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 209: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 210: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 211: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 212: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 213: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 214: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 215: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 216: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 217: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 218: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 219: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 220: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 221: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 222: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 223: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 224: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 225: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 226: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 227: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 228: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 229: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 230: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 231: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 232: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 233: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 234: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	191, // 235: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 236: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 237: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	198, // 238: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 239: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 240: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 241: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 242: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 243: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	199, // 244: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 245: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 246: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 247: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 248: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 249: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 250: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 251: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 252: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 253: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 254: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 255: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 256: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 257: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 258: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 259: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 260: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 261: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 262: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 263: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 264: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 265: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 266: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 267: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 268: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 269: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 270: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 271: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 272: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	200, // 273: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	201, // 274: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	202, // 275: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	203, // 276: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	204, // 277: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	205, // 278: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 279: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 280: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 281: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 282: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 283: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 284: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 285: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 286: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	206, // 287: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	207, // 288: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	208, // 289: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	209, // 290: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	210, // 291: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	211, // 292: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	212, // 293: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 294: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 295: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 296: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	213, // 297: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 298: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 299: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	300, // [300:300] is the sub-list for method output_type
-	300, // [300:300] is the sub-list for method input_type
-	300, // [300:300] is the sub-list for extension type_name
-	300, // [300:300] is the sub-list for extension extendee
-	0,   // [0:300] is the sub-list for field type_name
+	190, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
+	133, // 94: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 95: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	112, // 96: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 97: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	191, // 98: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 99: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 100: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 101: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 102: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	192, // 103: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 104: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 105: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	192, // 106: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 107: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 108: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 109: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 110: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 111: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 112: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 113: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 114: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 115: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	103, // 116: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	163, // 117: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	171, // 118: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 119: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 120: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 121: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 122: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 123: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 124: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	184, // 125: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 126: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 127: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 128: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	193, // 129: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	58,  // 130: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	192, // 131: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	194, // 132: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 133: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 134: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 135: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 136: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 137: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 138: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 139: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 140: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	192, // 141: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 142: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 143: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 144: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 145: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 146: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 147: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 148: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	195, // 149: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 150: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 151: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	196, // 152: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 153: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 154: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 155: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 156: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 157: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 158: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	197, // 159: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 160: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 161: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	197, // 162: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	198, // 163: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	91,  // 164: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 165: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	192, // 166: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 167: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 168: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 169: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 170: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 171: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 172: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 173: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 174: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 175: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 176: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 177: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 178: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 179: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	199, // 180: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 181: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 182: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	192, // 183: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 184: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 185: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 186: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 187: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 188: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 189: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 190: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 191: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 192: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 193: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	200, // 194: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 195: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 196: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 197: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 198: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 199: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 200: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 201: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	191, // 202: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 203: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 204: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 205: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 206: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 207: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 208: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 209: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 210: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 211: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 212: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 213: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 214: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 215: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 216: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 217: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 218: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 219: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 220: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 221: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 222: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 223: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 224: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 225: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 226: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 227: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 228: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 229: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 230: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 231: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 232: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 233: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 234: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 235: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 236: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 237: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 238: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	192, // 239: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 240: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 241: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	201, // 242: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 243: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 244: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 245: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 246: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 247: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	202, // 248: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 249: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 250: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 251: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 252: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 253: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 254: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 255: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 256: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 257: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 258: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 259: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 260: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 261: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 262: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 263: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 264: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 265: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 266: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 267: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 268: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 269: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 270: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 271: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 272: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 273: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 274: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 275: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 276: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	203, // 277: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	204, // 278: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	205, // 279: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	206, // 280: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	207, // 281: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	208, // 282: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 283: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 284: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 285: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 286: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 287: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 288: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 289: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 290: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	209, // 291: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	210, // 292: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	211, // 293: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	212, // 294: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	213, // 295: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	214, // 296: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	215, // 297: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 298: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 299: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 300: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	216, // 301: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	21,  // 302: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 303: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	304, // [304:304] is the sub-list for method output_type
+	304, // [304:304] is the sub-list for method input_type
+	304, // [304:304] is the sub-list for extension type_name
+	304, // [304:304] is the sub-list for extension extendee
+	0,   // [0:304] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20363,6 +20420,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_offers_proto_init()
 	file_fsm_pb_attachments_proto_init()
 	file_fsm_pb_steps_proto_init()
+	file_fsm_pb_schedules_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -20450,6 +20508,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_AttachmentSweep)(nil),
 		(*Command_StoreSteps)(nil),
 		(*Command_AddCounts)(nil),
+		(*Command_ScheduleDue)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{

@@ -120,6 +120,9 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if r.GetAttemptLog().GetLost() != nil { // its estimate stays in the sum of the budget
 		return nil, nil
 	}
+	if r.GetTrigger().GetSchedule() != nil {
+		return nil, fmt.Errorf("board %s has the schedule %s", r.Board, r.GetTrigger().Name)
+	}
 	if r = without(b.level6, r); b.level >= Level5 {
 		return r, nil
 	}

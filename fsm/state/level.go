@@ -206,6 +206,11 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"ClusterSet":      4,
 	"ClusterRecord":   15,
 	"Event":           61,
+
+	"TriggerAdd":       8,
+	"Schedule":         1,
+	"ScheduleProgress": 1,
+	"ScheduleDue":      1,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
