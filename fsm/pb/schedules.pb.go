@@ -4,7 +4,7 @@
 // 	protoc        (unknown)
 // source: fsm/pb/schedules.proto
 
-// Triggers that post an item at certain times (feature level 6).
+// Triggers that post an item at certain times (feature level 6). Times are milliseconds since 1970 in UTC.
 
 package boardpb
 
@@ -23,9 +23,16 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Schedule says when a trigger is due.
+// Schedule says when a trigger is due. It has either cron or every_ms.
 type Schedule struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Cron    string                 `protobuf:"bytes,1,opt,name=cron,proto3" json:"cron,omitempty"`                       // five fields as in a crontab, or a word such as @daily
+	Tz      string                 `protobuf:"bytes,2,opt,name=tz,proto3" json:"tz,omitempty"`                           // the time zone of cron, such as Europe/Oslo; empty: UTC
+	EveryMs int64                  `protobuf:"varint,3,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"` // whole seconds, up to 366 days; its multiples are due
+	Value   []byte                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                     // JSON that each item's input has as "value"
+	// Only in a TriggerAdd. Unset, a schedule that exists stays as it is. A TriggerAdd with nothing but a name and this
+	// field pauses or resumes the schedule of that name.
+	Paused        *bool `protobuf:"varint,5,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -60,9 +67,50 @@ func (*Schedule) Descriptor() ([]byte, []int) {
 	return file_fsm_pb_schedules_proto_rawDescGZIP(), []int{0}
 }
 
+func (x *Schedule) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *Schedule) GetTz() string {
+	if x != nil {
+		return x.Tz
+	}
+	return ""
+}
+
+func (x *Schedule) GetEveryMs() int64 {
+	if x != nil {
+		return x.EveryMs
+	}
+	return 0
+}
+
+func (x *Schedule) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Schedule) GetPaused() bool {
+	if x != nil && x.Paused != nil {
+		return *x.Paused
+	}
+	return false
+}
+
 // ScheduleProgress is how far a schedule has got.
 type ScheduleProgress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	MarkMs        int64                  `protobuf:"varint,1,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`             // the due times up to here are dealt with
+	Posted        []*DueSpan             `protobuf:"bytes,2,rep,name=posted,proto3" json:"posted,omitempty"`                            // in order; no time within them posts again, even if the mark is rewound
+	LastItem      string                 `protobuf:"bytes,3,opt,name=last_item,json=lastItem,proto3" json:"last_item,omitempty"`        // the key of the newest item
+	PausedBy      string                 `protobuf:"bytes,4,opt,name=paused_by,json=pausedBy,proto3" json:"paused_by,omitempty"`        // request, fork or import; empty while it runs
+	NoRoom        bool                   `protobuf:"varint,5,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"`             // the item that is due did not fit
+	ChangedRev    uint64                 `protobuf:"varint,6,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"` // of the commit that added it, changed it or posted its newest item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -97,16 +145,118 @@ func (*ScheduleProgress) Descriptor() ([]byte, []int) {
 	return file_fsm_pb_schedules_proto_rawDescGZIP(), []int{1}
 }
 
-// ScheduleDue brings the due times that the leader has worked out.
+func (x *ScheduleProgress) GetMarkMs() int64 {
+	if x != nil {
+		return x.MarkMs
+	}
+	return 0
+}
+
+func (x *ScheduleProgress) GetPosted() []*DueSpan {
+	if x != nil {
+		return x.Posted
+	}
+	return nil
+}
+
+func (x *ScheduleProgress) GetLastItem() string {
+	if x != nil {
+		return x.LastItem
+	}
+	return ""
+}
+
+func (x *ScheduleProgress) GetPausedBy() string {
+	if x != nil {
+		return x.PausedBy
+	}
+	return ""
+}
+
+func (x *ScheduleProgress) GetNoRoom() bool {
+	if x != nil {
+		return x.NoRoom
+	}
+	return false
+}
+
+func (x *ScheduleProgress) GetChangedRev() uint64 {
+	if x != nil {
+		return x.ChangedRev
+	}
+	return 0
+}
+
+// DueSpan includes both of its ends.
+type DueSpan struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FirstMs       int64                  `protobuf:"varint,1,opt,name=first_ms,json=firstMs,proto3" json:"first_ms,omitempty"`
+	LastMs        int64                  `protobuf:"varint,2,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DueSpan) Reset() {
+	*x = DueSpan{}
+	mi := &file_fsm_pb_schedules_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DueSpan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DueSpan) ProtoMessage() {}
+
+func (x *DueSpan) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_schedules_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DueSpan.ProtoReflect.Descriptor instead.
+func (*DueSpan) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_schedules_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *DueSpan) GetFirstMs() int64 {
+	if x != nil {
+		return x.FirstMs
+	}
+	return 0
+}
+
+func (x *DueSpan) GetLastMs() int64 {
+	if x != nil {
+		return x.LastMs
+	}
+	return 0
+}
+
+// ScheduleDue brings a due time that the leader has worked out. It does nothing if the schedule has changed since.
 type ScheduleDue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	ChangedRev    uint64                 `protobuf:"varint,2,opt,name=changed_rev,json=changedRev,proto3" json:"changed_rev,omitempty"`   // as the leader saw it
+	MarkMs        int64                  `protobuf:"varint,3,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`               // likewise
+	DueMs         int64                  `protobuf:"varint,4,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`                  // the newest time that is due
+	Missed        uint64                 `protobuf:"varint,5,opt,name=missed,proto3" json:"missed,omitempty"`                             // how many earlier ones its item stands for
+	UtcOffsetS    int32                  `protobuf:"varint,6,opt,name=utc_offset_s,json=utcOffsetS,proto3" json:"utc_offset_s,omitempty"` // of the schedule's zone at that time
+	Rewind        bool                   `protobuf:"varint,7,opt,name=rewind,proto3" json:"rewind,omitempty"`                             // post nothing, and bring a mark that lies in the future back to the present
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ScheduleDue) Reset() {
 	*x = ScheduleDue{}
-	mi := &file_fsm_pb_schedules_proto_msgTypes[2]
+	mi := &file_fsm_pb_schedules_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -118,7 +268,7 @@ func (x *ScheduleDue) String() string {
 func (*ScheduleDue) ProtoMessage() {}
 
 func (x *ScheduleDue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_schedules_proto_msgTypes[2]
+	mi := &file_fsm_pb_schedules_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -131,18 +281,91 @@ func (x *ScheduleDue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleDue.ProtoReflect.Descriptor instead.
 func (*ScheduleDue) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_schedules_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_schedules_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ScheduleDue) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ScheduleDue) GetChangedRev() uint64 {
+	if x != nil {
+		return x.ChangedRev
+	}
+	return 0
+}
+
+func (x *ScheduleDue) GetMarkMs() int64 {
+	if x != nil {
+		return x.MarkMs
+	}
+	return 0
+}
+
+func (x *ScheduleDue) GetDueMs() int64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *ScheduleDue) GetMissed() uint64 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *ScheduleDue) GetUtcOffsetS() int32 {
+	if x != nil {
+		return x.UtcOffsetS
+	}
+	return 0
+}
+
+func (x *ScheduleDue) GetRewind() bool {
+	if x != nil {
+		return x.Rewind
+	}
+	return false
 }
 
 var File_fsm_pb_schedules_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_schedules_proto_rawDesc = "" +
 	"\n" +
-	"\x16fsm/pb/schedules.proto\x12\x12raftboard.board.v1\"\n" +
-	"\n" +
-	"\bSchedule\"\x12\n" +
-	"\x10ScheduleProgress\"\r\n" +
-	"\vScheduleDueB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
+	"\x16fsm/pb/schedules.proto\x12\x12raftboard.board.v1\"\x87\x01\n" +
+	"\bSchedule\x12\x12\n" +
+	"\x04cron\x18\x01 \x01(\tR\x04cron\x12\x0e\n" +
+	"\x02tz\x18\x02 \x01(\tR\x02tz\x12\x19\n" +
+	"\bevery_ms\x18\x03 \x01(\x03R\aeveryMs\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12\x1b\n" +
+	"\x06paused\x18\x05 \x01(\bH\x00R\x06paused\x88\x01\x01B\t\n" +
+	"\a_paused\"\xd4\x01\n" +
+	"\x10ScheduleProgress\x12\x17\n" +
+	"\amark_ms\x18\x01 \x01(\x03R\x06markMs\x123\n" +
+	"\x06posted\x18\x02 \x03(\v2\x1b.raftboard.board.v1.DueSpanR\x06posted\x12\x1b\n" +
+	"\tlast_item\x18\x03 \x01(\tR\blastItem\x12\x1b\n" +
+	"\tpaused_by\x18\x04 \x01(\tR\bpausedBy\x12\x17\n" +
+	"\ano_room\x18\x05 \x01(\bR\x06noRoom\x12\x1f\n" +
+	"\vchanged_rev\x18\x06 \x01(\x04R\n" +
+	"changedRev\"=\n" +
+	"\aDueSpan\x12\x19\n" +
+	"\bfirst_ms\x18\x01 \x01(\x03R\afirstMs\x12\x17\n" +
+	"\alast_ms\x18\x02 \x01(\x03R\x06lastMs\"\xc4\x01\n" +
+	"\vScheduleDue\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
+	"\vchanged_rev\x18\x02 \x01(\x04R\n" +
+	"changedRev\x12\x17\n" +
+	"\amark_ms\x18\x03 \x01(\x03R\x06markMs\x12\x15\n" +
+	"\x06due_ms\x18\x04 \x01(\x03R\x05dueMs\x12\x16\n" +
+	"\x06missed\x18\x05 \x01(\x04R\x06missed\x12 \n" +
+	"\futc_offset_s\x18\x06 \x01(\x05R\n" +
+	"utcOffsetS\x12\x16\n" +
+	"\x06rewind\x18\a \x01(\bR\x06rewindB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 
 var (
 	file_fsm_pb_schedules_proto_rawDescOnce sync.Once
@@ -156,18 +379,20 @@ func file_fsm_pb_schedules_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_schedules_proto_rawDescData
 }
 
-var file_fsm_pb_schedules_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_fsm_pb_schedules_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_fsm_pb_schedules_proto_goTypes = []any{
 	(*Schedule)(nil),         // 0: raftboard.board.v1.Schedule
 	(*ScheduleProgress)(nil), // 1: raftboard.board.v1.ScheduleProgress
-	(*ScheduleDue)(nil),      // 2: raftboard.board.v1.ScheduleDue
+	(*DueSpan)(nil),          // 2: raftboard.board.v1.DueSpan
+	(*ScheduleDue)(nil),      // 3: raftboard.board.v1.ScheduleDue
 }
 var file_fsm_pb_schedules_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	2, // 0: raftboard.board.v1.ScheduleProgress.posted:type_name -> raftboard.board.v1.DueSpan
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_schedules_proto_init() }
@@ -175,13 +400,14 @@ func file_fsm_pb_schedules_proto_init() {
 	if File_fsm_pb_schedules_proto != nil {
 		return
 	}
+	file_fsm_pb_schedules_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_schedules_proto_rawDesc), len(file_fsm_pb_schedules_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

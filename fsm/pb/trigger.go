@@ -12,3 +12,12 @@ const (
 	DefaultTriggerDepth = 8 // triggers in a row, past which an item is posted as parked
 	MaxTriggerDepth     = 1000
 )
+
+// SwitchesSchedule tells whether the command only pauses or resumes a schedule that exists.
+func (o *TriggerAdd) SwitchesSchedule() bool {
+	s := o.GetSchedule()
+	if s == nil || s.Paused == nil {
+		return false
+	}
+	return o.Post+s.Cron+s.Tz == "" && s.EveryMs == 0 && len(s.Value) == 0
+}

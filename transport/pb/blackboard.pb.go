@@ -476,11 +476,15 @@ func (x *TriggersAnswer) GetTriggers() []*TriggerRow {
 }
 
 type TriggerRow struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Trigger       *pb.Trigger            `protobuf:"bytes,1,opt,name=trigger,proto3" json:"trigger,omitempty"`
-	Waiting       uint64                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // events whose items are not posted yet, as on a full board
-	Removed       bool                   `protobuf:"varint,3,opt,name=removed,proto3" json:"removed,omitempty"` // it is listed only because of those
-	Warning       string                 `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`  // a queue rule can hold up its notices of stalls
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Trigger *pb.Trigger            `protobuf:"bytes,1,opt,name=trigger,proto3" json:"trigger,omitempty"`
+	Waiting uint64                 `protobuf:"varint,2,opt,name=waiting,proto3" json:"waiting,omitempty"` // events whose items are not posted yet, as on a full board
+	Removed bool                   `protobuf:"varint,3,opt,name=removed,proto3" json:"removed,omitempty"` // it is listed only because of those
+	Warning string                 `protobuf:"bytes,4,opt,name=warning,proto3" json:"warning,omitempty"`  // a queue rule can hold up its notices of stalls
+	// For a schedule, by the clock of the node that answers.
+	Next          []string `protobuf:"bytes,5,rep,name=next,proto3" json:"next,omitempty"`                                             // its next three times, in RFC 3339 with the offset of its zone; none while it is paused
+	HeldUp        string   `protobuf:"bytes,6,opt,name=held_up,json=heldUp,proto3" json:"held_up,omitempty"`                           // why a due time has no item yet: last_item, full or unreadable
+	HeldUpSinceMs int64    `protobuf:"varint,7,opt,name=held_up_since_ms,json=heldUpSinceMs,proto3" json:"held_up_since_ms,omitempty"` // the oldest such time
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -543,6 +547,27 @@ func (x *TriggerRow) GetWarning() string {
 	return ""
 }
 
+func (x *TriggerRow) GetNext() []string {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *TriggerRow) GetHeldUp() string {
+	if x != nil {
+		return x.HeldUp
+	}
+	return ""
+}
+
+func (x *TriggerRow) GetHeldUpSinceMs() int64 {
+	if x != nil {
+		return x.HeldUpSinceMs
+	}
+	return 0
+}
+
 var File_transport_pb_blackboard_proto protoreflect.FileDescriptor
 
 const file_transport_pb_blackboard_proto_rawDesc = "" +
@@ -586,13 +611,16 @@ const file_transport_pb_blackboard_proto_rawDesc = "" +
 	"\x05entry\x18\x0e \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\"\x0f\n" +
 	"\rTriggersQuery\"F\n" +
 	"\x0eTriggersAnswer\x124\n" +
-	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"\x91\x01\n" +
+	"\btriggers\x18\x01 \x03(\v2\x18.raftboard.v1.TriggerRowR\btriggers\"\xe7\x01\n" +
 	"\n" +
 	"TriggerRow\x125\n" +
 	"\atrigger\x18\x01 \x01(\v2\x1b.raftboard.board.v1.TriggerR\atrigger\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12\x18\n" +
 	"\aremoved\x18\x03 \x01(\bR\aremoved\x12\x18\n" +
-	"\awarning\x18\x04 \x01(\tR\awarningB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\awarning\x18\x04 \x01(\tR\awarning\x12\x12\n" +
+	"\x04next\x18\x05 \x03(\tR\x04next\x12\x17\n" +
+	"\aheld_up\x18\x06 \x01(\tR\x06heldUp\x12'\n" +
+	"\x10held_up_since_ms\x18\a \x01(\x03R\rheldUpSinceMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_blackboard_proto_rawDescOnce sync.Once
