@@ -1343,6 +1343,9 @@ const (
 	FollowUp_KIND_OUTDATED    FollowUp_Kind = 8  // mark the items that have used a result which no longer stands (feature level 5)
 	FollowUp_KIND_FEEDER      FollowUp_Kind = 9  // look for an item that a step must wait for, because it feeds a trigger (feature level 5)
 	FollowUp_KIND_JOB_STEPS   FollowUp_Kind = 10 // drop the stored steps of an item, up to the generation in made (feature level 5)
+	FollowUp_KIND_AWAITED     FollowUp_Kind = 11 // tell the waits for an item how it stands (feature level 6)
+	FollowUp_KIND_GATHER      FollowUp_Kind = 12 // find the items of the wait that has suspended an item; needs has the keys that are left (feature level 6)
+	FollowUp_KIND_JOB_WAITS   FollowUp_Kind = 13 // drop the waits of an item, up to the generation in made (feature level 6)
 )
 
 // Enum value maps for FollowUp_Kind.
@@ -1359,6 +1362,9 @@ var (
 		8:  "KIND_OUTDATED",
 		9:  "KIND_FEEDER",
 		10: "KIND_JOB_STEPS",
+		11: "KIND_AWAITED",
+		12: "KIND_GATHER",
+		13: "KIND_JOB_WAITS",
 	}
 	FollowUp_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -1372,6 +1378,9 @@ var (
 		"KIND_OUTDATED":    8,
 		"KIND_FEEDER":      9,
 		"KIND_JOB_STEPS":   10,
+		"KIND_AWAITED":     11,
+		"KIND_GATHER":      12,
+		"KIND_JOB_WAITS":   13,
 	}
 )
 
@@ -1765,7 +1774,7 @@ type Command struct {
 	Entropy        uint64                 `protobuf:"varint,9,opt,name=entropy,proto3" json:"entropy,omitempty"`                                    // random bits of the leader, for ids made while applying
 	Hooked         *Hooked                `protobuf:"bytes,10,opt,name=hooked,proto3" json:"hooked,omitempty"`                                      // put in by the server that took the command from its caller
 	UnderItem      string                 `protobuf:"bytes,11,opt,name=under_item,json=underItem,proto3" json:"under_item,omitempty"`               // the item whose work this is, if no lease or loop says so; see Entry.depth (feature level 4)
-	// News that rides on a complete, fail, release, work_batch or store_steps. It is stored after the operation, whatever that answers,
+	// News that rides on a complete, fail, release, work_batch, store_steps or wait_for. It is stored after the operation, whatever that answers,
 	// and is no part of the command's identity. What a Report would refuse is left out (feature level 4).
 	WithReport *Report `protobuf:"bytes,12,opt,name=with_report,json=withReport,proto3" json:"with_report,omitempty"`
 	// Its claims may get items that have files; otherwise those count as assigned to others. The node that takes the
@@ -1860,6 +1869,7 @@ type Command struct {
 	//	*Command_StoreSteps
 	//	*Command_AddCounts
 	//	*Command_ScheduleDue
+	//	*Command_WaitFor
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2776,6 +2786,15 @@ func (x *Command) GetScheduleDue() *ScheduleDue {
 	return nil
 }
 
+func (x *Command) GetWaitFor() *WaitFor {
+	if x != nil {
+		if x, ok := x.Op.(*Command_WaitFor); ok {
+			return x.WaitFor
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3145,6 +3164,11 @@ type Command_ScheduleDue struct {
 	ScheduleDue *ScheduleDue `protobuf:"bytes,211,opt,name=schedule_due,json=scheduleDue,proto3,oneof"`
 }
 
+type Command_WaitFor struct {
+	// waits of jobs
+	WaitFor *WaitFor `protobuf:"bytes,212,opt,name=wait_for,json=waitFor,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3318,6 +3342,8 @@ func (*Command_StoreSteps) isCommand_Op() {}
 func (*Command_AddCounts) isCommand_Op() {}
 
 func (*Command_ScheduleDue) isCommand_Op() {}
+
+func (*Command_WaitFor) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -6822,8 +6848,11 @@ type Enqueue struct {
 	Backlog         *Backlog               `protobuf:"bytes,3,opt,name=backlog,proto3" json:"backlog,omitempty"`                                         // the items are a part of this longer list
 	Fence           *LeaseRef              `protobuf:"bytes,4,opt,name=fence,proto3" json:"fence,omitempty"`                                             // post only while the caller holds this lease (feature level 3)
 	AcceptIdentical bool                   `protobuf:"varint,5,opt,name=accept_identical,json=acceptIdentical,proto3" json:"accept_identical,omitempty"` // leave an item that was posted in the same way as it is; any other is a conflict (feature level 5)
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Marks the items as children of the item in fence. Retention spares them while that item keeps its steps,
+	// and its job may post them again without effect (feature level 6).
+	Children      bool `protobuf:"varint,6,opt,name=children,proto3" json:"children,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Enqueue) Reset() {
@@ -6887,6 +6916,13 @@ func (x *Enqueue) GetFence() *LeaseRef {
 func (x *Enqueue) GetAcceptIdentical() bool {
 	if x != nil {
 		return x.AcceptIdentical
+	}
+	return false
+}
+
+func (x *Enqueue) GetChildren() bool {
+	if x != nil {
+		return x.Children
 	}
 	return false
 }
@@ -11827,9 +11863,12 @@ type Lease struct {
 	StoredAfterRepeat bool     `protobuf:"varint,54,opt,name=stored_after_repeat,json=storedAfterRepeat,proto3" json:"stored_after_repeat,omitempty"` // a step was stored since, so an attempt that resumes inherits repeated_step
 	Retries           *Retries `protobuf:"bytes,55,opt,name=retries,proto3" json:"retries,omitempty"`
 	Rounds            *Rounds  `protobuf:"bytes,56,opt,name=rounds,proto3" json:"rounds,omitempty"`
-	FinishedOn        string   `protobuf:"bytes,60,opt,name=finished_on,json=finishedOn,proto3" json:"finished_on,omitempty"`  // the host that keeps finished work of it, which only has to be stored or landed; "*": any host can land it
-	FinishOnly        bool     `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"` // as in Result, of the current grant
-	DiskLimits        uint32   `protobuf:"varint,62,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"` // each DiskLimit for which a worker has given it back, until its files may have changed
+	FinishedOn        string   `protobuf:"bytes,60,opt,name=finished_on,json=finishedOn,proto3" json:"finished_on,omitempty"`          // the host that keeps finished work of it, which only has to be stored or landed; "*": any host can land it
+	FinishOnly        bool     `protobuf:"varint,61,opt,name=finish_only,json=finishOnly,proto3" json:"finish_only,omitempty"`         // as in Result, of the current grant
+	DiskLimits        uint32   `protobuf:"varint,62,opt,name=disk_limits,json=diskLimits,proto3" json:"disk_limits,omitempty"`         // each DiskLimit for which a worker has given it back, until its files may have changed
+	Wait              string   `protobuf:"bytes,63,opt,name=wait,proto3" json:"wait,omitempty"`                                        // the name of the JobWait that has suspended its job; free_t_ms is the timeout of that
+	Sleeping          bool     `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                               // that wait is a sleep, so the item is delayed and not blocked
+	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12275,6 +12314,27 @@ func (x *Lease) GetDiskLimits() uint32 {
 		return x.DiskLimits
 	}
 	return 0
+}
+
+func (x *Lease) GetWait() string {
+	if x != nil {
+		return x.Wait
+	}
+	return ""
+}
+
+func (x *Lease) GetSleeping() bool {
+	if x != nil {
+		return x.Sleeping
+	}
+	return false
+}
+
+func (x *Lease) GetFirstAssignee() string {
+	if x != nil {
+		return x.FirstAssignee
+	}
+	return ""
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -16888,6 +16948,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Ancestry
 	//	*SnapshotRecord_GroupTurn
 	//	*SnapshotRecord_JobStep
+	//	*SnapshotRecord_JobWait
+	//	*SnapshotRecord_Awaited
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	Note          bool                    `protobuf:"varint,100,opt,name=note,proto3" json:"note,omitempty"` // the event is of the notes' log
 	unknownFields protoimpl.UnknownFields
@@ -17379,6 +17441,24 @@ func (x *SnapshotRecord) GetJobStep() *JobStep {
 	return nil
 }
 
+func (x *SnapshotRecord) GetJobWait() *JobWait {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_JobWait); ok {
+			return x.JobWait
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetAwaited() *Awaited {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Awaited); ok {
+			return x.Awaited
+		}
+	}
+	return nil
+}
+
 func (x *SnapshotRecord) GetNote() bool {
 	if x != nil {
 		return x.Note
@@ -17586,6 +17666,14 @@ type SnapshotRecord_JobStep struct {
 	JobStep *JobStep `protobuf:"bytes,89,opt,name=job_step,json=jobStep,proto3,oneof"`
 }
 
+type SnapshotRecord_JobWait struct {
+	JobWait *JobWait `protobuf:"bytes,90,opt,name=job_wait,json=jobWait,proto3,oneof"`
+}
+
+type SnapshotRecord_Awaited struct {
+	Awaited *Awaited `protobuf:"bytes,91,opt,name=awaited,proto3,oneof"`
+}
+
 func (*SnapshotRecord_Head) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Entry) isSnapshotRecord_Record() {}
@@ -17683,6 +17771,10 @@ func (*SnapshotRecord_Ancestry) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_GroupTurn) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_JobStep) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_JobWait) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Awaited) isSnapshotRecord_Record() {}
 
 // Job is a restore, fork, compaction or change of namespaces that is too large for one log entry. A cluster
 // runs one at a time, and each Tick gives it a step (feature level 2).
@@ -17927,7 +18019,7 @@ var File_fsm_pb_board_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
-	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\"\x94\x01\n" +
+	"\x12fsm/pb/board.proto\x12\x12raftboard.board.v1\x1a\x17fsm/pb/transcript.proto\x1a\x12fsm/pb/files.proto\x1a\x15fsm/pb/attempts.proto\x1a\x13fsm/pb/offers.proto\x1a\x18fsm/pb/attachments.proto\x1a\x12fsm/pb/steps.proto\x1a\x16fsm/pb/schedules.proto\x1a\x12fsm/pb/waits.proto\"\x94\x01\n" +
 	"\x05Actor\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12.\n" +
 	"\x05roles\x18\x02 \x03(\x0e2\x18.raftboard.board.v1.RoleR\x05roles\x12\x1d\n" +
@@ -17965,7 +18057,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xc10\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xfc0\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -18096,7 +18188,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"storeSteps\x12?\n" +
 	"\n" +
 	"add_counts\x18\xd2\x01 \x01(\v2\x1d.raftboard.board.v1.AddCountsH\x00R\taddCounts\x12E\n" +
-	"\fschedule_due\x18\xd3\x01 \x01(\v2\x1f.raftboard.board.v1.ScheduleDueH\x00R\vscheduleDueB\x04\n" +
+	"\fschedule_due\x18\xd3\x01 \x01(\v2\x1f.raftboard.board.v1.ScheduleDueH\x00R\vscheduleDue\x129\n" +
+	"\bwait_for\x18\xd4\x01 \x01(\v2\x1b.raftboard.board.v1.WaitForH\x00R\awaitForB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -18395,13 +18488,14 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
 	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
-	"\x0e_if_generation\"\xf4\x01\n" +
+	"\x0e_if_generation\"\x90\x02\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
 	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\x122\n" +
 	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12)\n" +
-	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\"\xfa\x02\n" +
+	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\x12\x1a\n" +
+	"\bchildren\x18\x06 \x01(\bR\bchildren\"\xfa\x02\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -18921,7 +19015,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xee\x0f\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xc5\x10\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -18995,7 +19089,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vfinish_only\x18= \x01(\bR\n" +
 	"finishOnly\x12\x1f\n" +
 	"\vdisk_limits\x18> \x01(\rR\n" +
-	"diskLimitsB\v\n" +
+	"diskLimits\x12\x12\n" +
+	"\x04wait\x18? \x01(\tR\x04wait\x12\x1a\n" +
+	"\bsleeping\x18@ \x01(\bR\bsleeping\x12%\n" +
+	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssigneeB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
@@ -19257,7 +19354,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\x12\x1e\n" +
 	"\n" +
 	"unfinished\x18\a \x01(\x04R\n" +
-	"unfinished\"\x94\x05\n" +
+	"unfinished\"\xcb\x05\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -19277,7 +19374,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04pass\x18\f \x01(\rR\x04pass\x120\n" +
 	"\x04made\x18\r \x01(\v2\x1c.raftboard.board.v1.PreviousR\x04made\x12\x1f\n" +
 	"\vpassed_over\x18\x0e \x01(\x04R\n" +
-	"passedOver\"\xce\x01\n" +
+	"passedOver\"\x85\x02\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rKIND_STEERING\x10\x01\x12\x0e\n" +
@@ -19292,7 +19389,10 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\rKIND_OUTDATED\x10\b\x12\x0f\n" +
 	"\vKIND_FEEDER\x10\t\x12\x12\n" +
 	"\x0eKIND_JOB_STEPS\x10\n" +
-	"\"\x9a\x01\n" +
+	"\x12\x10\n" +
+	"\fKIND_AWAITED\x10\v\x12\x0f\n" +
+	"\vKIND_GATHER\x10\f\x12\x12\n" +
+	"\x0eKIND_JOB_WAITS\x10\r\"\x9a\x01\n" +
 	"\aSteered\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04told\x18\x02 \x01(\tR\x04told\x12\x12\n" +
@@ -19533,7 +19633,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"ConflictBy\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x10\n" +
-	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xfe\x16\n" +
+	"\x03rev\x18\x03 \x01(\x04R\x03rev\"\xf1\x17\n" +
 	"\x0eSnapshotRecord\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x123\n" +
 	"\x04head\x18\x02 \x01(\v2\x1d.raftboard.board.v1.BoardHeadH\x00R\x04head\x121\n" +
@@ -19596,7 +19696,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bancestry\x18W \x01(\v2\x1c.raftboard.board.v1.AncestryH\x00R\bancestry\x12>\n" +
 	"\n" +
 	"group_turn\x18X \x01(\v2\x1d.raftboard.board.v1.GroupTurnH\x00R\tgroupTurn\x128\n" +
-	"\bjob_step\x18Y \x01(\v2\x1b.raftboard.board.v1.JobStepH\x00R\ajobStep\x12\x12\n" +
+	"\bjob_step\x18Y \x01(\v2\x1b.raftboard.board.v1.JobStepH\x00R\ajobStep\x128\n" +
+	"\bjob_wait\x18Z \x01(\v2\x1b.raftboard.board.v1.JobWaitH\x00R\ajobWait\x127\n" +
+	"\aawaited\x18[ \x01(\v2\x1b.raftboard.board.v1.AwaitedH\x00R\aawaited\x12\x12\n" +
 	"\x04note\x18d \x01(\bR\x04noteB\b\n" +
 	"\x06recordJ\x04\b\v\x10\f\"\x9f\x01\n" +
 	"\x03Job\x12\x0e\n" +
@@ -20070,32 +20172,35 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*StoreSteps)(nil),       // 188: raftboard.board.v1.StoreSteps
 	(*AddCounts)(nil),        // 189: raftboard.board.v1.AddCounts
 	(*ScheduleDue)(nil),      // 190: raftboard.board.v1.ScheduleDue
-	(*Process)(nil),          // 191: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 192: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 193: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 194: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 195: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 196: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 197: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 198: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 199: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 200: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 201: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 202: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 203: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 204: raftboard.board.v1.Watermark
-	(*File)(nil),             // 205: raftboard.board.v1.File
-	(*FileChange)(nil),       // 206: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 207: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 208: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 209: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 210: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 211: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 212: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 213: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 214: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 215: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 216: raftboard.board.v1.JobStep
+	(*WaitFor)(nil),          // 191: raftboard.board.v1.WaitFor
+	(*Process)(nil),          // 192: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 193: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 194: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 195: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 196: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 197: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 198: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 199: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 200: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 201: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 202: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 203: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 204: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 205: raftboard.board.v1.Watermark
+	(*File)(nil),             // 206: raftboard.board.v1.File
+	(*FileChange)(nil),       // 207: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 208: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 209: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 210: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 211: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 212: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 213: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 214: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 215: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 216: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 217: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 218: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 219: raftboard.board.v1.Awaited
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -20192,221 +20297,224 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	188, // 91: raftboard.board.v1.Command.store_steps:type_name -> raftboard.board.v1.StoreSteps
 	189, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
 	190, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
-	133, // 94: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 95: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	112, // 96: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 97: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	191, // 98: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 99: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 100: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 101: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 102: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	192, // 103: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 104: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 105: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	192, // 106: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 107: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 108: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 109: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 110: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 111: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 112: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 113: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 114: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 115: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	103, // 116: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	163, // 117: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	171, // 118: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 119: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 120: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 121: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 122: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 123: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 124: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	184, // 125: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 126: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 127: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 128: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	193, // 129: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	58,  // 130: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	192, // 131: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	194, // 132: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 133: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 134: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 135: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 136: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 137: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 138: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 139: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 140: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	192, // 141: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 142: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 143: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 144: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 145: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 146: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 147: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 148: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	195, // 149: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 150: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 151: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	196, // 152: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 153: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 154: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 155: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 156: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 157: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 158: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	197, // 159: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 160: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 161: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	197, // 162: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	198, // 163: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	91,  // 164: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 165: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	192, // 166: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 167: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 168: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 169: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 170: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 171: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 172: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 173: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 174: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 175: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 176: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 177: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 178: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 179: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	199, // 180: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 181: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 182: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	192, // 183: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 184: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 185: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 186: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 187: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 188: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 189: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 190: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 191: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 192: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 193: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	200, // 194: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 195: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 196: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 197: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 198: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 199: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 200: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 201: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	191, // 202: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 203: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 204: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 205: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 206: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 207: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 208: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 209: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 210: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 211: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 212: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 213: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 214: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 215: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 216: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 217: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 218: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 219: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 220: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 221: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 222: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 223: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 224: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 225: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 226: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 227: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 228: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 229: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 230: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 231: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 232: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 233: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 234: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 235: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 236: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 237: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 238: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	192, // 239: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 240: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 241: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	201, // 242: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 243: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 244: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 245: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 246: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 247: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	202, // 248: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 249: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 250: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 251: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 252: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 253: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 254: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 255: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 256: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 257: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 258: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 259: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 260: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 261: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 262: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 263: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 264: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 265: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 266: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 267: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 268: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 269: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 270: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 271: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 272: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 273: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 274: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 275: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 276: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	203, // 277: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	204, // 278: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	205, // 279: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	206, // 280: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	207, // 281: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	208, // 282: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 283: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 284: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 285: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 286: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 287: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 288: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 289: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 290: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	209, // 291: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	210, // 292: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	211, // 293: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	212, // 294: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	213, // 295: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	214, // 296: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	215, // 297: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 298: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 299: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 300: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	216, // 301: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	21,  // 302: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 303: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	304, // [304:304] is the sub-list for method output_type
-	304, // [304:304] is the sub-list for method input_type
-	304, // [304:304] is the sub-list for extension type_name
-	304, // [304:304] is the sub-list for extension extendee
-	0,   // [0:304] is the sub-list for field type_name
+	191, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
+	133, // 95: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 96: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	112, // 97: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 98: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	192, // 99: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 100: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 101: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 102: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 103: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	193, // 104: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 105: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 106: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	193, // 107: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 108: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 109: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 110: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 111: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 112: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 113: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 114: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 115: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 116: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	103, // 117: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	163, // 118: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	171, // 119: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 120: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 121: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 122: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 123: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 124: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 125: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	184, // 126: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 127: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 128: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 129: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	194, // 130: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	58,  // 131: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	193, // 132: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	195, // 133: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 134: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 135: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 136: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 137: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 138: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 139: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 140: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 141: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	193, // 142: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 143: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 144: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 145: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 146: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 147: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 148: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 149: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	196, // 150: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 151: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 152: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	197, // 153: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 154: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 155: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 156: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 157: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 158: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 159: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	198, // 160: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 161: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 162: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	198, // 163: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	199, // 164: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	91,  // 165: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 166: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	193, // 167: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 168: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 169: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 170: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 171: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 172: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 173: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 174: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 175: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 176: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 177: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 178: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 179: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 180: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	200, // 181: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 182: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 183: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	193, // 184: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 185: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 186: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 187: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 188: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 189: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 190: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 191: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 192: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 193: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 194: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	201, // 195: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 196: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 197: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 198: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 199: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 200: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 201: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 202: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	192, // 203: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 204: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 205: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 206: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 207: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 208: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 209: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 210: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 211: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 212: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 213: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 214: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 215: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 216: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 217: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 218: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 219: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 220: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 221: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 222: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 223: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 224: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 225: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 226: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 227: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 228: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 229: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 230: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 231: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 232: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 233: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 234: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 235: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 236: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 237: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 238: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 239: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	193, // 240: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 241: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 242: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	202, // 243: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 244: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 245: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 246: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 247: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 248: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	203, // 249: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 250: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 251: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 252: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 253: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 254: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 255: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 256: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 257: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 258: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 259: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 260: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 261: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 262: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 263: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 264: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 265: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 266: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 267: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 268: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 269: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 270: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 271: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 272: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 273: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 274: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 275: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 276: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 277: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	204, // 278: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	205, // 279: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	206, // 280: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	207, // 281: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	208, // 282: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	209, // 283: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 284: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 285: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 286: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 287: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 288: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 289: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 290: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 291: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	210, // 292: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	211, // 293: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	212, // 294: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	213, // 295: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	214, // 296: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	215, // 297: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	216, // 298: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 299: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 300: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 301: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	217, // 302: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	218, // 303: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	219, // 304: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	21,  // 305: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 306: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	307, // [307:307] is the sub-list for method output_type
+	307, // [307:307] is the sub-list for method input_type
+	307, // [307:307] is the sub-list for extension type_name
+	307, // [307:307] is the sub-list for extension extendee
+	0,   // [0:307] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20421,6 +20529,7 @@ func file_fsm_pb_board_proto_init() {
 	file_fsm_pb_attachments_proto_init()
 	file_fsm_pb_steps_proto_init()
 	file_fsm_pb_schedules_proto_init()
+	file_fsm_pb_waits_proto_init()
 	file_fsm_pb_board_proto_msgTypes[4].OneofWrappers = []any{
 		(*Command_Lead)(nil),
 		(*Command_Tick)(nil),
@@ -20509,6 +20618,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_StoreSteps)(nil),
 		(*Command_AddCounts)(nil),
 		(*Command_ScheduleDue)(nil),
+		(*Command_WaitFor)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{
@@ -20612,6 +20722,8 @@ func file_fsm_pb_board_proto_init() {
 		(*SnapshotRecord_Ancestry)(nil),
 		(*SnapshotRecord_GroupTurn)(nil),
 		(*SnapshotRecord_JobStep)(nil),
+		(*SnapshotRecord_JobWait)(nil),
+		(*SnapshotRecord_Awaited)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

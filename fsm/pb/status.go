@@ -19,7 +19,7 @@ func (l *Lease) Status() ItemStatus {
 		return ItemStatus_ITEM_STATUS_PARKED
 	case l.State == LeaseState_LEASE_STATE_DONE:
 		return ItemStatus_ITEM_STATUS_DONE
-	case l.Unmet > 0 && !planted.Bug("M42"), l.Awaiting:
+	case l.Unmet > 0 && !planted.Bug("M42"), l.Awaiting, l.Wait != "" && !l.Sleeping:
 		return ItemStatus_ITEM_STATUS_BLOCKED
 	case l.FreeTMs > 0:
 		return ItemStatus_ITEM_STATUS_DELAYED

@@ -452,6 +452,7 @@ type ReadRequest struct {
 	//	*ReadRequest_Review
 	//	*ReadRequest_Attachments
 	//	*ReadRequest_Steps
+	//	*ReadRequest_Waits
 	Query         isReadRequest_Query `protobuf_oneof:"query"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1045,6 +1046,15 @@ func (x *ReadRequest) GetSteps() *StepsQuery {
 	return nil
 }
 
+func (x *ReadRequest) GetWaits() *WaitsQuery {
+	if x != nil {
+		if x, ok := x.Query.(*ReadRequest_Waits); ok {
+			return x.Waits
+		}
+	}
+	return nil
+}
+
 type isReadRequest_Query interface {
 	isReadRequest_Query()
 }
@@ -1269,6 +1279,10 @@ type ReadRequest_Steps struct {
 	Steps *StepsQuery `protobuf:"bytes,136,opt,name=steps,proto3,oneof"`
 }
 
+type ReadRequest_Waits struct {
+	Waits *WaitsQuery `protobuf:"bytes,170,opt,name=waits,proto3,oneof"`
+}
+
 func (*ReadRequest_Get) isReadRequest_Query() {}
 
 func (*ReadRequest_History) isReadRequest_Query() {}
@@ -1378,6 +1392,8 @@ func (*ReadRequest_Review) isReadRequest_Query() {}
 func (*ReadRequest_Attachments) isReadRequest_Query() {}
 
 func (*ReadRequest_Steps) isReadRequest_Query() {}
+
+func (*ReadRequest_Waits) isReadRequest_Query() {}
 
 type GetQuery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4969,6 +4985,7 @@ type ReadResponse struct {
 	//	*ReadResponse_Review
 	//	*ReadResponse_Attachments
 	//	*ReadResponse_Steps
+	//	*ReadResponse_Waits
 	Answer        isReadResponse_Answer `protobuf_oneof:"answer"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5569,6 +5586,15 @@ func (x *ReadResponse) GetSteps() *StepsAnswer {
 	return nil
 }
 
+func (x *ReadResponse) GetWaits() *WaitsAnswer {
+	if x != nil {
+		if x, ok := x.Answer.(*ReadResponse_Waits); ok {
+			return x.Waits
+		}
+	}
+	return nil
+}
+
 type isReadResponse_Answer interface {
 	isReadResponse_Answer()
 }
@@ -5793,6 +5819,10 @@ type ReadResponse_Steps struct {
 	Steps *StepsAnswer `protobuf:"bytes,136,opt,name=steps,proto3,oneof"`
 }
 
+type ReadResponse_Waits struct {
+	Waits *WaitsAnswer `protobuf:"bytes,170,opt,name=waits,proto3,oneof"`
+}
+
 func (*ReadResponse_Get) isReadResponse_Answer() {}
 
 func (*ReadResponse_History) isReadResponse_Answer() {}
@@ -5902,6 +5932,8 @@ func (*ReadResponse_Review) isReadResponse_Answer() {}
 func (*ReadResponse_Attachments) isReadResponse_Answer() {}
 
 func (*ReadResponse_Steps) isReadResponse_Answer() {}
+
+func (*ReadResponse_Waits) isReadResponse_Answer() {}
 
 type GetAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13539,7 +13571,7 @@ var File_transport_pb_service_proto protoreflect.FileDescriptor
 
 const file_transport_pb_service_proto_rawDesc = "" +
 	"\n" +
-	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
+	"\x1atransport/pb/service.proto\x12\fraftboard.v1\x1a\x12fsm/pb/board.proto\x1a\x1dtransport/pb/transcript.proto\x1a\x18transport/pb/files.proto\x1a\x17transport/pb/team.proto\x1a\x1dtransport/pb/blackboard.proto\x1a\x1btransport/pb/attempts.proto\x1a\x18transport/pb/waits.proto\x1a\x1atransport/pb/landing.proto\x1a\x1etransport/pb/attachments.proto\x1a\x15fsm/pb/attempts.proto\x1a\x17fsm/pb/transcript.proto\x1a\x18fsm/pb/attachments.proto\"f\n" +
 	"\x06Leader\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -13551,7 +13583,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x06result\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\x06result\x12,\n" +
 	"\x06leader\x18\x02 \x01(\v2\x14.raftboard.v1.LeaderR\x06leader\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12*\n" +
-	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\x8a\x19\n" +
+	"\x11election_delay_ms\x18\x04 \x01(\x03R\x0felectionDelayMs\"\xbd\x19\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12;\n" +
 	"\vconsistency\x18\x02 \x01(\x0e2\x19.raftboard.v1.ConsistencyR\vconsistency\x12 \n" +
@@ -13621,7 +13653,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x17.raftboard.v1.RunsQueryH\x00R\x04runs\x124\n" +
 	"\x06review\x18\x86\x01 \x01(\v2\x19.raftboard.v1.ReviewQueryH\x00R\x06review\x12C\n" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1e.raftboard.v1.AttachmentsQueryH\x00R\vattachments\x121\n" +
-	"\x05steps\x18\x88\x01 \x01(\v2\x18.raftboard.v1.StepsQueryH\x00R\x05stepsB\a\n" +
+	"\x05steps\x18\x88\x01 \x01(\v2\x18.raftboard.v1.StepsQueryH\x00R\x05steps\x121\n" +
+	"\x05waits\x18\xaa\x01 \x01(\v2\x18.raftboard.v1.WaitsQueryH\x00R\x05waitsB\a\n" +
 	"\x05query\"\x1c\n" +
 	"\bGetQuery\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"]\n" +
@@ -13901,7 +13934,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"AuditQuery\x12\x14\n" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x84\x1a\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"\xb8\x1a\n" +
 	"\fReadResponse\x124\n" +
 	"\afailure\x18\x01 \x01(\v2\x1a.raftboard.board.v1.ResultR\afailure\x12\x10\n" +
 	"\x03rev\x18\x02 \x01(\x04R\x03rev\x12\x11\n" +
@@ -13971,7 +14004,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04runs\x18\x85\x01 \x01(\v2\x18.raftboard.v1.RunsAnswerH\x00R\x04runs\x125\n" +
 	"\x06review\x18\x86\x01 \x01(\v2\x1a.raftboard.v1.ReviewAnswerH\x00R\x06review\x12D\n" +
 	"\vattachments\x18\x87\x01 \x01(\v2\x1f.raftboard.v1.AttachmentsAnswerH\x00R\vattachments\x122\n" +
-	"\x05steps\x18\x88\x01 \x01(\v2\x19.raftboard.v1.StepsAnswerH\x00R\x05stepsB\b\n" +
+	"\x05steps\x18\x88\x01 \x01(\v2\x19.raftboard.v1.StepsAnswerH\x00R\x05steps\x122\n" +
+	"\x05waits\x18\xaa\x01 \x01(\v2\x19.raftboard.v1.WaitsAnswerH\x00R\x05waitsB\b\n" +
 	"\x06answer\"\xa0\x02\n" +
 	"\tGetAnswer\x12/\n" +
 	"\x05entry\x18\x01 \x01(\v2\x19.raftboard.board.v1.EntryR\x05entry\x12\x14\n" +
@@ -14905,67 +14939,69 @@ var file_transport_pb_service_proto_goTypes = []any{
 	(*ReviewQuery)(nil),          // 179: raftboard.v1.ReviewQuery
 	(*AttachmentsQuery)(nil),     // 180: raftboard.v1.AttachmentsQuery
 	(*StepsQuery)(nil),           // 181: raftboard.v1.StepsQuery
-	(pb.LeaseState)(0),           // 182: raftboard.board.v1.LeaseState
-	(pb.Kind)(0),                 // 183: raftboard.board.v1.Kind
-	(*pb.QueueRule)(nil),         // 184: raftboard.board.v1.QueueRule
-	(*pb.NamespaceCounts)(nil),   // 185: raftboard.board.v1.NamespaceCounts
-	(*pb.Ended)(nil),             // 186: raftboard.board.v1.Ended
-	(*pb.Mark)(nil),              // 187: raftboard.board.v1.Mark
-	(pb.ItemStatus)(0),           // 188: raftboard.board.v1.ItemStatus
-	(*RetryWaits)(nil),           // 189: raftboard.v1.RetryWaits
-	(*ProcessRow)(nil),           // 190: raftboard.v1.ProcessRow
-	(*pb.AttemptRef)(nil),        // 191: raftboard.board.v1.AttemptRef
-	(*pb.Execution)(nil),         // 192: raftboard.board.v1.Execution
-	(*ProjectAnswer)(nil),        // 193: raftboard.v1.ProjectAnswer
-	(*ThreadsAnswer)(nil),        // 194: raftboard.v1.ThreadsAnswer
-	(*StandingsAnswer)(nil),      // 195: raftboard.v1.StandingsAnswer
-	(*DirectoryAnswer)(nil),      // 196: raftboard.v1.DirectoryAnswer
-	(*BidsAnswer)(nil),           // 197: raftboard.v1.BidsAnswer
-	(*DeltaAnswer)(nil),          // 198: raftboard.v1.DeltaAnswer
-	(*WatermarksAnswer)(nil),     // 199: raftboard.v1.WatermarksAnswer
-	(*CitationAnswer)(nil),       // 200: raftboard.v1.CitationAnswer
-	(*PlanAnswer)(nil),           // 201: raftboard.v1.PlanAnswer
-	(*ArchiveAnswer)(nil),        // 202: raftboard.v1.ArchiveAnswer
-	(*MembersAnswer)(nil),        // 203: raftboard.v1.MembersAnswer
-	(*InboxAnswer)(nil),          // 204: raftboard.v1.InboxAnswer
-	(*NewsAnswer)(nil),           // 205: raftboard.v1.NewsAnswer
-	(*LocksAnswer)(nil),          // 206: raftboard.v1.LocksAnswer
-	(*WhoAnswer)(nil),            // 207: raftboard.v1.WhoAnswer
-	(*FindAnswer)(nil),           // 208: raftboard.v1.FindAnswer
-	(*TriggersAnswer)(nil),       // 209: raftboard.v1.TriggersAnswer
-	(*LogsAnswer)(nil),           // 210: raftboard.v1.LogsAnswer
-	(*RunsAnswer)(nil),           // 211: raftboard.v1.RunsAnswer
-	(*ReviewAnswer)(nil),         // 212: raftboard.v1.ReviewAnswer
-	(*AttachmentsAnswer)(nil),    // 213: raftboard.v1.AttachmentsAnswer
-	(*StepsAnswer)(nil),          // 214: raftboard.v1.StepsAnswer
-	(*pb.Entry)(nil),             // 215: raftboard.board.v1.Entry
-	(*pb.Lease)(nil),             // 216: raftboard.board.v1.Lease
-	(pb.Mode)(0),                 // 217: raftboard.board.v1.Mode
-	(*pb.InputNotes)(nil),        // 218: raftboard.board.v1.InputNotes
-	(*AttemptRow)(nil),           // 219: raftboard.v1.AttemptRow
-	(*Landing)(nil),              // 220: raftboard.v1.Landing
-	(*pb.Count)(nil),             // 221: raftboard.board.v1.Count
-	(*pb.Attachment)(nil),        // 222: raftboard.board.v1.Attachment
-	(*pb.InputGaps)(nil),         // 223: raftboard.board.v1.InputGaps
-	(*pb.Event)(nil),             // 224: raftboard.board.v1.Event
-	(*pb.BoardHead)(nil),         // 225: raftboard.board.v1.BoardHead
-	(*pb.Backlog)(nil),           // 226: raftboard.board.v1.Backlog
-	(*pb.Counters)(nil),          // 227: raftboard.board.v1.Counters
-	(*pb.ReadPair)(nil),          // 228: raftboard.board.v1.ReadPair
-	(*pb.Wording)(nil),           // 229: raftboard.board.v1.Wording
-	(*pb.Usage)(nil),             // 230: raftboard.board.v1.Usage
-	(*pb.ClusterRecord)(nil),     // 231: raftboard.board.v1.ClusterRecord
-	(*pb.Invalidation)(nil),      // 232: raftboard.board.v1.Invalidation
-	(*pb.Phase)(nil),             // 233: raftboard.board.v1.Phase
-	(*pb.PhaseData)(nil),         // 234: raftboard.board.v1.PhaseData
-	(*pb.PhaseConflict)(nil),     // 235: raftboard.board.v1.PhaseConflict
-	(*pb.AuditRecord)(nil),       // 236: raftboard.board.v1.AuditRecord
-	(*pb.Reader)(nil),            // 237: raftboard.board.v1.Reader
-	(*pb.Loop)(nil),              // 238: raftboard.board.v1.Loop
-	(*pb.SnapshotRecord)(nil),    // 239: raftboard.board.v1.SnapshotRecord
-	(*AttachmentStoreState)(nil), // 240: raftboard.v1.AttachmentStoreState
-	(*pb.Node)(nil),              // 241: raftboard.board.v1.Node
-	(*pb.Actor)(nil),             // 242: raftboard.board.v1.Actor
+	(*WaitsQuery)(nil),           // 182: raftboard.v1.WaitsQuery
+	(pb.LeaseState)(0),           // 183: raftboard.board.v1.LeaseState
+	(pb.Kind)(0),                 // 184: raftboard.board.v1.Kind
+	(*pb.QueueRule)(nil),         // 185: raftboard.board.v1.QueueRule
+	(*pb.NamespaceCounts)(nil),   // 186: raftboard.board.v1.NamespaceCounts
+	(*pb.Ended)(nil),             // 187: raftboard.board.v1.Ended
+	(*pb.Mark)(nil),              // 188: raftboard.board.v1.Mark
+	(pb.ItemStatus)(0),           // 189: raftboard.board.v1.ItemStatus
+	(*RetryWaits)(nil),           // 190: raftboard.v1.RetryWaits
+	(*ProcessRow)(nil),           // 191: raftboard.v1.ProcessRow
+	(*pb.AttemptRef)(nil),        // 192: raftboard.board.v1.AttemptRef
+	(*pb.Execution)(nil),         // 193: raftboard.board.v1.Execution
+	(*ProjectAnswer)(nil),        // 194: raftboard.v1.ProjectAnswer
+	(*ThreadsAnswer)(nil),        // 195: raftboard.v1.ThreadsAnswer
+	(*StandingsAnswer)(nil),      // 196: raftboard.v1.StandingsAnswer
+	(*DirectoryAnswer)(nil),      // 197: raftboard.v1.DirectoryAnswer
+	(*BidsAnswer)(nil),           // 198: raftboard.v1.BidsAnswer
+	(*DeltaAnswer)(nil),          // 199: raftboard.v1.DeltaAnswer
+	(*WatermarksAnswer)(nil),     // 200: raftboard.v1.WatermarksAnswer
+	(*CitationAnswer)(nil),       // 201: raftboard.v1.CitationAnswer
+	(*PlanAnswer)(nil),           // 202: raftboard.v1.PlanAnswer
+	(*ArchiveAnswer)(nil),        // 203: raftboard.v1.ArchiveAnswer
+	(*MembersAnswer)(nil),        // 204: raftboard.v1.MembersAnswer
+	(*InboxAnswer)(nil),          // 205: raftboard.v1.InboxAnswer
+	(*NewsAnswer)(nil),           // 206: raftboard.v1.NewsAnswer
+	(*LocksAnswer)(nil),          // 207: raftboard.v1.LocksAnswer
+	(*WhoAnswer)(nil),            // 208: raftboard.v1.WhoAnswer
+	(*FindAnswer)(nil),           // 209: raftboard.v1.FindAnswer
+	(*TriggersAnswer)(nil),       // 210: raftboard.v1.TriggersAnswer
+	(*LogsAnswer)(nil),           // 211: raftboard.v1.LogsAnswer
+	(*RunsAnswer)(nil),           // 212: raftboard.v1.RunsAnswer
+	(*ReviewAnswer)(nil),         // 213: raftboard.v1.ReviewAnswer
+	(*AttachmentsAnswer)(nil),    // 214: raftboard.v1.AttachmentsAnswer
+	(*StepsAnswer)(nil),          // 215: raftboard.v1.StepsAnswer
+	(*WaitsAnswer)(nil),          // 216: raftboard.v1.WaitsAnswer
+	(*pb.Entry)(nil),             // 217: raftboard.board.v1.Entry
+	(*pb.Lease)(nil),             // 218: raftboard.board.v1.Lease
+	(pb.Mode)(0),                 // 219: raftboard.board.v1.Mode
+	(*pb.InputNotes)(nil),        // 220: raftboard.board.v1.InputNotes
+	(*AttemptRow)(nil),           // 221: raftboard.v1.AttemptRow
+	(*Landing)(nil),              // 222: raftboard.v1.Landing
+	(*pb.Count)(nil),             // 223: raftboard.board.v1.Count
+	(*pb.Attachment)(nil),        // 224: raftboard.board.v1.Attachment
+	(*pb.InputGaps)(nil),         // 225: raftboard.board.v1.InputGaps
+	(*pb.Event)(nil),             // 226: raftboard.board.v1.Event
+	(*pb.BoardHead)(nil),         // 227: raftboard.board.v1.BoardHead
+	(*pb.Backlog)(nil),           // 228: raftboard.board.v1.Backlog
+	(*pb.Counters)(nil),          // 229: raftboard.board.v1.Counters
+	(*pb.ReadPair)(nil),          // 230: raftboard.board.v1.ReadPair
+	(*pb.Wording)(nil),           // 231: raftboard.board.v1.Wording
+	(*pb.Usage)(nil),             // 232: raftboard.board.v1.Usage
+	(*pb.ClusterRecord)(nil),     // 233: raftboard.board.v1.ClusterRecord
+	(*pb.Invalidation)(nil),      // 234: raftboard.board.v1.Invalidation
+	(*pb.Phase)(nil),             // 235: raftboard.board.v1.Phase
+	(*pb.PhaseData)(nil),         // 236: raftboard.board.v1.PhaseData
+	(*pb.PhaseConflict)(nil),     // 237: raftboard.board.v1.PhaseConflict
+	(*pb.AuditRecord)(nil),       // 238: raftboard.board.v1.AuditRecord
+	(*pb.Reader)(nil),            // 239: raftboard.board.v1.Reader
+	(*pb.Loop)(nil),              // 240: raftboard.board.v1.Loop
+	(*pb.SnapshotRecord)(nil),    // 241: raftboard.board.v1.SnapshotRecord
+	(*AttachmentStoreState)(nil), // 242: raftboard.v1.AttachmentStoreState
+	(*pb.Node)(nil),              // 243: raftboard.board.v1.Node
+	(*pb.Actor)(nil),             // 244: raftboard.board.v1.Actor
 }
 var file_transport_pb_service_proto_depIdxs = []int32{
 	158, // 0: raftboard.v1.ApplyRequest.command:type_name -> raftboard.board.v1.Command
@@ -15027,282 +15063,284 @@ var file_transport_pb_service_proto_depIdxs = []int32{
 	179, // 56: raftboard.v1.ReadRequest.review:type_name -> raftboard.v1.ReviewQuery
 	180, // 57: raftboard.v1.ReadRequest.attachments:type_name -> raftboard.v1.AttachmentsQuery
 	181, // 58: raftboard.v1.ReadRequest.steps:type_name -> raftboard.v1.StepsQuery
-	182, // 59: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
-	183, // 60: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
-	14,  // 61: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
-	17,  // 62: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
-	184, // 63: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
-	185, // 64: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	186, // 65: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
-	28,  // 66: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
-	67,  // 67: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
-	29,  // 68: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
-	29,  // 69: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
-	29,  // 70: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
-	29,  // 71: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
-	187, // 72: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
-	31,  // 73: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
-	33,  // 74: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
-	34,  // 75: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
-	188, // 76: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
-	185, // 77: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	36,  // 78: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
-	189, // 79: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
-	29,  // 80: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
-	190, // 81: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
-	38,  // 82: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
-	40,  // 83: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
-	191, // 84: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
-	192, // 85: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
-	159, // 86: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
-	3,   // 87: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
-	186, // 88: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
-	61,  // 89: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
-	62,  // 90: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
-	64,  // 91: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
-	65,  // 92: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
-	66,  // 93: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
-	74,  // 94: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
-	75,  // 95: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
-	76,  // 96: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
-	82,  // 97: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
-	97,  // 98: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
-	84,  // 99: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
-	86,  // 100: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
-	85,  // 101: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
-	93,  // 102: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
-	94,  // 103: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
-	81,  // 104: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
-	68,  // 105: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
-	71,  // 106: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
-	27,  // 107: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
-	88,  // 108: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
-	91,  // 109: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
-	89,  // 110: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
-	90,  // 111: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
-	92,  // 112: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
-	58,  // 113: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
-	193, // 114: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
-	194, // 115: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
-	195, // 116: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
-	196, // 117: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
-	197, // 118: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
-	198, // 119: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
-	199, // 120: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
-	200, // 121: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
-	201, // 122: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
-	202, // 123: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
-	42,  // 124: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
-	203, // 125: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
-	16,  // 126: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
-	19,  // 127: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
-	30,  // 128: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
-	32,  // 129: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
-	35,  // 130: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
-	37,  // 131: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
-	39,  // 132: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
-	204, // 133: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
-	205, // 134: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
-	206, // 135: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
-	207, // 136: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
-	208, // 137: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
-	209, // 138: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
-	210, // 139: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
-	211, // 140: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
-	212, // 141: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
-	213, // 142: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
-	214, // 143: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
-	215, // 144: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
-	216, // 145: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
-	217, // 146: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
-	187, // 147: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
-	218, // 148: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
-	215, // 149: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
-	187, // 150: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
-	63,  // 151: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
-	215, // 152: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
-	216, // 153: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
-	187, // 154: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
-	67,  // 155: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
-	216, // 156: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
-	188, // 157: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
-	219, // 158: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
-	220, // 159: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
-	185, // 160: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	216, // 161: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
-	17,  // 162: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
-	221, // 163: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
-	70,  // 164: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
-	69,  // 165: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
-	73,  // 166: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
-	72,  // 167: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
-	187, // 168: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
-	187, // 169: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
-	188, // 170: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
-	220, // 171: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
-	222, // 172: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
-	222, // 173: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
-	223, // 174: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
-	221, // 175: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
-	224, // 176: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
-	225, // 177: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
-	185, // 178: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	226, // 179: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
-	77,  // 180: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
-	227, // 181: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
-	185, // 182: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
-	224, // 183: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
-	228, // 184: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
-	79,  // 185: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
-	78,  // 186: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
-	229, // 187: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
-	217, // 188: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
-	230, // 189: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
-	1,   // 190: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
-	215, // 191: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
-	215, // 192: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
-	187, // 193: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
-	187, // 194: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
-	80,  // 195: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
-	83,  // 196: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
-	231, // 197: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	187, // 198: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
-	215, // 199: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
-	187, // 200: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
-	87,  // 201: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
-	96,  // 202: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	215, // 203: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
-	232, // 204: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
-	233, // 205: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
-	234, // 206: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
-	235, // 207: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
-	88,  // 208: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
-	236, // 209: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
-	96,  // 210: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
-	95,  // 211: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
-	219, // 212: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
-	221, // 213: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
-	220, // 214: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
-	229, // 215: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
-	237, // 216: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
-	238, // 217: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
-	216, // 218: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
-	4,   // 219: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
-	6,   // 220: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
-	99,  // 221: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
-	98,  // 222: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
-	5,   // 223: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
-	60,  // 224: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
-	101, // 225: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
-	100, // 226: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
-	140, // 227: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
-	3,   // 228: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
-	183, // 229: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
-	106, // 230: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
-	215, // 231: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
-	107, // 232: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
-	108, // 233: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
-	110, // 234: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
-	159, // 235: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
-	187, // 236: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
-	140, // 237: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
-	102, // 238: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
-	103, // 239: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
-	109, // 240: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
-	224, // 241: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
-	215, // 242: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
-	187, // 243: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
-	113, // 244: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
-	114, // 245: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
-	115, // 246: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
-	239, // 247: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
-	231, // 248: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	120, // 249: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 250: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
-	83,  // 251: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
-	118, // 252: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	119, // 253: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
-	2,   // 254: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
-	122, // 255: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
-	121, // 256: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
-	240, // 257: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
-	120, // 258: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
-	3,   // 259: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
-	118, // 260: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
-	119, // 261: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
-	3,   // 262: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
-	241, // 263: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
-	242, // 264: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
-	241, // 265: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
-	141, // 266: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
-	241, // 267: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
-	3,   // 268: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
-	241, // 269: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
-	141, // 270: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
-	241, // 271: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
-	241, // 272: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
-	141, // 273: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
-	241, // 274: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
-	158, // 275: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
-	148, // 276: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
-	159, // 277: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
-	3,   // 278: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
-	149, // 279: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
-	159, // 280: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
-	120, // 281: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
-	98,  // 282: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
-	4,   // 283: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
-	6,   // 284: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
-	102, // 285: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
-	104, // 286: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
-	111, // 287: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
-	116, // 288: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
-	123, // 289: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
-	125, // 290: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
-	127, // 291: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
-	129, // 292: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
-	131, // 293: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
-	133, // 294: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
-	135, // 295: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
-	137, // 296: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
-	139, // 297: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
-	142, // 298: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
-	144, // 299: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
-	146, // 300: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
-	148, // 301: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
-	150, // 302: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
-	152, // 303: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
-	156, // 304: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
-	154, // 305: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
-	100, // 306: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
-	5,   // 307: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
-	60,  // 308: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
-	103, // 309: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
-	105, // 310: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
-	112, // 311: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
-	117, // 312: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
-	124, // 313: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
-	126, // 314: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
-	128, // 315: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
-	130, // 316: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
-	132, // 317: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
-	134, // 318: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
-	136, // 319: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
-	138, // 320: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
-	140, // 321: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
-	143, // 322: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
-	145, // 323: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
-	147, // 324: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
-	149, // 325: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
-	151, // 326: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
-	153, // 327: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
-	157, // 328: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
-	155, // 329: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
-	306, // [306:330] is the sub-list for method output_type
-	282, // [282:306] is the sub-list for method input_type
-	282, // [282:282] is the sub-list for extension type_name
-	282, // [282:282] is the sub-list for extension extendee
-	0,   // [0:282] is the sub-list for field type_name
+	182, // 59: raftboard.v1.ReadRequest.waits:type_name -> raftboard.v1.WaitsQuery
+	183, // 60: raftboard.v1.LeasesQuery.states:type_name -> raftboard.board.v1.LeaseState
+	184, // 61: raftboard.v1.EventsQuery.kinds:type_name -> raftboard.board.v1.Kind
+	14,  // 62: raftboard.v1.QueueQuery.feeders:type_name -> raftboard.v1.FeedersQuery
+	17,  // 63: raftboard.v1.RulesAnswer.rules:type_name -> raftboard.v1.RuleRow
+	185, // 64: raftboard.v1.RuleRow.rule:type_name -> raftboard.board.v1.QueueRule
+	186, // 65: raftboard.v1.RuleRow.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	187, // 66: raftboard.v1.EndingsAnswer.ended:type_name -> raftboard.board.v1.Ended
+	28,  // 67: raftboard.v1.SearchAnswer.rows:type_name -> raftboard.v1.SearchRow
+	67,  // 68: raftboard.v1.SearchRow.lease:type_name -> raftboard.v1.LeaseRow
+	29,  // 69: raftboard.v1.SearchRow.input:type_name -> raftboard.v1.Preview
+	29,  // 70: raftboard.v1.SearchRow.result:type_name -> raftboard.v1.Preview
+	29,  // 71: raftboard.v1.SearchRow.error:type_name -> raftboard.v1.Preview
+	29,  // 72: raftboard.v1.SearchRow.value:type_name -> raftboard.v1.Preview
+	188, // 73: raftboard.v1.Preview.mark:type_name -> raftboard.board.v1.Mark
+	31,  // 74: raftboard.v1.FailuresAnswer.groups:type_name -> raftboard.v1.FailureGroup
+	33,  // 75: raftboard.v1.GraphAnswer.nodes:type_name -> raftboard.v1.GraphNode
+	34,  // 76: raftboard.v1.GraphAnswer.edges:type_name -> raftboard.v1.GraphEdge
+	189, // 77: raftboard.v1.GraphNode.status:type_name -> raftboard.board.v1.ItemStatus
+	186, // 78: raftboard.v1.GraphNode.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	36,  // 79: raftboard.v1.WorkersAnswer.workers:type_name -> raftboard.v1.WorkerRow
+	190, // 80: raftboard.v1.WorkersAnswer.retry_waits:type_name -> raftboard.v1.RetryWaits
+	29,  // 81: raftboard.v1.WorkerRow.last_error:type_name -> raftboard.v1.Preview
+	191, // 82: raftboard.v1.WorkerRow.processes:type_name -> raftboard.v1.ProcessRow
+	38,  // 83: raftboard.v1.ActivityAnswer.points:type_name -> raftboard.v1.ActivityPoint
+	40,  // 84: raftboard.v1.ForecastAnswer.queues:type_name -> raftboard.v1.Forecast
+	192, // 85: raftboard.v1.ViewQuery.job:type_name -> raftboard.board.v1.AttemptRef
+	193, // 86: raftboard.v1.ExecutionsAnswer.executions:type_name -> raftboard.board.v1.Execution
+	159, // 87: raftboard.v1.ReadResponse.failure:type_name -> raftboard.board.v1.Result
+	3,   // 88: raftboard.v1.ReadResponse.leader:type_name -> raftboard.v1.Leader
+	187, // 89: raftboard.v1.ReadResponse.ended:type_name -> raftboard.board.v1.Ended
+	61,  // 90: raftboard.v1.ReadResponse.get:type_name -> raftboard.v1.GetAnswer
+	62,  // 91: raftboard.v1.ReadResponse.history:type_name -> raftboard.v1.HistoryAnswer
+	64,  // 92: raftboard.v1.ReadResponse.list:type_name -> raftboard.v1.ListAnswer
+	65,  // 93: raftboard.v1.ReadResponse.dump:type_name -> raftboard.v1.DumpAnswer
+	66,  // 94: raftboard.v1.ReadResponse.leases:type_name -> raftboard.v1.LeasesAnswer
+	74,  // 95: raftboard.v1.ReadResponse.events:type_name -> raftboard.v1.EventsAnswer
+	75,  // 96: raftboard.v1.ReadResponse.describe:type_name -> raftboard.v1.DescribeAnswer
+	76,  // 97: raftboard.v1.ReadResponse.stats:type_name -> raftboard.v1.StatsAnswer
+	82,  // 98: raftboard.v1.ReadResponse.boards:type_name -> raftboard.v1.BoardsAnswer
+	97,  // 99: raftboard.v1.ReadResponse.loop_status:type_name -> raftboard.v1.LoopAnswer
+	84,  // 100: raftboard.v1.ReadResponse.view:type_name -> raftboard.v1.ViewAnswer
+	86,  // 101: raftboard.v1.ReadResponse.trace:type_name -> raftboard.v1.TraceAnswer
+	85,  // 102: raftboard.v1.ReadResponse.content:type_name -> raftboard.v1.ContentAnswer
+	93,  // 103: raftboard.v1.ReadResponse.who_read:type_name -> raftboard.v1.WhoReadAnswer
+	94,  // 104: raftboard.v1.ReadResponse.why:type_name -> raftboard.v1.WhyAnswer
+	81,  // 105: raftboard.v1.ReadResponse.diff:type_name -> raftboard.v1.DiffAnswer
+	68,  // 106: raftboard.v1.ReadResponse.queue:type_name -> raftboard.v1.QueueAnswer
+	71,  // 107: raftboard.v1.ReadResponse.results:type_name -> raftboard.v1.ResultsAnswer
+	27,  // 108: raftboard.v1.ReadResponse.search:type_name -> raftboard.v1.SearchAnswer
+	88,  // 109: raftboard.v1.ReadResponse.phase:type_name -> raftboard.v1.PhaseAnswer
+	91,  // 110: raftboard.v1.ReadResponse.phases:type_name -> raftboard.v1.PhasesAnswer
+	89,  // 111: raftboard.v1.ReadResponse.conflicts:type_name -> raftboard.v1.ConflictsAnswer
+	90,  // 112: raftboard.v1.ReadResponse.detect:type_name -> raftboard.v1.DetectAnswer
+	92,  // 113: raftboard.v1.ReadResponse.audit:type_name -> raftboard.v1.AuditAnswer
+	58,  // 114: raftboard.v1.ReadResponse.executions:type_name -> raftboard.v1.ExecutionsAnswer
+	194, // 115: raftboard.v1.ReadResponse.project:type_name -> raftboard.v1.ProjectAnswer
+	195, // 116: raftboard.v1.ReadResponse.threads:type_name -> raftboard.v1.ThreadsAnswer
+	196, // 117: raftboard.v1.ReadResponse.standings:type_name -> raftboard.v1.StandingsAnswer
+	197, // 118: raftboard.v1.ReadResponse.directory:type_name -> raftboard.v1.DirectoryAnswer
+	198, // 119: raftboard.v1.ReadResponse.bids:type_name -> raftboard.v1.BidsAnswer
+	199, // 120: raftboard.v1.ReadResponse.delta:type_name -> raftboard.v1.DeltaAnswer
+	200, // 121: raftboard.v1.ReadResponse.watermarks:type_name -> raftboard.v1.WatermarksAnswer
+	201, // 122: raftboard.v1.ReadResponse.citation:type_name -> raftboard.v1.CitationAnswer
+	202, // 123: raftboard.v1.ReadResponse.plan:type_name -> raftboard.v1.PlanAnswer
+	203, // 124: raftboard.v1.ReadResponse.archive:type_name -> raftboard.v1.ArchiveAnswer
+	42,  // 125: raftboard.v1.ReadResponse.desks:type_name -> raftboard.v1.DesksAnswer
+	204, // 126: raftboard.v1.ReadResponse.members:type_name -> raftboard.v1.MembersAnswer
+	16,  // 127: raftboard.v1.ReadResponse.rules:type_name -> raftboard.v1.RulesAnswer
+	19,  // 128: raftboard.v1.ReadResponse.endings:type_name -> raftboard.v1.EndingsAnswer
+	30,  // 129: raftboard.v1.ReadResponse.failures:type_name -> raftboard.v1.FailuresAnswer
+	32,  // 130: raftboard.v1.ReadResponse.graph:type_name -> raftboard.v1.GraphAnswer
+	35,  // 131: raftboard.v1.ReadResponse.workers:type_name -> raftboard.v1.WorkersAnswer
+	37,  // 132: raftboard.v1.ReadResponse.activity:type_name -> raftboard.v1.ActivityAnswer
+	39,  // 133: raftboard.v1.ReadResponse.forecast:type_name -> raftboard.v1.ForecastAnswer
+	205, // 134: raftboard.v1.ReadResponse.inbox:type_name -> raftboard.v1.InboxAnswer
+	206, // 135: raftboard.v1.ReadResponse.news:type_name -> raftboard.v1.NewsAnswer
+	207, // 136: raftboard.v1.ReadResponse.locks:type_name -> raftboard.v1.LocksAnswer
+	208, // 137: raftboard.v1.ReadResponse.who:type_name -> raftboard.v1.WhoAnswer
+	209, // 138: raftboard.v1.ReadResponse.find:type_name -> raftboard.v1.FindAnswer
+	210, // 139: raftboard.v1.ReadResponse.triggers:type_name -> raftboard.v1.TriggersAnswer
+	211, // 140: raftboard.v1.ReadResponse.logs:type_name -> raftboard.v1.LogsAnswer
+	212, // 141: raftboard.v1.ReadResponse.runs:type_name -> raftboard.v1.RunsAnswer
+	213, // 142: raftboard.v1.ReadResponse.review:type_name -> raftboard.v1.ReviewAnswer
+	214, // 143: raftboard.v1.ReadResponse.attachments:type_name -> raftboard.v1.AttachmentsAnswer
+	215, // 144: raftboard.v1.ReadResponse.steps:type_name -> raftboard.v1.StepsAnswer
+	216, // 145: raftboard.v1.ReadResponse.waits:type_name -> raftboard.v1.WaitsAnswer
+	217, // 146: raftboard.v1.GetAnswer.entry:type_name -> raftboard.board.v1.Entry
+	218, // 147: raftboard.v1.GetAnswer.lease:type_name -> raftboard.board.v1.Lease
+	219, // 148: raftboard.v1.GetAnswer.mode:type_name -> raftboard.board.v1.Mode
+	188, // 149: raftboard.v1.GetAnswer.mark:type_name -> raftboard.board.v1.Mark
+	220, // 150: raftboard.v1.GetAnswer.input_notes:type_name -> raftboard.board.v1.InputNotes
+	217, // 151: raftboard.v1.HistoryAnswer.entries:type_name -> raftboard.board.v1.Entry
+	188, // 152: raftboard.v1.HistoryAnswer.marks:type_name -> raftboard.board.v1.Mark
+	63,  // 153: raftboard.v1.ListAnswer.items:type_name -> raftboard.v1.ListItem
+	217, // 154: raftboard.v1.DumpAnswer.entries:type_name -> raftboard.board.v1.Entry
+	218, // 155: raftboard.v1.DumpAnswer.leases:type_name -> raftboard.board.v1.Lease
+	188, // 156: raftboard.v1.DumpAnswer.marks:type_name -> raftboard.board.v1.Mark
+	67,  // 157: raftboard.v1.LeasesAnswer.leases:type_name -> raftboard.v1.LeaseRow
+	218, // 158: raftboard.v1.LeaseRow.lease:type_name -> raftboard.board.v1.Lease
+	189, // 159: raftboard.v1.LeaseRow.status:type_name -> raftboard.board.v1.ItemStatus
+	221, // 160: raftboard.v1.LeaseRow.running:type_name -> raftboard.v1.AttemptRow
+	222, // 161: raftboard.v1.LeaseRow.landing:type_name -> raftboard.v1.Landing
+	186, // 162: raftboard.v1.QueueAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	218, // 163: raftboard.v1.QueueAnswer.parked:type_name -> raftboard.board.v1.Lease
+	17,  // 164: raftboard.v1.QueueAnswer.rules:type_name -> raftboard.v1.RuleRow
+	223, // 165: raftboard.v1.QueueAnswer.sums:type_name -> raftboard.board.v1.Count
+	70,  // 166: raftboard.v1.QueueAnswer.feeders:type_name -> raftboard.v1.Feeders
+	69,  // 167: raftboard.v1.QueueAnswer.stranded:type_name -> raftboard.v1.Stranded
+	73,  // 168: raftboard.v1.ResultsAnswer.items:type_name -> raftboard.v1.ItemResult
+	72,  // 169: raftboard.v1.ResultsAnswer.removed:type_name -> raftboard.v1.RemovedCount
+	188, // 170: raftboard.v1.ItemResult.input_mark:type_name -> raftboard.board.v1.Mark
+	188, // 171: raftboard.v1.ItemResult.result_mark:type_name -> raftboard.board.v1.Mark
+	189, // 172: raftboard.v1.ItemResult.status:type_name -> raftboard.board.v1.ItemStatus
+	222, // 173: raftboard.v1.ItemResult.landing:type_name -> raftboard.v1.Landing
+	224, // 174: raftboard.v1.ItemResult.attachments:type_name -> raftboard.board.v1.Attachment
+	224, // 175: raftboard.v1.ItemResult.input_attachments:type_name -> raftboard.board.v1.Attachment
+	225, // 176: raftboard.v1.ItemResult.gaps:type_name -> raftboard.board.v1.InputGaps
+	223, // 177: raftboard.v1.ItemResult.sums:type_name -> raftboard.board.v1.Count
+	226, // 178: raftboard.v1.EventsAnswer.events:type_name -> raftboard.board.v1.Event
+	227, // 179: raftboard.v1.DescribeAnswer.head:type_name -> raftboard.board.v1.BoardHead
+	186, // 180: raftboard.v1.DescribeAnswer.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	228, // 181: raftboard.v1.DescribeAnswer.backlogs:type_name -> raftboard.board.v1.Backlog
+	77,  // 182: raftboard.v1.DescribeAnswer.room:type_name -> raftboard.v1.Room
+	229, // 183: raftboard.v1.StatsAnswer.counters:type_name -> raftboard.board.v1.Counters
+	186, // 184: raftboard.v1.StatsAnswer.namespaces:type_name -> raftboard.board.v1.NamespaceCounts
+	226, // 185: raftboard.v1.StatsAnswer.persistent_conflicts:type_name -> raftboard.board.v1.Event
+	230, // 186: raftboard.v1.StatsAnswer.read_pairs:type_name -> raftboard.board.v1.ReadPair
+	79,  // 187: raftboard.v1.StatsAnswer.spaces:type_name -> raftboard.v1.SpaceStats
+	78,  // 188: raftboard.v1.StatsAnswer.room_uses:type_name -> raftboard.v1.RoomUse
+	231, // 189: raftboard.v1.StatsAnswer.advice_wordings:type_name -> raftboard.board.v1.Wording
+	219, // 190: raftboard.v1.RoomUse.mode:type_name -> raftboard.board.v1.Mode
+	232, // 191: raftboard.v1.SpaceStats.usage:type_name -> raftboard.board.v1.Usage
+	1,   // 192: raftboard.v1.DiffItem.change:type_name -> raftboard.v1.Change
+	217, // 193: raftboard.v1.DiffItem.before:type_name -> raftboard.board.v1.Entry
+	217, // 194: raftboard.v1.DiffItem.after:type_name -> raftboard.board.v1.Entry
+	188, // 195: raftboard.v1.DiffItem.before_mark:type_name -> raftboard.board.v1.Mark
+	188, // 196: raftboard.v1.DiffItem.after_mark:type_name -> raftboard.board.v1.Mark
+	80,  // 197: raftboard.v1.DiffAnswer.items:type_name -> raftboard.v1.DiffItem
+	83,  // 198: raftboard.v1.BoardsAnswer.boards:type_name -> raftboard.v1.BoardRow
+	233, // 199: raftboard.v1.BoardsAnswer.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	188, // 200: raftboard.v1.ContentAnswer.marks:type_name -> raftboard.board.v1.Mark
+	217, // 201: raftboard.v1.TraceAnswer.entry:type_name -> raftboard.board.v1.Entry
+	188, // 202: raftboard.v1.TraceAnswer.mark:type_name -> raftboard.board.v1.Mark
+	87,  // 203: raftboard.v1.TraceAnswer.rows:type_name -> raftboard.v1.TraceRow
+	96,  // 204: raftboard.v1.TraceAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	217, // 205: raftboard.v1.TraceRow.entry:type_name -> raftboard.board.v1.Entry
+	234, // 206: raftboard.v1.TraceRow.invalidation:type_name -> raftboard.board.v1.Invalidation
+	235, // 207: raftboard.v1.PhaseAnswer.phase:type_name -> raftboard.board.v1.Phase
+	236, // 208: raftboard.v1.PhaseAnswer.data:type_name -> raftboard.board.v1.PhaseData
+	237, // 209: raftboard.v1.ConflictsAnswer.conflicts:type_name -> raftboard.board.v1.PhaseConflict
+	88,  // 210: raftboard.v1.PhasesAnswer.phases:type_name -> raftboard.v1.PhaseAnswer
+	238, // 211: raftboard.v1.AuditAnswer.records:type_name -> raftboard.board.v1.AuditRecord
+	96,  // 212: raftboard.v1.WhoReadAnswer.readers:type_name -> raftboard.v1.ReaderRow
+	95,  // 213: raftboard.v1.WhyAnswer.rows:type_name -> raftboard.v1.WhyRow
+	221, // 214: raftboard.v1.WhyAnswer.running:type_name -> raftboard.v1.AttemptRow
+	223, // 215: raftboard.v1.WhyAnswer.sums:type_name -> raftboard.board.v1.Count
+	222, // 216: raftboard.v1.WhyAnswer.landings:type_name -> raftboard.v1.Landing
+	231, // 217: raftboard.v1.WhyRow.command_wording:type_name -> raftboard.board.v1.Wording
+	239, // 218: raftboard.v1.ReaderRow.reader:type_name -> raftboard.board.v1.Reader
+	240, // 219: raftboard.v1.LoopAnswer.loop:type_name -> raftboard.board.v1.Loop
+	218, // 220: raftboard.v1.LoopAnswer.leases:type_name -> raftboard.board.v1.Lease
+	4,   // 221: raftboard.v1.SessionRequest.apply:type_name -> raftboard.v1.ApplyRequest
+	6,   // 222: raftboard.v1.SessionRequest.read:type_name -> raftboard.v1.ReadRequest
+	99,  // 223: raftboard.v1.SessionRequest.cancel:type_name -> raftboard.v1.Cancel
+	98,  // 224: raftboard.v1.SessionRequest.more:type_name -> raftboard.v1.SessionRequest
+	5,   // 225: raftboard.v1.SessionResponse.applied:type_name -> raftboard.v1.ApplyResponse
+	60,  // 226: raftboard.v1.SessionResponse.read:type_name -> raftboard.v1.ReadResponse
+	101, // 227: raftboard.v1.SessionResponse.goodbye:type_name -> raftboard.v1.Goodbye
+	100, // 228: raftboard.v1.SessionResponse.more:type_name -> raftboard.v1.SessionResponse
+	140, // 229: raftboard.v1.SessionResponse.members:type_name -> raftboard.v1.MembersResponse
+	3,   // 230: raftboard.v1.Goodbye.leader:type_name -> raftboard.v1.Leader
+	184, // 231: raftboard.v1.WatchRequest.kinds:type_name -> raftboard.board.v1.Kind
+	106, // 232: raftboard.v1.WatchResponse.opened:type_name -> raftboard.v1.WatchOpened
+	217, // 233: raftboard.v1.WatchResponse.entry:type_name -> raftboard.board.v1.Entry
+	107, // 234: raftboard.v1.WatchResponse.snapshot_end:type_name -> raftboard.v1.SnapshotEnd
+	108, // 235: raftboard.v1.WatchResponse.events:type_name -> raftboard.v1.WatchEvents
+	110, // 236: raftboard.v1.WatchResponse.bookmark:type_name -> raftboard.v1.Bookmark
+	159, // 237: raftboard.v1.WatchResponse.cut:type_name -> raftboard.board.v1.Result
+	188, // 238: raftboard.v1.WatchResponse.mark:type_name -> raftboard.board.v1.Mark
+	140, // 239: raftboard.v1.WatchResponse.members:type_name -> raftboard.v1.MembersResponse
+	102, // 240: raftboard.v1.WatchesRequest.watch:type_name -> raftboard.v1.WatchRequest
+	103, // 241: raftboard.v1.WatchesResponse.message:type_name -> raftboard.v1.WatchResponse
+	109, // 242: raftboard.v1.WatchEvents.events:type_name -> raftboard.v1.WatchEvent
+	226, // 243: raftboard.v1.WatchEvent.event:type_name -> raftboard.board.v1.Event
+	217, // 244: raftboard.v1.WatchEvent.entry:type_name -> raftboard.board.v1.Entry
+	188, // 245: raftboard.v1.WatchEvent.mark:type_name -> raftboard.board.v1.Mark
+	113, // 246: raftboard.v1.ExportResponse.header:type_name -> raftboard.v1.ExportHeader
+	114, // 247: raftboard.v1.ExportResponse.records:type_name -> raftboard.v1.ExportRecords
+	115, // 248: raftboard.v1.ExportResponse.end:type_name -> raftboard.v1.ExportEnd
+	241, // 249: raftboard.v1.ExportRecords.records:type_name -> raftboard.board.v1.SnapshotRecord
+	233, // 250: raftboard.v1.StatusResponse.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	120, // 251: raftboard.v1.StatusResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 252: raftboard.v1.StatusResponse.leader:type_name -> raftboard.v1.Leader
+	83,  // 253: raftboard.v1.StatusResponse.boards:type_name -> raftboard.v1.BoardRow
+	118, // 254: raftboard.v1.StatusResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	119, // 255: raftboard.v1.StatusResponse.disk:type_name -> raftboard.v1.DiskBudget
+	2,   // 256: raftboard.v1.NodeState.condition:type_name -> raftboard.v1.NodeCondition
+	122, // 257: raftboard.v1.NodeState.backups:type_name -> raftboard.v1.BackupState
+	121, // 258: raftboard.v1.NodeState.round_trips:type_name -> raftboard.v1.RoundTrip
+	242, // 259: raftboard.v1.NodeState.attachments:type_name -> raftboard.v1.AttachmentStoreState
+	120, // 260: raftboard.v1.NodesResponse.nodes:type_name -> raftboard.v1.NodeState
+	3,   // 261: raftboard.v1.StepDownResponse.leader:type_name -> raftboard.v1.Leader
+	118, // 262: raftboard.v1.SettingsResponse.memory:type_name -> raftboard.v1.MemoryBudget
+	119, // 263: raftboard.v1.SettingsResponse.disk:type_name -> raftboard.v1.DiskBudget
+	3,   // 264: raftboard.v1.MembersResponse.leader:type_name -> raftboard.v1.Leader
+	243, // 265: raftboard.v1.MembersResponse.members:type_name -> raftboard.board.v1.Node
+	244, // 266: raftboard.v1.MembersResponse.you:type_name -> raftboard.board.v1.Actor
+	243, // 267: raftboard.v1.HelloRequest.node:type_name -> raftboard.board.v1.Node
+	141, // 268: raftboard.v1.HelloRequest.timing:type_name -> raftboard.v1.Timing
+	243, // 269: raftboard.v1.HelloResponse.node:type_name -> raftboard.board.v1.Node
+	3,   // 270: raftboard.v1.HelloResponse.leader:type_name -> raftboard.v1.Leader
+	243, // 271: raftboard.v1.HelloResponse.nodes:type_name -> raftboard.board.v1.Node
+	141, // 272: raftboard.v1.HelloResponse.timing:type_name -> raftboard.v1.Timing
+	243, // 273: raftboard.v1.IntentRequest.members:type_name -> raftboard.board.v1.Node
+	243, // 274: raftboard.v1.JoinRequest.node:type_name -> raftboard.board.v1.Node
+	141, // 275: raftboard.v1.JoinRequest.timing:type_name -> raftboard.v1.Timing
+	243, // 276: raftboard.v1.JoinResponse.nodes:type_name -> raftboard.board.v1.Node
+	158, // 277: raftboard.v1.ForwardRequest.command:type_name -> raftboard.board.v1.Command
+	148, // 278: raftboard.v1.ForwardRequest.more:type_name -> raftboard.v1.ForwardRequest
+	159, // 279: raftboard.v1.ForwardResponse.result:type_name -> raftboard.board.v1.Result
+	3,   // 280: raftboard.v1.ForwardResponse.leader:type_name -> raftboard.v1.Leader
+	149, // 281: raftboard.v1.ForwardResponse.more:type_name -> raftboard.v1.ForwardResponse
+	159, // 282: raftboard.v1.FenceResponse.failure:type_name -> raftboard.board.v1.Result
+	120, // 283: raftboard.v1.NodeStatusResponse.state:type_name -> raftboard.v1.NodeState
+	98,  // 284: raftboard.v1.Board.Session:input_type -> raftboard.v1.SessionRequest
+	4,   // 285: raftboard.v1.Board.Apply:input_type -> raftboard.v1.ApplyRequest
+	6,   // 286: raftboard.v1.Board.Read:input_type -> raftboard.v1.ReadRequest
+	102, // 287: raftboard.v1.Board.Watch:input_type -> raftboard.v1.WatchRequest
+	104, // 288: raftboard.v1.Board.Watches:input_type -> raftboard.v1.WatchesRequest
+	111, // 289: raftboard.v1.Board.Export:input_type -> raftboard.v1.ExportRequest
+	116, // 290: raftboard.v1.Cluster.Status:input_type -> raftboard.v1.StatusRequest
+	123, // 291: raftboard.v1.Cluster.Nodes:input_type -> raftboard.v1.NodesRequest
+	125, // 292: raftboard.v1.Cluster.Add:input_type -> raftboard.v1.AddRequest
+	127, // 293: raftboard.v1.Cluster.Remove:input_type -> raftboard.v1.RemoveRequest
+	129, // 294: raftboard.v1.Cluster.Promote:input_type -> raftboard.v1.PromoteRequest
+	131, // 295: raftboard.v1.Cluster.Demote:input_type -> raftboard.v1.DemoteRequest
+	133, // 296: raftboard.v1.Cluster.StepDown:input_type -> raftboard.v1.StepDownRequest
+	135, // 297: raftboard.v1.Cluster.Settings:input_type -> raftboard.v1.SettingsRequest
+	137, // 298: raftboard.v1.Cluster.Snapshot:input_type -> raftboard.v1.SnapshotRequest
+	139, // 299: raftboard.v1.Cluster.Members:input_type -> raftboard.v1.MembersRequest
+	142, // 300: raftboard.v1.Peer.Hello:input_type -> raftboard.v1.HelloRequest
+	144, // 301: raftboard.v1.Peer.Intent:input_type -> raftboard.v1.IntentRequest
+	146, // 302: raftboard.v1.Peer.Join:input_type -> raftboard.v1.JoinRequest
+	148, // 303: raftboard.v1.Peer.Forward:input_type -> raftboard.v1.ForwardRequest
+	150, // 304: raftboard.v1.Peer.Fence:input_type -> raftboard.v1.FenceRequest
+	152, // 305: raftboard.v1.Peer.Digest:input_type -> raftboard.v1.DigestRequest
+	156, // 306: raftboard.v1.Peer.NodeStatus:input_type -> raftboard.v1.NodeStatusRequest
+	154, // 307: raftboard.v1.Peer.Orphan:input_type -> raftboard.v1.OrphanRequest
+	100, // 308: raftboard.v1.Board.Session:output_type -> raftboard.v1.SessionResponse
+	5,   // 309: raftboard.v1.Board.Apply:output_type -> raftboard.v1.ApplyResponse
+	60,  // 310: raftboard.v1.Board.Read:output_type -> raftboard.v1.ReadResponse
+	103, // 311: raftboard.v1.Board.Watch:output_type -> raftboard.v1.WatchResponse
+	105, // 312: raftboard.v1.Board.Watches:output_type -> raftboard.v1.WatchesResponse
+	112, // 313: raftboard.v1.Board.Export:output_type -> raftboard.v1.ExportResponse
+	117, // 314: raftboard.v1.Cluster.Status:output_type -> raftboard.v1.StatusResponse
+	124, // 315: raftboard.v1.Cluster.Nodes:output_type -> raftboard.v1.NodesResponse
+	126, // 316: raftboard.v1.Cluster.Add:output_type -> raftboard.v1.AddResponse
+	128, // 317: raftboard.v1.Cluster.Remove:output_type -> raftboard.v1.RemoveResponse
+	130, // 318: raftboard.v1.Cluster.Promote:output_type -> raftboard.v1.PromoteResponse
+	132, // 319: raftboard.v1.Cluster.Demote:output_type -> raftboard.v1.DemoteResponse
+	134, // 320: raftboard.v1.Cluster.StepDown:output_type -> raftboard.v1.StepDownResponse
+	136, // 321: raftboard.v1.Cluster.Settings:output_type -> raftboard.v1.SettingsResponse
+	138, // 322: raftboard.v1.Cluster.Snapshot:output_type -> raftboard.v1.SnapshotChunk
+	140, // 323: raftboard.v1.Cluster.Members:output_type -> raftboard.v1.MembersResponse
+	143, // 324: raftboard.v1.Peer.Hello:output_type -> raftboard.v1.HelloResponse
+	145, // 325: raftboard.v1.Peer.Intent:output_type -> raftboard.v1.IntentResponse
+	147, // 326: raftboard.v1.Peer.Join:output_type -> raftboard.v1.JoinResponse
+	149, // 327: raftboard.v1.Peer.Forward:output_type -> raftboard.v1.ForwardResponse
+	151, // 328: raftboard.v1.Peer.Fence:output_type -> raftboard.v1.FenceResponse
+	153, // 329: raftboard.v1.Peer.Digest:output_type -> raftboard.v1.DigestResponse
+	157, // 330: raftboard.v1.Peer.NodeStatus:output_type -> raftboard.v1.NodeStatusResponse
+	155, // 331: raftboard.v1.Peer.Orphan:output_type -> raftboard.v1.OrphanResponse
+	308, // [308:332] is the sub-list for method output_type
+	284, // [284:308] is the sub-list for method input_type
+	284, // [284:284] is the sub-list for extension type_name
+	284, // [284:284] is the sub-list for extension extendee
+	0,   // [0:284] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_service_proto_init() }
@@ -15315,6 +15353,7 @@ func file_transport_pb_service_proto_init() {
 	file_transport_pb_team_proto_init()
 	file_transport_pb_blackboard_proto_init()
 	file_transport_pb_attempts_proto_init()
+	file_transport_pb_waits_proto_init()
 	file_transport_pb_landing_proto_init()
 	file_transport_pb_attachments_proto_init()
 	file_transport_pb_service_proto_msgTypes[3].OneofWrappers = []any{
@@ -15373,6 +15412,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadRequest_Review)(nil),
 		(*ReadRequest_Attachments)(nil),
 		(*ReadRequest_Steps)(nil),
+		(*ReadRequest_Waits)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[57].OneofWrappers = []any{
@@ -15431,6 +15471,7 @@ func file_transport_pb_service_proto_init() {
 		(*ReadResponse_Review)(nil),
 		(*ReadResponse_Attachments)(nil),
 		(*ReadResponse_Steps)(nil),
+		(*ReadResponse_Waits)(nil),
 	}
 	file_transport_pb_service_proto_msgTypes[74].OneofWrappers = []any{}
 	file_transport_pb_service_proto_msgTypes[95].OneofWrappers = []any{
