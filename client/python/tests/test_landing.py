@@ -7,7 +7,10 @@ import pytest
 JOB = """
 import pathlib, raftboard
 with raftboard.Board() as board, board.adopt() as lease:
+    lease.sleep("before", 0.001)
     pathlib.Path("new.txt").touch()
+    if lease.input == "waits late":
+        lease.sleep("after", 0.001)
     pathlib.Path(".gitignore").write_text(".gitignore")
     assert lease.complete(7).offered
 """
@@ -33,3 +36,9 @@ def test_a_job_offers_its_result_and_the_row_has_its_commit(binary, node, board,
     assert (a.result, a.landing.commit, a.landing.files) == (7, run("git", "rev-parse agents"), ["new.txt"])
     assert a.landing.ignored == [".gitignore"]
     assert b.landing is None
+
+    board.post("claims/c", "waits late")
+    with pytest.raises(subprocess.CalledProcessError):
+        run(binary, f"work claims/c {where} --git other --until-empty --", sys.executable, "-c", JOB)
+    (c,) = board.results("claims/c", unfinished=True)
+    assert c.attempts == 1 and "new.txt: write files after the last wait" in c.reason

@@ -65,6 +65,32 @@ def test_an_answer_is_not_given_to_the_next_question_too(saver, nested):
     assert saver.run("t", graph, Command(resume="no")) == {"log": ["yes", "no"]}
 
 
+def test_the_manuals_job_waits_for_each_answer_and_repeats_no_node(strict, connect):
+    def ask(state):
+        return {"log": [interrupt("go on?")]}
+
+    saver, ran = RaftboardSaver(strict), []
+    names = {"board": strict, "saver": saver, "Command": Command, "graph": chain(ran.append, ask, ask).compile(saver)}
+    page = (ROOT / "docs/langgraph.md").read_text("utf-8")
+    exec(re.search("### Wait for a person.*?```python\n(.*?)```", page, re.DOTALL)[1], names)
+    strict.post("claims/a", {"log": []})
+    for answer in "yes", "no":
+        with pytest.raises(raftboard.Suspended), strict.claim("claims/a", wait=60) as lease:
+            names["job"](lease)
+        connect(name="ann").answer(*strict.asked(), answer)
+    strict.work("claims/a", names["job"], until_empty=True)
+    assert (strict.result("claims/a"), len(ran)) == ({"log": ["yes", "no"]}, 1)
+
+
+def test_a_wait_inside_a_node_is_refused(strict):
+    saver = RaftboardSaver(strict)
+    graph = chain(lambda state: lease.sleep("nap", 60)).compile(saver)
+    strict.post("claims/a", {"log": []})
+    with pytest.raises(ValueError, match=r"call interrupt\(\)"), strict.claim("claims/a") as lease:
+        saver.run("t", graph, lease.input)
+    assert strict.counts("claims/*")["parked"] == 1
+
+
 def test_a_graph_goes_on_after_a_conditional_edge_has_raised(saver):
     builder, divisors = StateGraph(State).add_edge(START, "a"), [1, 0]
     builder.add_node("a", lambda state: {"log": ["a"]}).add_node("b", lambda state: {"log": ["b"]})

@@ -17,6 +17,8 @@ def blocking(board: Board) -> None:
         assert_type(lease.complete(1), Result)
         assert_type(lease.step("plan", lambda: ["a"], returns=list[str]), list[str])
         assert_type(lease.step("letter", chr, 97, returns=str), str)
+        assert_type(lease.wait_for("parts", [board.post("claims/a", 1, child=True)]).rows["claims/a"].by, str)
+        lease.sleep(5)  # type: ignore[arg-type, call-arg]
         lease.step("default", page)
         lease.step("empty", list)
         lease.step("letter", chr, "a")  # type: ignore[arg-type]

@@ -6,7 +6,7 @@ from . import _guesses
 from ._backlog import Item, Posted
 from ._blocking import Board, Lease, Lock, PhaseLock, Watch
 from ._board import AsyncBoard
-from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork
+from ._causes import Interrupted, PauseWorker, Permanent, RetryAfter, StopWork, Suspended
 from ._connect import connect, connect_async
 from ._deliberation import Bid, Bids, DigestPlan, Expert, Standing, Standings
 from ._errors import (
@@ -56,6 +56,7 @@ from ._steering import Steered
 from ._summary import Stuck, WorkSummary
 from ._trace import Citation, Trace
 from ._triggers import Trigger, TriggerChange
+from ._wait_records import Awaited, Wait, WaitFailed, WaitResults
 from ._watch import AsyncWatch
 
 __all__ = [
@@ -68,6 +69,7 @@ __all__ = [
     "Attachment",
     "Attempt",
     "AuditRecord",
+    "Awaited",
     "Bid",
     "Bids",
     "Board",
@@ -126,12 +128,16 @@ __all__ = [
     "Step",
     "StopWork",
     "Stuck",
+    "Suspended",
     "Trace",
     "Trigger",
     "TriggerChange",
     "Unavailable",
     "UnknownOutcome",
     "Unlocked",
+    "Wait",
+    "WaitFailed",
+    "WaitResults",
     "Watch",
     "WorkSummary",
     "connect",

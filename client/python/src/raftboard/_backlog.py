@@ -51,8 +51,13 @@ def key_list(name: str, keys: Sequence[str]) -> list[str]:
     return list(dict.fromkeys(keys))
 
 
+class _WithKeys:
+    __slots__ = ("_keys",)  # For `wait_for`. Programs print `vars(posted)`, which should have only the counts.
+    _keys: list[str]
+
+
 @dataclass
-class Posted(Observed):
+class Posted(Observed, _WithKeys):
     """What `post_all` did. `different` counts the existing items that have another value on the board.
 
     `restored` counts the existing items that had lost their input below feature level 3, and got it back.

@@ -120,6 +120,8 @@ class Lease(ItemGrant, _BlockingGrant):
         return drive(run_step(self._held, BlockingRunner(), name, function, args, returns))
 
     step.__doc__ = AsyncLease.step.__doc__
+    wait_for = _call(AsyncLease.wait_for)
+    sleep = _call(AsyncLease.sleep)
     download = _call(AsyncLease.download)
     complete = _call(AsyncLease.complete)
     fail = _call(AsyncLease.fail)
@@ -181,6 +183,8 @@ class Board(Client):
     trace = _call(AsyncBoard.trace)
     add_trigger = _call(AsyncBoard.add_trigger)
     remove_trigger = _call(AsyncBoard.remove_trigger)
+    pause_schedule = _call(AsyncBoard.pause_schedule)
+    resume_schedule = _call(AsyncBoard.resume_schedule)
     triggers = _call(AsyncBoard.triggers)
 
     post = _call(AsyncBoard.post)
@@ -201,6 +205,12 @@ class Board(Client):
     logs = _call(AsyncBoard.logs)
     follow_logs = _iterate(AsyncBoard.follow_logs)
     sums = _call(AsyncBoard.sums)
+
+    waits = _iterate(AsyncBoard.waits)
+    awaited = _iterate(AsyncBoard.awaited)
+    children = _iterate(AsyncBoard.children)
+    asked = _iterate(AsyncBoard.asked)
+    answer = _call(AsyncBoard.answer)
 
     cancel = _call(AsyncBoard.cancel)
     retry = _call(AsyncBoard.retry)

@@ -22,6 +22,7 @@ from ._session import Request
 from ._steering import SteeringCalls
 from ._trace import TraceCalls
 from ._triggers import TriggerCalls
+from ._wait_calls import JobWaitCalls
 from ._watch import AsyncWatch
 
 
@@ -33,6 +34,7 @@ class AsyncBoard(
     TriggerCalls,
     BatchCalls,
     PostCalls,
+    JobWaitCalls,
     SteeringCalls,
     RuleCalls,
     ResultCalls,

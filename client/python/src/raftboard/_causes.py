@@ -18,6 +18,7 @@ from ._errors import Error
 
 MAX_RETRY_AFTER = 24 * 3600
 FILES_RETRY_AFTER = 30.0
+SUSPENDED_STATUS = 75  # EX_TEMPFAIL
 OTHER_DISK_DELAY = 60.0  # The board applies it only outside a worker, and below feature level 6.
 
 
@@ -31,6 +32,31 @@ class Permanent(Exception):
 
 class Interrupted(BaseException):
     """`work(interrupt=True)` raises this in a job that must stop. `except Exception` does not catch it."""
+
+
+class Suspended(BaseException):
+    """The item `key` has been given back until its wait `name` is over. Let this pass, as `except Exception` does."""
+
+    def __init__(self, key: str, name: str) -> None:
+        super().__init__(key, name)
+        self.key, self.name = key, name
+
+    def __str__(self) -> str:
+        return f"{self.key} waits at {self.name!r}, and can be claimed again when that wait is over"
+
+
+class SuspendedProgram(Suspended, SystemExit):
+    """Ends a program of `raftboard work` without a traceback. A script around it must not take that for success."""
+
+    def __init__(self, key: str, name: str) -> None:
+        super().__init__(key, name)
+        self.code = SUSPENDED_STATUS
+
+
+def is_suspension(cause: object) -> bool:
+    if isinstance(cause, BaseExceptionGroup):
+        return all(map(is_suspension, cause.exceptions))
+    return isinstance(cause, Suspended)
 
 
 def seconds_of(delay: float | str) -> float:
@@ -184,7 +210,7 @@ def is_clean_exit(cause: BaseException | None) -> bool:
 
 def ends_worker(error: BaseException) -> bool:
     """sys.exit(2) reports that a job has failed. sys.exit(0) and unknown BaseExceptions ask for more."""
-    return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError)
+    return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError | Suspended)
 
 
 def is_stray_cancellation(cause: BaseException) -> bool:

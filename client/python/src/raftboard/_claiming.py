@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 
 from ._additions import BoardAdditions
-from ._causes import is_clean_exit, is_interruption, postponement
+from ._causes import is_clean_exit, is_interruption, is_suspension, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
 from ._errors import (
     Error,
@@ -185,6 +185,7 @@ class Claim:
     def _hold(self, grant: Object, sent: float) -> Hold:
         hold = Hold(self.session, grant, sent, post(f"claims/{grant['lease']}/heartbeat"))
         hold.slot = self.slot.number if self.slot else None
+        hold.in_batch = "count" in self.body or len(self.answer.get("results", ())) > 1
         hold.steps.knows_all = bool(self.slot and grant.get("no_steps"))
         self.session.endings.watch(hold)
         return hold
@@ -192,6 +193,8 @@ class Claim:
     def _release(self, hold: Hold, cause: BaseException | None) -> Request:
         grant = hold.grant
         path = f"claims/{grant['lease']}"
+        if is_suspension(cause):  # The job around this block waits, which is no failure of this item.
+            return post(f"{path}/release", refund=True)
         if cause is not None and (delay := postponement(cause)) is not None:
             is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
             if is_lock or self._refused_delay:

@@ -13,6 +13,8 @@ _EXPIRY = (
 )
 _LOCK = "write `with board.lock(key): ...`, which waits for the lock, and holds it until the block ends"
 _ENTRIES = "write `{entry.key: entry.value for entry in board.entries(pattern)}`, with a pattern such as 'user/**'"
+_WAIT = "lease.wait_for(name, keys) and lease.sleep(name, seconds) wait without holding the job's slot"
+_SCHEDULE = "write `board.add_trigger('nightly', cron='0 22 * * *', post='claims/nightly/')`, or every=SECONDS"
 _TASK = "a task is a plain function of a lease: run it with `board.work(queue, function, until_empty=True)`"
 
 EVERYDAY_CALLS = (
@@ -42,7 +44,14 @@ ATTRIBUTES = {
         "expire setex ttl persist lease": _EXPIRY,
         "enqueue delay apply_async send_task submit push lpush rpush add add_job queue": _POST,
         "post_many enqueue_many post_batch": "write `[board.post_to(queue, value) for value in values]`",
-        "wait wait_for wait_result wait_for_result get_result call apply AsyncResult": _CALL,
+        "wait_result wait_for_result get_result call apply AsyncResult": _CALL,
+        "wait wait_for": f"{_CALL}; in a job, {_WAIT}",
+        "sleep": _WAIT,
+        "schedule add_schedule create_schedule cron every add_periodic_task": _SCHEDULE,
+        "schedules list_schedules": "`board.triggers()` lists the schedules too",
+        "remove_schedule delete_schedule unschedule": "board.remove_trigger(name) ends a schedule",
+        "pause_trigger resume_trigger": "write board.pause_schedule(name) or board.resume_schedule(name)",
+        "approve signal": "board.answer(key, value) completes an item that is assigned to you",
         "map gather": "write `[board.result(key) for key in [board.post_to(queue, value) for value in values]]`",
         "task worker process consume run": _TASK,
         "dequeue pop lpop rpop blpop brpop take": (
@@ -100,6 +109,7 @@ ATTRIBUTES = {
         "post post_to post_and_wait spawn enqueue append set mutate send search board": (
             "a job makes such calls on the board itself, as in `board.post_to(queue, value)`"
         ),
+        "wait waitFor wait_all wait_for_children join gather suspend sleep_until delay": _WAIT,
         "park skip discard": "write `raise raftboard.Permanent('the reason')`",
         "extend renew touch": "leave it out, because the lease is renewed in the background",
         "log": "write `lease.logger.info('text')`",
@@ -148,6 +158,11 @@ SYNONYMS = {
     "delay": "countdown eta",
     "needs": "depends_on requires blocked_by",
     "assignee": "assign assign_to assigned_to for_ owner",
+    "child": "children parent",
+    "children": "child cascade recursive",
+    "partial": "return_exceptions allow_failures",
+    "tz": "timezone time_zone zone",
+    "every": "interval period",
     "default": "initial",
     "limit": "k n top_k",
     "name": "as_ author user",

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._additions import BoardAdditions
-from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, postponement
+from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
 from ._config import setting
 from ._engine import log, now
 from ._errors import (
@@ -30,6 +30,7 @@ from ._records import Object, decode, encode, given, millis
 from ._riding import send_with_reports
 from ._session import Request, Session, post
 from ._step_ledger import StepLedger
+from ._wait_gate import WaitGate
 from ._workspace import Workspace
 
 if TYPE_CHECKING:
@@ -114,6 +115,8 @@ class Hold:
         self.asked_to_park = False
         self.additions: BoardAdditions | None = None  # Only a lease that came from another process has them.
         self.steps = StepLedger()
+        self.gate = WaitGate(grant["key"])
+        self.in_batch = False
         self.ended = ""  # How the holder ended it.
         self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
         self.ending = self.adopted = False
@@ -215,6 +218,8 @@ class Hold:
 
     def log_cause(self, cause: BaseException) -> None:
         """A key that serves as a lock gets no log unless its holder writes one."""
+        if is_suspension(cause):
+            return
         if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
             self.journal.write_cause(cause)
             self.keep_cause(cause)

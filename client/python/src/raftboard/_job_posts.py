@@ -5,16 +5,17 @@ import json
 import os
 import threading
 from collections import Counter
-from contextlib import suppress
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, nullcontext, suppress
 from functools import cache
 from itertools import count
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
 from ._config import setting
-from ._engine import log
+from ._engine import Runner, log
 from ._holding import Hold, holds_of
-from ._origin import has_running_job, origins_on
+from ._origin import has_running_job, origins_on, own_origins, writes_for
 from ._pools import place_of_caller
 from ._records import Object, decode, encode
 from ._session import Session
@@ -55,6 +56,48 @@ def lease_of_job(session: Session) -> str | None:
         may_use = not hold.ended and hold.session.credentials() == session.credentials()
         return str(hold.grant["lease"]) if may_use else None
     return setting(None, "LEASE") or None
+
+
+def lease_of_parent(session: Session, handle: str | None) -> str:
+    """Return the handle under which a child is posted."""
+    if handle := lease_of_job(session) if handle is None else handle:
+        return handle
+    raise ValueError(
+        "child=True needs a running job as the parent: post inside a job or the block of a claim, "
+        "and from a thread of your own pass lease=lease"
+    )
+
+
+@asynccontextmanager
+async def between_waits(session: Session, run: Runner, handle: str | None) -> AsyncIterator[None]:
+    """Keep a wait from ending the caller's job in the middle of a post, and a suspended job from posting."""
+    if not (hold := _hold_of_poster(session, handle)):
+        yield
+        return
+    call, failed = object(), True
+    try:
+        await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
+        # The board accepts the repeated post of a job that has waited only if it names the item, also from a pool.
+        must_name_item = not own_origins() and _has_waited(hold)
+        with writes_for(hold, alone=True) if must_name_item else nullcontext():
+            yield
+        failed = False
+    finally:
+        hold.gate.leave(call, failed=failed)
+
+
+def _has_waited(hold: Hold) -> bool:
+    return any(attempt.get("reason", "").startswith("waits at ") for attempt in hold.grant.get("previous", ()))
+
+
+def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
+    for origin in origins_on(session.config.board, session.incarnation, place_of_caller().origins):
+        is_here = origin.alone and origin.pid == os.getpid()
+        if is_here and origin.hold and handle in (None, origin.hold.grant["lease"]):
+            return origin.hold
+    handle = setting(None, "LEASE") if handle is None else handle
+    holds = holds_of(session).copy().values() if handle else ()
+    return next((hold for hold in holds if hold.grant.get("lease") == handle), None)
 
 
 def was_ended_by_job(handle: str | None) -> bool:

@@ -5,6 +5,7 @@ import logging
 import warnings
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import suppress
+from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, overload
 
@@ -29,6 +30,8 @@ from ._step_running import Args, run_step
 from ._strict_locks import LEFT_OUT, holding_strictly
 from ._transfer import Progress
 from ._unseen import Observed, answer_of, mark_seen
+from ._wait_records import Keys, WaitResults
+from ._wait_running import run_sleep, run_wait
 
 
 class Grant(Observed, Guiding):
@@ -63,10 +66,11 @@ class Grant(Observed, Guiding):
     @property
     def lost(self) -> bool:
         """Whether the board has ended the lease, its time limit is over, or no renewal succeeded in time."""
-        return self._held.loss() is not None
+        return self._held.loss() is not None or bool(self._held.gate.suspended_at)
 
     def check(self) -> None:
         """Raise LeaseLost if the lease is lost or was not granted. This sends no request."""
+        self._held.gate.raise_if_suspended()
         if loss := self._held.loss():
             raise loss
 
@@ -218,6 +222,10 @@ class ItemGrant(Grant):
         return answer
 
 
+def handle_of(lease: ItemGrant | str | None) -> str | None:
+    return lease.handle if isinstance(lease, ItemGrant) else lease
+
+
 class AsyncGrant(Grant):
     def __init__(self, answer: Object, hold: Hold | None, run: Runner) -> None:
         super().__init__(answer, hold)
@@ -302,6 +310,31 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """
         return await run_step(self._held, self._run, name, function, args, returns)
 
+    @explaining_arguments
+    async def wait_for(
+        self, name: str, keys: Keys, timeout: float | timedelta | None = None, partial: bool = False
+    ) -> WaitResults:
+        """Wait until other items have ended, without holding a slot, and return their results as a dict by key.
+
+        `keys` is a key, a pattern, what a post has returned, or a list of those. If the job has to wait, its running
+        steps and posts finish, its item is given back without using an attempt, and this raises Suspended. Later a
+        worker runs the job from the top, and this call returns, with the same answer in every attempt.
+
+        If an item is parked, cancelled or missing, or `timeout` seconds have passed since the first call, it raises
+        WaitFailed. With `partial` it returns the results that there are, with the other items in `.failed`.
+
+        Give each wait its own name. A wait inside a step, in a batch, or after writing output files parks the item.
+        """
+        return await run_wait(self._held, self._run, name, keys, timeout, partial)
+
+    @explaining_arguments
+    async def sleep(self, name: str, seconds: float | timedelta) -> None:
+        """Return once so many seconds have passed since the item's first call with this name.
+
+        Until then the job holds no slot, and afterwards it runs again from the top, as with `wait_for`.
+        """
+        await run_sleep(self._held, self._run, name, seconds)
+
     async def download(self, directory: File | None = None, *, progress: Progress | None = None) -> Path:
         """Fetch the files of `input_dir`, or put them into a directory that stays. Return the directory."""
         space = self._held.workspace
@@ -329,6 +362,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         The result gets the files in `output_dir`, and those of `attach` as in `set`.
         Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
         """
+        self._held.gate.raise_if_suspended()
         if fatal := self._held.steps.fatal:
             raise fatal
         completion = {"result": result} | given(results_key=results_key, cites=cites)
@@ -407,6 +441,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
 
     async def _finish(self, request: Request, how: str) -> Result:
         hold = self._held
+        hold.gate.raise_if_suspended()
         was_closed = hold.steps.closed
         try:
             if how != "done":

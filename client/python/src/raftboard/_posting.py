@@ -6,8 +6,8 @@ from typing import Any
 from ._backlog import Item, item_json
 from ._disk import Attach
 from ._errors import LeaseLost, UnknownOutcome, needs_new_node
-from ._job_posts import lease_of_job, name_call, was_ended_by_job
-from ._lease import ItemGrant
+from ._job_posts import between_waits, lease_of_job, lease_of_parent, name_call, was_ended_by_job
+from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
 from ._refusals import checked
 from ._session import Request
@@ -30,6 +30,7 @@ class PostCalls(WaitCalls):
         progress: Progress | None = None,
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
+        child: bool = False,
     ) -> str:
         """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
 
@@ -37,7 +38,10 @@ class PostCalls(WaitCalls):
         nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        return (await self._post_unnamed(item, attach, progress, lease, idempotency_key, needs_result=False)).key
+        handle = handle_of(lease)
+        async with between_waits(self._session, self._run, handle):
+            handle = lease_of_parent(self._session, handle) if child else handle
+            return (await self._post_unnamed(item, attach, progress, handle, idempotency_key, child=child)).key
 
     async def post_and_wait(
         self,
@@ -55,10 +59,15 @@ class PostCalls(WaitCalls):
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
     ) -> Any:
-        """Post an item as `post_to` does, and return the value of its result as `result` does."""
+        """Post an item as `post_to` does, and return the value of its result as `result` does.
+
+        A job would keep its slot meanwhile, so there use `post_to` with `child=True`, and `lease.wait_for`.
+        """
         deadline = deadline_after(timeout)
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        posted = await self._post_unnamed(item, attach, progress, lease, idempotency_key, needs_result=True)
+        handle = handle_of(lease)
+        async with between_waits(self._session, self._run, handle):
+            posted = await self._post_unnamed(item, attach, progress, handle, idempotency_key, needs_result=True)
         return await self._await_result(posted.key, deadline, since=posted.rev or None)
 
     async def _post_unnamed(
@@ -66,21 +75,22 @@ class PostCalls(WaitCalls):
         item: Item,
         attach: Attach,
         progress: Progress | None,
-        lease: ItemGrant | str | None,
+        lease: str | None,
         idempotency_key: str | None,
-        needs_result: bool,
+        needs_result: bool = False,
+        child: bool = False,
     ) -> Result:
         session, body = self._session, item_json(item)
         body["to"] = body.pop("key")
         if attach and (files := await self._attach(attach, progress)):
             body["attachments"] = files
-        handle = lease.handle if isinstance(lease, ItemGrant) else lease
+        handle = lease
         if idempotency_key:  # The key says which calls are the same, and a repeat needs the same request.
             handle, call = session.unanswered_posts.get(idempotency_key, (handle, None))
         else:
             handle = lease_of_job(session) if handle is None else handle
             call = name_call(session, handle, body) if handle else None
-        body |= given(call=call, repost_removed=needs_result or None)
+        body |= given(call=call, repost_removed=needs_result or None, child=child or None)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
             with needs_new_node("0.6.0", "a node that names items"):

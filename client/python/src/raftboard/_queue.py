@@ -7,7 +7,7 @@ from typing import Any
 
 from ._backlog import Item, Posted, item_json, prepare
 from ._block import claim_block
-from ._causes import StopWork
+from ._causes import StopWork, Suspended, SuspendedProgram
 from ._claiming import AdoptedClaim, BorrowedClaim, Claim
 from ._client import Client
 from ._config import setting
@@ -16,10 +16,11 @@ from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, needs_new_node
 from ._holding import writes_under
 from ._inherited import inherited_grant
+from ._job_posts import between_waits, lease_of_parent
 from ._jobs import run_until_halted
-from ._lease import AsyncLease
+from ._lease import AsyncLease, ItemGrant, handle_of
 from ._queue_names import pattern_in_key, queue_pattern
-from ._records import Object, Result, Step, encode, millis
+from ._records import Object, Result, Step, encode, given, millis
 from ._refusals import checked_grant, refused
 from ._room import check_backlog
 from ._rules import Counts
@@ -43,38 +44,61 @@ class QueueCalls(Client):
         assignee: str | None = None,
         attach: Attach = (),
         progress: Progress | None = None,
-        lease: str | None = None,
+        lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
         accept_identical: bool = False,
+        child: bool = False,
     ) -> Result:
         """Post one item, or raise Conflict if the key exists. `Item` explains the options.
 
         With a handle in `lease`, the item is posted only while you hold that lease. `upload` explains `progress`.
         With `accept_identical`, it is no conflict if the item exists with the same value, files and options.
+
+        A job passes `child=True` for an item that it will wait for. The board keeps that item until the job's own has
+        ended, and the job may post it again when it runs again.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        members = item_json(item) | ({"accept_identical": True} if accept_identical else {})
+        members = item_json(item) | given(accept_identical=bool(accept_identical) or None, child=child or None)
         body = encode(members)
-        if attach and (files := await self._attach(attach, progress)):
-            body = encode(members | {"attachments": files})
-        with needs_new_node("0.5.0", "feature level 5") if accept_identical else needs_new_node():
-            return await self._write(Request("POST", "items", body, {"lease": lease}, key=idempotency_key or None))
+        handle, level = handle_of(lease), 6 if child else 5 if accept_identical else 3
+        async with between_waits(self._session, self._run, handle):
+            query = {"lease": lease_of_parent(self._session, handle) if child else handle}
+            if attach and (files := await self._attach(attach, progress)):
+                body = encode(members | {"attachments": files})
+            with needs_new_node(f"0.{level}.0", f"feature level {level}"):
+                return await self._write(Request("POST", "items", body, query, key=idempotency_key or None))
 
     async def post_all(
-        self, items: Iterable[Item], *, wait: float = 0, lease: str | None = None, progress: Progress | None = None
+        self,
+        items: Iterable[Item],
+        *,
+        wait: float = 0,
+        lease: ItemGrant | str | None = None,
+        progress: Progress | None = None,
+        child: bool = False,
     ) -> Posted:
         """Post any number of items in batches, prerequisites first. Existing items stay as they are.
 
         It first checks the namespaces, the sizes and the room, and posts nothing if the list cannot
         fit. With `wait`, it instead posts as room appears, and gives up after so many seconds without
-        progress. `lease` works as in `post`. The files of each batch are uploaded just before it.
+        progress. `lease` and `child` work as in `post`. The files of each batch are uploaded just before it.
 
         If existing items have other values than those of the list, it raises Conflict after posting the rest.
         An error may leave earlier batches on the board. Post the same list again to add the rest.
         """
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
-        backlog = await self._run.compute(prepare, list(items))
+        handle, listed = handle_of(lease), list(items)
+        async with between_waits(self._session, self._run, handle):
+            handle = lease_of_parent(self._session, handle) if child else handle
+            posted = await self._post_list(listed, wait, handle, progress, child)
+        posted._keys = [item.key for item in listed]
+        return posted
+
+    async def _post_list(
+        self, items: list[Item], wait: float, lease: str | None, progress: Progress | None, child: bool
+    ) -> Posted:
+        backlog = await self._run.compute(prepare, items)
         if len(backlog.requests) > 1:  # The board takes all of one request or nothing.
             await check_backlog(self, backlog, needs_room=not wait)
         transfer = Transfer(self._session, self._run, progress)
@@ -86,7 +110,8 @@ class QueueCalls(Client):
                     upload = transfer.upload_unless_posted(row["key"], found) if skip_posted else transfer.upload(found)
                     row["attachments"] = references(await upload)
             try:
-                return await self._post_batch(Request("POST", "items", encode(body), {"lease": lease}), wait)
+                request = Request("POST", "items", encode(body | given(child=child or None)), {"lease": lease})
+                return await self._post_batch(request, wait, level=6 if child else 3)
             except NotFound as error:
                 if not (skip_posted and error.json.get("field") == "ticket"):
                     raise
@@ -116,11 +141,11 @@ class QueueCalls(Client):
             warn_unless_seen(total, f"nothing looked at `different` in the result of post_all: {message}")
         return total
 
-    async def _post_batch(self, request: Request, wait: float) -> Object:
+    async def _post_batch(self, request: Request, wait: float, level: int) -> Object:
         deadline, failures = now() + wait, 0
         while True:
             try:
-                with needs_new_node():
+                with needs_new_node(f"0.{level}.0", f"feature level {level}"):
                     answer = await self._send(request)
             except Error as error:
                 if error.code != "limit_board_bytes" or now() >= deadline:
@@ -153,6 +178,7 @@ class QueueCalls(Client):
         `time_limit` seconds after the grant, however often it is renewed.
 
         RetryAfter delays the item without using an attempt, and passes on like any other exception.
+        So does Suspended, if the block has to wait for other items or sleeps.
         """
         if next:
             next = await self._run(queue_pattern(self._session, next))
@@ -189,7 +215,8 @@ class QueueCalls(Client):
 
         The default is the lease of the `raftboard work` or `run` that started this process. That
         command renews it and ends it by your exit status, so leaving the block does not release it.
-        You can still end it yourself, or raise RetryAfter inside the block.
+        You can still end it yourself, or raise RetryAfter inside the block. A wait that suspends the item
+        ends the program.
         """
         inherited = setting(None, "LEASE")
         claim: Claim
@@ -199,13 +226,18 @@ class QueueCalls(Client):
             claim = BorrowedClaim(self._session, await inherited_grant(self, inherited))
         else:
             raise ValueError("RAFTBOARD_LEASE is not set: pass a handle, or run this program under `raftboard work`")
-        async with claim.scope(self._run):
-            lease = (await self._acquire(claim, 0))[0]
-            if lease and isinstance(claim, BorrowedClaim):
-                lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
-                lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
-            with writes_under(claim.holds):
-                yield lease
+        try:
+            async with claim.scope(self._run):
+                lease = (await self._acquire(claim, 0))[0]
+                if lease and isinstance(claim, BorrowedClaim):
+                    lease._held.worker_limit = setting(None, "RELEASE_PARKS") == "false"
+                    lease._held.workspace.inherit(setting(None, "IN"), setting(None, "OUT"))
+                with writes_under(claim.holds):
+                    yield lease
+        except Suspended as suspended:
+            if isinstance(claim, BorrowedClaim) and suspended.key == claim.answer["key"]:
+                raise SuspendedProgram(suspended.key, suspended.name) from None
+            raise
 
     async def _acquire(self, claim: Claim, wait: float) -> list[AsyncLease]:
         await self._run(claim.acquire(wait))

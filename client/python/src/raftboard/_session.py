@@ -490,10 +490,10 @@ def _decode(response: Response) -> Object:
     with suppress(ValueError):
         answer = decode(response.body)
         is_problem = response.headers.get("content-type", "").startswith("application/problem+json")
-        if isinstance(answer, dict) and (
-            response.status == 200 or (is_problem and answer.keys() & {"code", "outcome"})
-        ):
-            return answer
+        if isinstance(answer, dict):
+            is_success = response.status == 200 or (response.status == 202 and "suspended" in answer)
+            if is_success or (is_problem and answer.keys() & {"code", "outcome"}):
+                return answer
     if response.status == 429:
         raise Throttled(response)
     if response.status == 413:

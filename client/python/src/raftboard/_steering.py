@@ -36,6 +36,8 @@ class Steered(Record):
     outdated: int = 0  # Done, held and triggered items that keep a result which a retry sent back.
     outdated_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     withdrawn: int = 0  # Items that triggers had posted for such a result, and that the retry cancelled.
+    children_left: int = 0  # Unfinished items that the cancelled ones have as children, or waited for.
+    children_left_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     dry_run: bool = False
     left_alone: int = 0  # The sum of those that make it false.
 
@@ -50,6 +52,7 @@ class SteeringCalls(Client):
         *,
         reason: str = "",
         dependents: bool = False,
+        children: bool = False,
         status: str | Sequence[str] | None = None,
         dry_run: bool = False,
         idempotency_key: str | None = None,
@@ -59,8 +62,11 @@ class SteeringCalls(Client):
         `dependents` also cancels the items that need them. `status` selects only items with that status,
         and `dry_run` only counts. A single key that cannot be changed raises an Error. Otherwise such
         items raise Refused, after the others have been changed. Its `json` has the counts.
+
+        `children` also cancels what their jobs have posted with `child=True`, and the children of those.
+        Otherwise these go on, and a warning names them.
         """
-        body = given(reason=reason or None, dependents=dependents or None)
+        body = given(reason=reason or None, dependents=dependents or None, children=children or None)
         return await self._steer("cancel", items, status, dry_run, idempotency_key, body)
 
     async def retry(
@@ -140,7 +146,7 @@ class SteeringCalls(Client):
         statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
         needs_level_4 = "attachments" in body or (verb == "retry" and "dependents" in body)
-        level = 5 if "forget_steps" in body else 4 if needs_level_4 else 3
+        level = 6 if "children" in body else 5 if "forget_steps" in body else 4 if needs_level_4 else 3
         with needs_new_node(f"0.{level}.0", f"feature level {level}"):
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
@@ -160,6 +166,10 @@ class SteeringCalls(Client):
             if steered.done:
                 again = 'they keep their results, so run them again with board.retry(status="done")'
                 log.warning("edit found %d of the items of %s done already: %s", steered.done, selected, again)
+            if steered.children_left:
+                how = "by their keys" if "children" in body else "by their keys, or pass children=True"
+                left = f"{steered.children_left} children or awaited items ({', '.join(steered.children_left_keys)})"
+                log.warning("cancelling %s leaves %s: cancel them %s", selected, left, how)
             if steered.outdated:
                 redo = "to redo or withdraw them, call retry again with dependents=True and no status"
                 log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
-from ._causes import StopWork, is_interruption, is_stray_cancellation
+from ._causes import StopWork, is_interruption, is_stray_cancellation, is_suspension
 from ._engine import Runner, engine, first
 from ._holding import Hold
 from ._step_ledger import StepCall, enclosing_calls
@@ -23,6 +23,10 @@ async def ending_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> Asyn
     except (Exception, SystemExit) as error:
         if not (isinstance(error, StopWork) or is_interruption(error)):
             _raise_fatal(holds())
+        raise
+    except BaseExceptionGroup as group:
+        for hold in holds() if is_suspension(group) else ():  # `except Suspended` would miss that of a TaskGroup.
+            hold.gate.raise_if_suspended()
         raise
 
 

@@ -12,6 +12,7 @@ from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, linger, now
 from ._errors import LeaseLost
 from ._holding import Hold
+from ._pools import place_of_caller
 from ._records import Object, decode, encode
 from ._step_ledger import StepCall, enclosing_calls
 from ._step_tasks import in_own_task
@@ -33,16 +34,22 @@ async def run_step(
     if name.startswith(GRAPH_PREFIX):
         raise ValueError(f"names that begin with {GRAPH_PREFIX} belong to RaftboardSaver: give the step another one")
     call, returned = hold.steps.enter(name), False
+
+    def leave(_: object = None) -> None:
+        hold.steps.leave(call, returned=returned)
+        hold.gate.leave(call, failed=not returned)
+
     try:
+        await hold.gate.enter(call, run, is_inside_step=bool(place_of_caller().steps))
         step = _Step(hold, run, call, partial(function, *args), returns)
         value = await (in_own_task(step.value, hold.steps, call) if _may_outlive_caller(hold, run) else step.value())
         returned = True
         return value
     finally:
         if call.orphan:
-            call.orphan.add_done_callback(lambda _: hold.steps.leave(call, returned=False))
+            call.orphan.add_done_callback(leave)
         else:
-            hold.steps.leave(call, returned=returned)
+            leave()
 
 
 def _may_outlive_caller(hold: Hold, run: Runner) -> bool:

@@ -18,7 +18,7 @@ GRAPH_PREFIX = "__langgraph__/"
 
 
 class NoSteps(Error, StopWork):
-    """The cluster is too old for steps. Every item would fail in the same way, so this stops a worker."""
+    """The cluster is too old for steps or waits. Every item would fail in the same way, so this stops a worker."""
 
 
 async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> list[Object]:
@@ -27,7 +27,7 @@ async def read(hold: Hold, names: Sequence[str] | None = None, **query: Any) -> 
         raise loss
     path, rows, limit = f"claims/{hold.grant['lease']}/steps", [], query.get("limit")
     while True:
-        page = await _send(hold, hold.loss, get(path, name=names, **query))
+        page = await send_patiently(hold, hold.loss, get(path, name=names, **query))
         rows += page["steps"]
         if not page.get("next") or (limit and len(rows) >= limit):
             return rows[:limit]
@@ -40,7 +40,7 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
     body = b'{"steps":[%b],"forget":%b}' % (rows, encode(list(forget)))
     with hold.handing_in():
         try:
-            answer = await _send_with_counts(hold, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
+            answer = await send_with_counts(hold, Request("POST", f"claims/{hold.grant['lease']}/steps", body))
         except Error as error:
             if error.code in ("too_large", "bad_request", "bad_encoding"):
                 hold.unfit_values.append(error)
@@ -50,9 +50,9 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
         return answer
 
 
-async def _send_with_counts(hold: Hold, request: Request) -> Object:
+async def send_with_counts(hold: Hold, request: Request) -> Object:
     """Let the commit carry the counts that the board may lack, so that no crash keeps a result and loses its cost."""
-    send, reporter = partial(_send, hold, hold.final_loss), hold.session.reporter
+    send, reporter = partial(send_patiently, hold, hold.final_loss), hold.session.reporter
     if not (totals := hold.journal.unsent_totals()):
         return await send(request)
     try:
@@ -70,16 +70,17 @@ async def _send_with_counts(hold: Hold, request: Request) -> Object:
 async def report_repeat(hold: Hold, name: str) -> None:
     """Tell the board that a step has got another step's result, so that the item's result carries a warning."""
     with suppress(NoSteps):  # Below feature level 6, the worker's own warning is all.
-        await _send(hold, hold.final_loss, post(f"claims/{hold.grant['lease']}/steps", repeated=name))
+        await send_patiently(hold, hold.final_loss, post(f"claims/{hold.grant['lease']}/steps", repeated=name))
 
 
-async def _send(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
+async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
     """Keep trying until the `loss`, because neither an outage nor a full board is a fault of the item."""
     worker, failures = hold.workspace.worker, 0
+    level = 6 if request.path.endswith("/wait") else 5
     while True:
         try:
             await hold.flush_additions()
-            with needs_new_node("0.5.0", "feature level 5"):
+            with needs_new_node(f"0.{level}.0", f"feature level {level}"):
                 return await hold.session.send(request)
         except LeaseLost as error:
             if not hold.ending:

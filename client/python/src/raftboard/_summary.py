@@ -1,6 +1,6 @@
 """What a worker returns or raises when it ends."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 
 from ._errors import Error, NotDone
 from ._guesses import Guiding
@@ -27,6 +27,7 @@ class WorkSummary(Guiding):
 
     With `until_empty`, `cancelled_in_queue` and `for_others` count what the queue had at the end.
     `interrupted` says that SIGTERM or Ctrl-C has stopped the worker, so items may be left.
+    `waiting` counts how often a job has given its item back to wait or to sleep.
     """
 
     done: int = 0
@@ -39,6 +40,12 @@ class WorkSummary(Guiding):
     cancelled_in_queue: int = field(default=0, compare=False)
     for_others: int = field(default=0, compare=False)
     interrupted: bool = field(default=False, compare=False, repr=False)
+    waiting: int = 0
+
+    def __repr__(self) -> str:
+        """A program whose jobs never wait prints what it did with earlier releases."""
+        names = [each.name for each in fields(self) if each.repr and (self.waiting or each.name != "waiting")]
+        return f"{type(self).__name__}({', '.join(f'{name}={getattr(self, name)}' for name in names)})"
 
 
 def counted_as(hold: Hold) -> str:

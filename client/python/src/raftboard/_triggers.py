@@ -1,7 +1,8 @@
-"""Triggers, which post one item for each matching event."""
+"""Triggers, which post one item for each matching event or due time."""
 
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, field
+from datetime import timedelta
+from typing import Any, Literal
 
 from ._client import Client
 from ._engine import log
@@ -18,6 +19,9 @@ class Trigger(Record):
     `waiting` counts events whose items are not posted yet, as on a full board. A `removed` trigger is listed
     only because of those. One that is `catching_up` still goes through what was there before it.
     While the pattern of a trigger on stalls is stalled, it has a `cause`, and a `reason` with the next command.
+
+    A schedule has the event "schedule", and its `next` three times unless it is `paused`. While a due time cannot
+    be posted, `held_up` is "last_item", "full" or "unreadable", and `reason` explains that.
     """
 
     name: str
@@ -38,6 +42,16 @@ class Trigger(Record):
     reason: str = ""
     stalled_since: str = ""
     warning: str = ""
+    cron: str = ""
+    tz: str = ""
+    every_ms: int = 0
+    value: Any = field(default=None, hash=False)
+    next: list[str] = field(default_factory=list, hash=False)
+    last_item: str = ""
+    paused: bool = False
+    paused_by: str = ""
+    held_up: str = ""
+    held_up_since: str = ""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -49,6 +63,21 @@ class TriggerChange(Record):
     changed: bool
     rev: int
     warning: str = ""  # Set, and logged, if the trigger feeds itself or a rule can hold up its notices.
+    next: list[str] = field(default_factory=list, hash=False)  # The next three times of a schedule that runs.
+    paused: bool = False
+    paused_by: str = ""
+
+
+def _route_of(name: str) -> str:
+    if not name.strip(".") or "/" in name:  # The node would take it for another route.
+        raise ValueError(f"{name!r} is not the name of a trigger: list them with board.triggers()")
+    return f"triggers/{name}"
+
+
+def _period_ms(every: float | timedelta | None) -> int | None:
+    if isinstance(every, str):
+        raise TypeError("every is a number of seconds: write every=600 for ten minutes")
+    return millis(every.total_seconds() if isinstance(every, timedelta) else every)
 
 
 class TriggerCalls(Client):
@@ -56,15 +85,21 @@ class TriggerCalls(Client):
         self,
         name: str,
         *,
-        on: str,
+        on: str | None = None,
         post: str,
-        event: Literal["write", "done", "parked", "invalidated", "question", "stalled"] = "write",
+        event: Literal["write", "done", "parked", "invalidated", "question", "stalled", "schedule"] | None = None,
         existing: bool = False,
         max_depth: int | None = None,
         stalled_for: float | None = None,
+        cron: str | None = None,
+        tz: str | None = None,
+        every: float | timedelta | None = None,
+        value: Any = None,
+        paused: bool = False,
     ) -> TriggerChange:
         """Make the board post one item under the prefix `post` for each event that matches the pattern `on`.
 
+        The default event is "write".
         The item's input has `ref`, `key`, `author` and, unless it is too large or hidden from the worker, `value`.
         `existing` also covers what is there already. An item that more than `max_depth` triggers in a row have led
         to is parked; the default is 8. Adding the same trigger again changes only its `max_depth`, if you give one.
@@ -72,26 +107,42 @@ class TriggerCalls(Client):
 
         The event "stalled" posts one item with a `cause` and a `reason` when `on` has had work that could be due, but
         no completion, for `stalled_for` seconds. The default is 900, and adding the trigger again can change it.
+
+        With `cron` or `every` in place of `on`, it is a schedule, which posts one item for each due time. `cron` is
+        an expression such as "0 22 * * *" in the zone `tz`, by default UTC, and `every` is in whole seconds. The input
+        has `due`, `missed` and your `value`. Adding it again can change its times and value, but does not resume it.
         """
-        body = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
+        is_schedule = cron is not None or every is not None
+        if on is None and not is_schedule:
+            raise TypeError("add_trigger needs on='findings/*', or for a schedule cron='0 22 * * *' or every=600")
+        event = event or (None if is_schedule else "write")
+        body: Object = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
         body["stalled_for_ms"] = None if stalled_for is None else millis(stalled_for) or -1  # 0 is not the default.
-        change = TriggerChange.parse(await self._about_triggers(post_request("triggers", **body)))
+        body |= dict(cron=cron, tz=tz, every_ms=_period_ms(every), value=value, paused=paused or None)
+        request = post_request("triggers", **body)
+        change = TriggerChange.parse(await self._about_triggers(request, level=6 if is_schedule else 4))
         if change.warning:
             log.warning("%s", change.warning)
         return change
 
     async def remove_trigger(self, name: str) -> TriggerChange:
         """End a trigger, or raise NotFound. Its items stay."""
-        if not name.strip(".") or "/" in name:  # The node would take it for another route.
-            raise ValueError(f"{name!r} is not the name of a trigger: list them with board.triggers()")
-        return TriggerChange.parse(await self._about_triggers(Request("DELETE", f"triggers/{name}")))
+        return TriggerChange.parse(await self._about_triggers(Request("DELETE", _route_of(name))))
+
+    async def pause_schedule(self, name: str) -> TriggerChange:
+        """Let a schedule post nothing until you resume it."""
+        return TriggerChange.parse(await self._about_triggers(Request("POST", f"{_route_of(name)}/pause"), level=6))
+
+    async def resume_schedule(self, name: str) -> TriggerChange:
+        """Let a paused schedule post again, from its next future time on."""
+        return TriggerChange.parse(await self._about_triggers(Request("POST", f"{_route_of(name)}/resume"), level=6))
 
     async def triggers(self) -> list[Trigger]:
         """List the triggers by name."""
         return [Trigger.parse(row) for row in (await self._about_triggers(get("triggers")))["triggers"]]
 
-    async def _about_triggers(self, request: Request) -> Object:
-        with needs_new_node("0.4.0", "feature level 4"):
+    async def _about_triggers(self, request: Request, level: int = 4) -> Object:
+        with needs_new_node(f"0.{level}.0", f"feature level {level}"):
             answer = await self._send(request)
         if answer.get("outcome", "ok") != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

@@ -616,6 +616,8 @@ class Worker(BaseWorker[ChainedClaim]):
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
                 raise
+            if lease._held.gate.suspended_at:
+                return None
             if (delay := postponement(error)) is not None:
                 return await self._postpone(lease, delay, error)
             if not ends_worker(error):

@@ -2,6 +2,7 @@
 
 import os
 import re
+import subprocess
 import tempfile
 import threading
 from collections.abc import Callable
@@ -33,6 +34,17 @@ class WorkerFiles:
     cache: FileCache
     until_empty: bool
     stopping: Callable[[], bool]
+
+
+def _change_in_tree() -> str:
+    """Under `work --git`, only the worker's program can tell the job's changes from those that it began with."""
+    if not (program := os.environ.get("RAFTBOARD_TREE_CHECK")):
+        return ""
+    check = subprocess.run([program, "tree-changes"], stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    if check.returncode:
+        problem = check.stderr.decode(errors="replace").strip()
+        raise OSError(f"the job cannot wait, because its Git tree could not be checked for changes: {problem}")
+    return check.stdout.decode(errors="replace").partition("\n")[0]
 
 
 class Workspace:
@@ -67,6 +79,12 @@ class Workspace:
                         status = os.lstat(path)
                         found.add((path, status.st_size, status.st_mtime_ns))
         return found
+
+    def written_file(self) -> str:
+        """Name a file of the result that this attempt has written, or return ""."""
+        outputs = self.outputs.rglob("*") if self.outputs else ()
+        written = next((path.name for path in outputs if not path.is_dir()), "")
+        return written or (_change_in_tree() if self.inherited else "")
 
     def patience(self) -> Patience:
         return self.shared_patience or Patience(max(now() - self.began, LEAST_PATIENCE))

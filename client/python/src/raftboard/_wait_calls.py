@@ -1,0 +1,47 @@
+"""Shows what jobs wait for, and answers those that wait for a person."""
+
+from collections.abc import AsyncIterator
+from typing import Any
+
+from ._client import Client
+from ._errors import needs_new_node
+from ._records import Object, Result, encode
+from ._refusals import checked
+from ._session import Request, get
+from ._wait_records import Awaited, Wait
+
+
+class JobWaitCalls(Client):
+    async def waits(self, key: str) -> AsyncIterator[Wait]:
+        """Iterate over the waits and sleeps of an item, sorted by name. A done item has none."""
+        async for row in self._wait_rows(get(f"waits/{key}"), "waits"):
+            yield Wait.parse(row)
+
+    async def awaited(self, key: str, name: str, *, values: bool = True) -> AsyncIterator[Awaited]:
+        """Iterate over the items of one wait of an item, sorted by key."""
+        async for row in self._wait_rows(get(f"waits/{key}", name=name, values=values), "items"):
+            yield Awaited.parse(row)
+
+    async def children(self, key: str, *, values: bool = True) -> AsyncIterator[Awaited]:
+        """Iterate over what the job of an unfinished item has posted with `child=True`."""
+        async for row in self._wait_rows(get(f"waits/{key}", children=True, values=values), "items"):
+            yield Awaited.parse(row)
+
+    async def asked(self) -> AsyncIterator[Awaited]:
+        """Iterate over the items for which a job waits until their `assignee` answers. `input` is the question."""
+        async for row in self._wait_rows(get("asked"), "items"):
+            yield Awaited.parse(row)
+
+    async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:
+        """Complete an item that is assigned to you, with `value` as its result. Any refusal raises an Error."""
+        if not isinstance(key, str | Awaited | Result):
+            raise TypeError("answer takes the key of an item: answer a message with board.reply(number, text)")
+        body = encode({"key": key if isinstance(key, str) else key.key, "value": value})
+        with needs_new_node("0.6.0", "feature level 6"):
+            answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))
+        return checked(answer, strict=True, hint="board.asked() lists the items that wait for an answer")
+
+    async def _wait_rows(self, request: Request, name: str) -> AsyncIterator[Object]:
+        with needs_new_node("0.6.0", "feature level 6"):
+            async for row in self._rows(request, name):
+                yield row

@@ -1,0 +1,123 @@
+"""What a job waits for, and what comes of it."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Self
+
+from ._backlog import Item, Posted
+from ._errors import Error
+from ._patterns import KeyFinder
+from ._records import Attachment, Mark, Object, Record, Result, attachments_in
+
+Keys = str | Result | Item | Posted | Iterable[str | Result | Item | Posted]
+
+
+def keys_in(given: Keys) -> list[str]:
+    keys: list[str] = []
+    for one in given if isinstance(given, Iterable) and not isinstance(given, str) else [given]:
+        if isinstance(one, Posted):
+            keys += one._keys
+        elif isinstance(one, str | Result | Item):
+            keys.append(one if isinstance(one, str) else one.key)
+        else:
+            raise TypeError(f"wait_for takes keys, patterns or what a post has returned, and got {one!r:.60}")
+    return list(dict.fromkeys(keys))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Wait(Record):
+    """A wait or a sleep of an item. Its `state` is "waiting", "over" or "interrupted".
+
+    `pending`, `done` and `failed` count its items, and `failure` says which results it lacks.
+    """
+
+    name: str
+    state: str
+    sleep: bool = False
+    patterns: list[str] = field(default_factory=list, hash=False)
+    pending: int = 0
+    done: int = 0
+    failed: int = 0
+    since: str = ""
+    failure: str = ""
+
+    @property
+    def ends_in(self) -> float | None:
+        """The seconds until its timeout or the end of its sleep, or None."""
+        return self.json["ends_in_ms"] / 1000 if "ends_in_ms" in self.json else None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Awaited(Record):
+    """An item that the job of `parent` waits for or has posted as its `child`. `by` has completed it.
+
+    After a wait, `status` is done, parked, cancelled, timed_out, missing, removed or wrong_person.
+    `reason` says why it is not done, and `unreadable` why you cannot have its result.
+    """
+
+    key: str
+    status: str
+    parent: str = ""
+    input: Any = None
+    result: Any = None
+    result_ref: str = ""
+    by: str = ""
+    reason: str = ""
+    unreadable: str = ""
+    child: bool = False
+
+    @property
+    def assignee(self) -> str:
+        """For whom the item was posted, or ""."""
+        return str(self.json.get("for", ""))
+
+    @property
+    def attachments(self) -> list[Attachment]:
+        """The files of the result, which `download` saves."""
+        return attachments_in(self.json, "attachments", self.result_ref)
+
+    @property
+    def result_mark(self) -> Mark | None:
+        """Set if the result is invalidated, or rests on a record that is."""
+        return Mark.parse({"ref": self.result_ref} | self.json["mark"]) if "mark" in self.json else None
+
+
+class WaitResults(dict[str, Any]):
+    """The results of the done items by key, in the order in which the wait named them.
+
+    `rows` has an Awaited for each key, and `failed` only those of the items that are not done.
+    """
+
+    rows: dict[str, Awaited]
+    failed: dict[str, Awaited]
+
+    @classmethod
+    def _of(cls, keys: Sequence[str], rows: Iterable[Object]) -> Self:
+        found = {row["key"]: Awaited.parse(row) for row in rows}
+        finder = KeyFinder(found, {key for key in keys if "*" in key})
+        order = (match for key in keys for match in (sorted(finder.matches(key)) if "*" in key else [key]))
+        ordered = {key: found[key] for key in order if key in found} | found
+        results = cls((key, row.result) for key, row in ordered.items() if row.status == "done")
+        results.rows = ordered
+        results.failed = {key: row for key, row in ordered.items() if row.status != "done"}
+        return results
+
+    def __getitem__(self, key: str | Result | Item) -> Any:
+        return super().__getitem__(key.key if isinstance(key, Result | Item) else key)
+
+    def __missing__(self, key: str) -> Any:
+        if row := self.failed.get(key):
+            raise KeyError(f"{key} has no result, because its status is {row.status}: look in .failed first")
+        raise KeyError(f"{key!r} is no item of this wait: its results go by key, and .values() has them in order")
+
+
+class WaitFailed(Error):
+    """An awaited item has no result, or the time is over. Unless the job catches this, its item is parked at once.
+
+    `results` is what the wait would have returned with `partial=True`.
+    """
+
+    results: WaitResults
+
+    def __str__(self) -> str:
+        return self.message

@@ -1,0 +1,218 @@
+"""Runs one wait or sleep of a job, which either returns or ends the attempt."""
+
+import asyncio
+import math
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import timedelta
+
+from ._config import setting
+from ._engine import PARTING_TIME, Runner, in_thread, log, now
+from ._errors import Error, LeaseLost
+from ._holding import Hold
+from ._pools import place_of_caller
+from ._queue_names import queue_pattern
+from ._records import Object, millis
+from ._session import Request, get, post
+from ._steps import send_patiently, send_with_counts
+from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
+
+LOOK_EVERY = 0.01
+HOLD_BACK_TIME = 10.0
+TELL_AFTER = 60.0
+FAILING_TIME = 0.25  # For the exception of a step to reach the top of its job.
+UNWINDING_TIME = 10.0  # For the `finally` blocks of a suspended job. Then its worker stops it.
+MAX_MARK_WARNINGS = 10
+
+_LASTING_REFUSALS = ("bad_request", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace")
+
+
+async def run_wait(
+    hold: Hold, run: Runner, name: str, given: Keys, timeout: float | timedelta | None, partial: bool
+) -> WaitResults:
+    with _parking(hold):
+        keys = keys_in(given)
+        timeout_ms = None if timeout in (None, math.inf) else _millis_of(timeout)
+    with _under_way(hold, name, is_sleep=False):
+        if isinstance(given, str):
+            keys = [await run(queue_pattern(hold.session, given))]
+        request = post(_route(hold), name=name, keys=keys, timeout_ms=timeout_ms, partial=bool(partial) or None)
+        answer = await _ask(hold, run, name, request)
+    results = WaitResults._of(keys, answer["items"])
+    _warn_of_marks(hold, results)
+    if problem := answer.get("problem"):
+        failure = WaitFailed(problem | {"hint": "pass partial=True to go on with the results that there are"})
+        failure.results = results
+        hold.unfit_values.append(failure)
+        raise failure
+    return results
+
+
+async def run_sleep(hold: Hold, run: Runner, name: str, seconds: float | timedelta) -> None:
+    with _parking(hold):
+        sleep_ms = _millis_of(seconds)
+    with _under_way(hold, name, is_sleep=True):
+        await _ask(hold, run, name, post(_route(hold), name=name, sleep_ms=sleep_ms))
+
+
+def _route(hold: Hold) -> str:
+    return f"claims/{hold.grant['lease']}/wait"
+
+
+def _millis_of(duration: object) -> int | None:
+    """A job that computes the time until a deadline gets a negative one when it runs again."""
+    seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    if not (isinstance(seconds, int | float) and math.isfinite(seconds)):
+        raise TypeError(f"{duration!r:.60} is no duration: give a number of seconds, as in sleep('pause', 3600)")
+    return millis(max(seconds, 0))
+
+
+@contextmanager
+def _parking(hold: Hold) -> Iterator[None]:
+    """Every attempt would make the same mistake."""
+    try:
+        yield
+    except TypeError as error:
+        hold.unfit_values.append(error)
+        raise
+
+
+def _refusal(hold: Hold, name: object, problem: str) -> Exception:
+    """It parks the item even if the job catches it, because that job would go on without having waited."""
+    hold.steps.fatal = hold.steps.fatal or ValueError(f"the wait {name!r:.80} {problem}")
+    return hold.steps.fatal
+
+
+@contextmanager
+def _under_way(hold: Hold, name: str, *, is_sleep: bool) -> Iterator[None]:
+    hold.gate.raise_if_suspended()
+    if not (isinstance(name, str) and name):
+        raise _refusal(hold, name, "needs a text as its name: write wait_for('pages', keys) or sleep('pause', 60)")
+    if problem := _problem_of_place(hold) or hold.gate.begin_wait(name, is_sleep=is_sleep):
+        raise _refusal(hold, name, problem)
+    try:
+        yield
+    finally:
+        hold.gate.end_wait(name)
+
+
+def _problem_of_place(hold: Hold) -> str:
+    place = place_of_caller()
+    if hold.in_batch or (hold.adopted and setting(None, "BATCH_ITEM")):
+        return "is in a batch, whose other items cannot wait with it: take such items one by one, as with board.work"
+    if place.steps or (hold.workspace.inherited and setting(None, "STEP")):
+        return "is inside a step, which would run twice: wait between steps"
+    if place.graph_task:
+        return "is inside a node of a graph, which is a step: call interrupt() there, and wait after saver.run returns"
+    return ""
+
+
+async def _ask(hold: Hold, run: Runner, name: str, request: Request) -> Object:
+    await run.let_others_run()  # Steps and waits that begin together must see each other.
+    answer = await run(_ask_in_turn(hold, name, request))
+    hold.gate.raise_if_suspended()
+    return answer
+
+
+async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
+    """This runs on the engine. It reads all pages before the next wait can give the lease back."""
+    async with hold.gate.turn:
+        if hold.gate.suspended_at:
+            return {}
+        try:
+            with hold.gate.shut():
+                await _prepare(hold, name)
+                answer = await _send(hold, request)
+                if answer.get("suspended"):
+                    await _suspend(hold, name)
+                    return answer
+            return answer | {"items": await _all_rows(hold, name, answer)}
+        except Error as error:
+            if error.code in _LASTING_REFUSALS:
+                hold.unfit_values.append(error)
+            raise
+
+
+async def _prepare(hold: Hold, name: str) -> None:
+    """Bring the attempt to a point at which its end loses nothing."""
+    await _let_calls_finish(hold, name)
+    may_have_files = hold.workspace.outputs or hold.workspace.inherited
+    if may_have_files and (path := await in_thread(hold.workspace.written_file)):
+        raise _refusal(hold, name, f"would lose the job's changes to {path}: write files after the last wait")
+    await hold.session.reporter.flush(PARTING_TIME, [hold.journal])
+    _check_attempt(hold, name)
+
+
+async def _let_calls_finish(hold: Hold, name: str) -> None:
+    gate, began = hold.gate, now()
+    earlier_failures = gate.failed_calls
+    while gate.is_busy:
+        _check_attempt(hold, name)
+        if now() - began > HOLD_BACK_TIME:
+            gate.set_ajar()
+        if now() - began > TELL_AFTER and hold.steps.is_news((_let_calls_finish, name)):
+            running = ", ".join(sorted(call.name.text for call in hold.steps.running())) or "a post"
+            hold.warn(f"the wait {name} keeps its slot until these have finished, so they must not need it: {running}")
+        await asyncio.sleep(LOOK_EVERY)
+    if gate.failed_calls > earlier_failures:  # The failure would otherwise show only once the wait is over.
+        await asyncio.sleep(FAILING_TIME)
+
+
+def _check_attempt(hold: Hold, name: str) -> None:
+    if error := hold.steps.fatal or hold.final_loss():
+        raise error
+    if hold.steps.closed or hold.ended:
+        message = f"the attempt at {hold.name} is ending, so the wait {name!r} does not begin"
+        raise LeaseLost.make("no_lease", message, "stop the work")
+
+
+async def _send(hold: Hold, request: Request) -> Object:
+    hold.ending = True  # A renewal may hear of the suspension first, and must not take it for a loss.
+    try:
+        answer = await send_with_counts(hold, request)
+    except LeaseLost as error:
+        await hold.refused(error)
+        raise
+    except Error as error:
+        if error.json.get("field") != "wait_failed":
+            raise
+        return {"problem": error.json}
+    finally:
+        hold.ending = False
+    if "suspended" not in answer:  # A hook can answer with a conflict.
+        raise Error(answer)
+    return answer
+
+
+async def _suspend(hold: Hold, name: str) -> None:
+    hold.gate.suspended_at = name
+    await hold.stop("waiting")
+    log.info("waiting %s at %s", hold.name, name)
+    halted = hold.halted
+
+    def stop_job() -> None:
+        if not halted.done():
+            halted.set_result(None)
+
+    asyncio.get_running_loop().call_later(UNWINDING_TIME, stop_job)
+
+
+async def _all_rows(hold: Hold, name: str, page: Object) -> list[Object]:
+    rows = list(page.get("items", ()))
+    while "problem" in page or page.get("next"):
+        page = await send_patiently(hold, hold.final_loss, get(_route(hold), name=name, after=page.get("next")))
+        rows += page["items"]
+    return rows
+
+
+def _warn_of_marks(hold: Hold, results: WaitResults) -> None:
+    marks = [mark for row in results.rows.values() if (mark := row.result_mark)]
+    for mark in marks[:MAX_MARK_WARNINGS]:
+        if mark.invalidated:
+            hold.warn(f"the input {mark.ref} was invalidated by {mark.invalidated.by}")
+        elif mark.rests_on_invalidated:
+            hold.warn(f"the input {mark.ref} rests on the invalidated {', '.join(mark.rests_on_invalidated)}")
+        else:
+            hold.warn(f"the input {mark.ref} may rest on an invalidated record")
+    if len(marks) > MAX_MARK_WARNINGS:
+        hold.warn(f"the board has such a warning for {len(marks) - MAX_MARK_WARNINGS} more of the inputs")

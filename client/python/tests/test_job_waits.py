@@ -1,0 +1,355 @@
+"""A job waits for its children, a person or the clock, and holds no slot meanwhile."""
+
+import asyncio
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+
+import pytest
+
+import raftboard
+from raftboard import Item, Suspended, WaitFailed, WorkSummary, _wait_running
+
+PARENT = "claims/parent"
+HOUR = 3600
+
+
+@pytest.fixture(autouse=True)
+def parent(strict):
+    strict.post(PARENT, 1)
+
+
+def state_of(board):
+    (item,) = board.results(PARENT, unfinished=True)
+    return item
+
+
+def with_children(job):
+    def either(lease):
+        if lease.input == "bad":
+            raise raftboard.Permanent("unreadable page")
+        return job(lease) if lease.key == PARENT else lease.input * 2
+
+    return either
+
+
+def work_async(options, job, **more):
+    async def main():
+        async def either(lease):
+            return await job(board, lease) if lease.key == PARENT else lease.input * 2
+
+        async with raftboard.connect_async(**options) as board:
+            return await board.work("claims/**", either, until_empty=True, **more)
+
+    return asyncio.run(main())
+
+
+@contextmanager
+def suspending(board):
+    with pytest.raises(Suspended), board.claim(PARENT, wait=60) as lease:
+        yield lease
+
+
+async def once_shut(lease):
+    while not lease._held.gate._is_shut:
+        await asyncio.sleep(0)
+
+
+@pytest.mark.parametrize(("client", "more"), [("strict", {}), ("strict", {"interrupt": True}), ("board", {})])
+def test_one_slot_serves_a_parent_and_its_children(request, client, more, configure, caplog):
+    def job(lease):
+        lease.step("plan", lambda: (lease.add(usd=1), attempts.append("plan"))[0])
+        attempts.append(lease.attempt)
+        first = board.post("claims/z", 1, child=True)
+        listed = board.post_all([Item("claims/y", 2), Item("claims/x", 3)], child=True)
+        unnamed = [board.post_to("claims/part", 4, child=True) for _ in range(2)]
+        results = lease.wait_for("parts", [first, listed, *unnamed, first])
+        lease.sleep("nap", 0.001)
+        return [results[first], *results.values()]
+
+    board, attempts = request.getfixturevalue(client), []
+    configure("claims/**:keep_done=1")
+    summary = board.work("claims/**", with_children(job), until_empty=True, max_attempts=1, **more)
+    assert summary == WorkSummary(done=6, waiting=2) and "waiting=2" in repr(summary)
+    assert attempts == ["plan", 1, 1, 1]
+    assert not caplog.text
+    assert (state_of(board).result, state_of(board).sums) == ([2, 2, 4, 6, 8, 8], {"usd": 1})
+
+
+def test_a_bad_child_parks_its_parent_at_once_unless_a_part_is_enough(strict):
+    def job(lease):
+        strict.post_all([Item("claims/p/a", 1), Item("claims/p/b", "bad")], child=True)
+        seen.append(lease.wait_for("some", ["claims/p/*", "claims/none"], partial=True))
+        try:
+            lease.wait_for("all", "claims/p/")
+        except WaitFailed as failure:
+            seen.append(failure.results)
+            raise
+
+    seen = []
+    with pytest.raises(raftboard.Stuck):
+        strict.work("claims/**", with_children(job), until_empty=True)
+    assert seen[0] == seen[-1] == {"claims/p/a": 2}
+    assert [row.status for row in seen[0].failed.values()] == ["parked", "missing"]
+    assert "unreadable page" in seen[-1].failed["claims/p/b"].reason
+    with pytest.raises(KeyError, match="parked"):
+        seen[0]["claims/p/b"]
+    item = state_of(strict)
+    assert (item.status, item.attempts) == ("parked", 1) and "claims/p/b" in item.reason
+
+
+def test_a_job_may_catch_its_timeout_and_wait_for_nothing(strict):
+    def job(lease):
+        lease.sleep("past", -5)
+        assert lease.wait_for("nothing", []) == {}
+        try:
+            lease.wait_for("slow", strict.post("claims/slow", 1, child=True), timeout=0.001)
+        except WaitFailed as failure:
+            return failure.results.failed["claims/slow"].status
+
+    strict.work(PARENT, job, until_empty=True, max_attempts=1)
+    assert strict.result(PARENT) == "timed_out"
+
+
+def test_results_come_whole_from_several_pages(strict):
+    def job(lease):
+        return [len(text) for text in lease.wait_for("big", strict.post_all(items, child=True)).values()]
+
+    items = [Item(f"claims/big/{n}", "x" * (25_000 + n)) for n in range(30)]
+    strict.work("claims/**", with_children(job), until_empty=True)
+    assert strict.result(PARENT) == [2 * len(item.value) for item in items]
+
+
+def test_only_the_person_who_was_asked_answers(strict, connect, bob):
+    def ask(lease):
+        return lease.wait_for("ok", strict.post("claims/q", "Publish?", assignee="ann", child=True), HOUR)
+
+    with suspending(strict) as lease:
+        lease.logger.info("asking")
+        lease.add(usd=2)
+        ask(lease)
+    logged = strict.logs(PARENT)
+    assert logged.sums == {"usd": 2} and "asking" in str(logged.json) and "Traceback" not in str(logged.json)
+    (wait,), (question,) = strict.waits(PARENT), strict.asked()
+    assert (wait.name, wait.state, wait.pending) == ("ok", "waiting", 1) and 0 < wait.ends_in <= HOUR
+    assert (question.input, question.assignee, question.parent) == ("Publish?", "ann", PARENT)
+    assert [row.key for row in (*strict.awaited(PARENT, "ok"), *strict.children(PARENT))] == ["claims/q"] * 2
+    with pytest.raises(raftboard.Error):
+        bob.answer("claims/q", True)
+    connect(name="ann").answer(question, False)
+    with strict.claim(PARENT, wait=60) as lease:
+        results = ask(lease)
+    assert (results, results.rows["claims/q"].by) == ({"claims/q": False}, "ann")
+
+
+def test_an_invalidated_result_gets_a_warning(strict, caplog):
+    strict.post("claims/a", 1)
+    strict.work("claims/a", lambda lease: 2, until_empty=True)
+    strict.invalidate("claims/a@2", "wrong")
+    strict.work(PARENT, lambda lease: lease.wait_for("a", "claims/a"), until_empty=True)
+    assert "the input claims/a@2 was invalidated by alice" in caplog.text
+
+
+def test_cancelling_names_the_children_or_takes_them_along(strict, caplog):
+    with suspending(strict) as lease:
+        lease.wait_for("a", strict.post("claims/a", 1, child=True))
+    assert strict.cancel(PARENT).children_left_keys == ["claims/a"]
+    assert "claims/a" in caplog.text and "children=True" in caplog.text
+    assert not strict.cancel(PARENT, children=True).children_left
+    assert strict.counts("claims/*")["cancelled"] == 2
+
+
+def test_a_job_that_catches_its_suspension_achieves_nothing(strict, caplog):
+    def job(lease):
+        stop.set()
+        for call in (
+            lambda: lease.sleep("nap", HOUR),
+            lambda: lease.step("late", passed.append, "step"),
+            lambda: strict.post("claims/late", 1),
+            lambda: strict.post_to("claims/late", 1),
+            lambda: strict.post_all([Item("claims/late", 1)]),
+            lambda: lease.wait_for("other", []),
+            lambda: lease.fail("no"),
+            lease.complete,
+            lease.check,
+        ):
+            with suppress(Suspended):
+                passed.append(call())
+        passed.append(lease.lost)
+        return "unfinished"
+
+    stop, passed = threading.Event(), []
+    assert strict.work(PARENT, job, stop=stop) == WorkSummary(waiting=1)
+    assert passed == [True] and not caplog.text
+    assert list(strict.keys("claims/**")) == [PARENT] and state_of(strict).status == "delayed"
+
+
+def test_a_suspension_frees_locks_and_other_claims(strict, caplog):
+    strict.post("claims/other", 1)
+    with suspending(strict) as lease, lease.lock("a"), strict.lock("b"), strict.claim("claims/other"):
+        lease.sleep("nap", HOUR)
+    assert not list(strict.locks()) and not caplog.text
+    with strict.claim("claims/other") as other:
+        assert other.attempt == 1
+
+
+def test_a_lost_answer_still_suspends(relay, strict):
+    with suspending(relay.board) as lease:
+        relay.lose_first_answers()
+        lease.sleep("nap", HOUR)
+    assert (state_of(strict).status, state_of(strict).attempts) == ("delayed", 0)
+
+
+def test_threads_post_again_and_wait_side_by_side(strict, caplog):
+    def job(lease):
+        strict.post("claims/plain", 1)
+        with ThreadPoolExecutor() as pool:
+            pool.submit(strict.post, "claims/pooled", 1).result()
+            keys = list(pool.map(lambda n: strict.post_to("claims/part", n, child=True), range(3)))
+            return list(pool.map(lambda key: lease.wait_for(key, key)[key], keys))
+
+    assert strict.work("claims/**", with_children(job), until_empty=True, max_attempts=1).done == 6
+    assert strict.result(PARENT) == [0, 2, 4] and not caplog.text
+
+
+async def in_group(*calls):
+    async with asyncio.TaskGroup() as group:
+        tasks = [group.create_task(call) for call in calls]
+    return [task.result() for task in tasks]
+
+
+async def in_tasks(*calls):
+    return [await task for task in [asyncio.create_task(call) for call in calls]]
+
+
+@pytest.mark.parametrize("together", [asyncio.gather, in_group, in_tasks])
+def test_running_steps_are_stored_and_new_ones_held_back(options, strict, together, caplog):
+    async def job(board, lease):
+        async def running():
+            await late_has_asked.wait()
+            await board.post("claims/from-step", 1)
+            ran.append("running")
+
+        async def late():
+            if not lease.previous:
+                await once_shut(lease)
+            late_has_asked.set()
+            await lease.step("late", ran.append, "late")
+
+        ran.append("top")
+        waits = [lease.wait_for(key, await board.post(key, 1, child=True)) for key in ("claims/a", "claims/b")]
+        return await together(*waits, lease.step("running", running), late())
+
+    ran, late_has_asked = [], asyncio.Event()
+    assert work_async(options, job).failed == 0
+    assert ran[:4] == ["top", "running", "top", "late"] and set(ran[4:]) <= {"top"}
+    assert strict.result(PARENT)[:2] == [{"claims/a": 2}, {"claims/b": 2}] and not caplog.text
+
+
+def test_a_running_step_gets_the_step_that_it_needs(options, strict, monkeypatch):
+    async def job(board, lease):
+        async def needed():
+            if not lease.previous:
+                await once_shut(lease)
+            await lease.step("needed", ready.set)
+
+        await asyncio.gather(lease.step("needy", ready.wait), needed(), lease.sleep("nap", 0.001))
+
+    ready = asyncio.Event()
+    monkeypatch.setattr(_wait_running, "HOLD_BACK_TIME", 0.05)
+    assert work_async(options, job, time_limit=30) == WorkSummary(done=1, waiting=1)
+
+
+def test_a_step_that_fails_beside_a_wait_fails_the_attempt(options, strict, monkeypatch):
+    async def job(board, lease):
+        async def failing():
+            await once_shut(lease)
+            raise raftboard.Permanent("no model")
+
+        await in_group(lease.step("failing", failing), lease.sleep("nap", HOUR))
+
+    monkeypatch.setattr(_wait_running, "FAILING_TIME", 30)
+    with pytest.raises(raftboard.Stuck):
+        work_async(options, job, max_attempts=1)
+    assert "no model" in state_of(strict).reason
+
+
+def test_a_suspended_job_that_lingers_is_stopped(options, monkeypatch):
+    async def job(board, lease):
+        try:
+            await lease.sleep("nap", 0.001)
+        except Suspended:
+            await asyncio.Event().wait()
+
+    monkeypatch.setattr(_wait_running, "UNWINDING_TIME", 0)
+    assert work_async(options, job) == WorkSummary(done=1, waiting=1)
+
+
+def assert_parked_at_once(board, advice):
+    item = state_of(board)
+    assert (item.status, item.attempts) == ("parked", 1) and advice in item.reason
+
+
+MISTAKES = {
+    "wait between steps": lambda lease: lease.step("a", lease.sleep, "nap", HOUR),
+    "its own name": lambda lease: [lease.wait_for("same", []) for _ in range(2)],
+    "after the last wait": lambda lease: ((lease.output_dir / "a").touch(), lease.sleep("nap", HOUR)),
+    "number of seconds": lambda lease: lease.sleep("nap", "10m"),
+    "what a post has returned": lambda lease: lease.wait_for("a", [1]),
+    "as its name": lambda lease: lease.wait_for(["claims/a"], "a"),
+    PARENT: lambda lease: lease.wait_for("itself", PARENT),
+}
+
+
+@pytest.mark.parametrize("advice", MISTAKES)
+def test_a_wait_that_cannot_work_parks_the_item(board, advice):
+    with pytest.raises(raftboard.Stuck):
+        board.work(PARENT, MISTAKES[advice], until_empty=True, max_attempts=2)
+    assert_parked_at_once(board, advice)
+
+
+def test_a_batch_cannot_wait(strict):
+    with pytest.raises(raftboard.Stuck):
+        strict.work_batch(PARENT, lambda leases: [leases[0].sleep("nap", HOUR)], size=2, until_empty=True)
+    assert_parked_at_once(strict, "one by one")
+
+
+def test_a_sleep_cannot_race_a_wait_even_if_the_job_catches_that(options, strict):
+    async def job(board, lease):
+        await asyncio.gather(lease.sleep("nap", HOUR), lease.wait_for("a", []), return_exceptions=True)
+
+    with pytest.raises(raftboard.Stuck):
+        work_async(options, job)
+    assert_parked_at_once(strict, "timeout=")
+
+
+def test_a_child_needs_a_job(strict):
+    with pytest.raises(ValueError, match="needs a running job"):
+        strict.post("claims/a", 1, child=True)
+
+
+PROGRAMS = {
+    "blocking": """
+with raftboard.connect() as board, board.adopt() as lease:
+    results = lease.wait_for("a", board.post("claims/a", 0, child=True)) if lease.input else {}
+print(f"got {len(results)}")""",
+    "async": """
+async def main():
+    async with raftboard.connect_async() as board, board.adopt() as lease, asyncio.TaskGroup() as group:
+        keys = [await board.post_to("claims/a", 0, child=True)] if lease.input else []
+        waiting = group.create_task(lease.wait_for("a", keys))
+    print(f"got {len(waiting.result())}")
+asyncio.run(main())""",
+}
+
+
+@pytest.mark.parametrize("kind", PROGRAMS)
+def test_a_program_of_work_ends_quietly_and_runs_again(strict, node, options, python_environment, kind):
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=1"
+    job = sys.executable, "-c", "import asyncio, raftboard" + PROGRAMS[kind]
+    command = node.binary, "work", "claims/**", *flags, "--", *job
+    worker = subprocess.run(command, env=python_environment, check=False, capture_output=True, text=True, timeout=120)
+    assert worker.returncode == 0 and "Traceback" not in worker.stderr, worker.stderr
+    assert strict.result(PARENT) == "got 1"
