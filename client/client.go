@@ -18,6 +18,7 @@ import (
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/secrets"
+	"raftboard/internal/worker/steps"
 )
 
 // featureLevel is the highest feature level whose records this client knows. Every call states it,
@@ -150,6 +151,8 @@ type Client struct {
 	closed bool
 	boards map[string]*Board
 	names  map[string]*Client // made by Board.As
+
+	inheritedGate steps.Gate // of the job for which a worker has started this process
 }
 
 // Dial makes a client. It connects when it is first used, so it neither blocks nor

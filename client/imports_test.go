@@ -38,6 +38,8 @@ func TestTheClientImportsNothingButGRPCProtobufAndOurMessages(t *testing.T) {
 	own["raftboard/internal/worker/posts"] = true
 	own["raftboard/internal/worker/diskname"] = true
 	own["raftboard/internal/keys/itemname"] = true
+	own["raftboard/internal/fsm/leaseinfo"] = true
+	own["raftboard/internal/format/marktext"] = true
 	seen := 0
 	for path := range strings.FieldsSeq(string(out)) {
 		if own[path] {

@@ -38,7 +38,7 @@ type Lease struct {
 	grantedAt   time.Time
 	timeLimit   time.Duration // that the claim asked for
 
-	elsewhere atomic.Pointer[Attempt] // set once another process, or the end of a drain, is known to have ended it
+	elsewhere atomic.Pointer[Attempt] // set once a wait, another process, or the end of a drain, is known to have ended it
 	ticket    atomic.Pointer[ticket]  // set while a batch waits for the command that ends it
 
 	log         atomic.Pointer[joblog.Log] // nil until the attempt has something to tell
@@ -51,6 +51,7 @@ type Lease struct {
 	posts posts.Counter
 
 	stepsInPlay atomic.Int64 // the steps that run now, and those that were skipped
+	hasOutputs  atomic.Bool  // the job has uploaded files for its result
 	inLock      atomic.Bool  // it has been a part of a Lock
 
 	mu       sync.Mutex

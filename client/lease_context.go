@@ -3,7 +3,7 @@ package client
 import "context"
 
 // Context is for the work: derived from the context the claim was made with, cancelled
-// with cause ErrLost when the lease is lost, with ErrWorkEnded when the work is over.
+// with cause ErrLost when the lease is lost, with ErrWorkEnded when the work is over, and with ErrSuspended by a wait.
 // Test the cause with errors.Is, because ErrItemCancelled and ErrTimeLimit are kinds of ErrLost.
 // The client notices a cancel or a forced release within 2 s, unless the loop is manual or attached.
 func (l *Lease) Context() context.Context {

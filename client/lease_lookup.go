@@ -40,7 +40,7 @@ func (l *Loop) Generation(ctx context.Context, key string) (generation uint64, h
 	return 0, false, nil
 }
 
-// EndedElsewhere asks the board whether another process has completed, failed or released the item under this
+// EndedElsewhere asks the board whether another process has completed, failed, suspended or released the item under this
 // lease, as a command can that was given the lease's loop and generation. If so, the lease's Context ends, and
 // [Board.Work] and [Lease.Finish] send nothing more for it and report the same Attempt, whatever the work returned.
 // It returns false if the lease lives, if it was lost, or if the board does not answer within a few seconds.

@@ -28,6 +28,7 @@ func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOptions, cannotKeep func() bool) ([]*boardpb.Attachment, error) {
 	found, files, err := listFiles(dir)
 	if err == nil && len(files) > 0 {
+		l.hasOutputs.Store(true)
 		ctx, stop := l.FinishContext(ctx)
 		defer stop()
 		patience, wait := time.Since(l.grantedAt), &outputWait{lease: l, cannotKeep: cannotKeep}

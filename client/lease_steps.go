@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -32,15 +33,27 @@ func (b *Board) Steps(ctx context.Context, q *wirepb.StepsQuery, opts ReadOption
 // or no JSON. Below feature level 5 it does not run fn, and its error stops the worker.
 // The board drops the steps when the item is done or removed, or when its input or the results of its prerequisites change.
 func (l *Lease) Step(ctx context.Context, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
-	return jobStep{l.stepAttempt(), l.loop, l.For(), name, l}.run(ctx, fn)
+	return l.jobStep(name).run(ctx, fn)
 }
 
 // Step is [Lease.Step] for an attached loop, whose lease another process renews. It is strict in a job of raftboard work --strict.
 func (l *Loop) Step(ctx context.Context, lease *boardpb.LeaseRef, name string, fn func(context.Context) ([]byte, error)) ([]byte, error) {
-	if held := l.Held(lease.GetKey(), lease.GetGeneration()); held != nil {
-		return held.Step(ctx, name, fn)
+	return l.jobStep(ctx, lease, name).run(ctx, fn)
+}
+
+func (l *Lease) jobStep(name string) jobStep {
+	return jobStep{l.stepAttempt(), l.loop, l.For(), name, l, &l.stepLedger().Gate}
+}
+
+func (l *Loop) jobStep(ctx context.Context, ref *boardpb.LeaseRef, name string) jobStep {
+	if held := l.Held(ref.GetKey(), ref.GetGeneration()); held != nil {
+		return held.jobStep(name)
 	}
-	return jobStep{l.stepAttempt(ctx, lease), l, lease, name, nil}.run(ctx, fn)
+	gate := &l.stepLedger(ref).Gate
+	if l.isInherited() && ref.GetKey() == os.Getenv("RAFTBOARD_KEY") {
+		gate = &l.c.inheritedGate
+	}
+	return jobStep{l.stepAttempt(ctx, ref), l, ref, name, nil, gate}
 }
 
 type jobStep struct {
@@ -49,11 +62,16 @@ type jobStep struct {
 	ref   *boardpb.LeaseRef
 	name  string
 	lease *Lease // nil in an attached loop
+	gate  *steps.Gate
 }
 
 type stepFunc = func(context.Context) ([]byte, error)
 
 func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
+	if err := s.gate.Enter(ctx); err != nil {
+		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
+	}
+	defer s.gate.Leave()
 	call, use, err := s.Ledger.Begin(s.name)
 	if err != nil {
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
@@ -249,7 +267,13 @@ func (s jobStep) notStored(cause error) error {
 	switch CodeOf(cause) {
 	case boardpb.Code_CODE_TOO_LARGE, boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_ENCODING:
 		return Permanent(err)
-	case boardpb.Code_CODE_LIMIT_BOARD_BYTES:
+	}
+	return s.stopIfFull(err)
+}
+
+// stopIfFull stops a worker that does not wait for room on a full board.
+func (s jobStep) stopIfFull(err error) error {
+	if CodeOf(err) == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
 		if w := s.loop.worker; w != nil && (w.opts.UntilEmpty || w.claiming.Err() != nil) {
 			return fmt.Errorf("%w: %w", ErrStopWork, err)
 		}

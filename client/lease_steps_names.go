@@ -19,7 +19,7 @@ func (l *Lease) stepLedger() *steps.Memory {
 	return l.steps.Load()
 }
 
-// stepFault is the reason for which a strict worker must park the item, or nil.
+// stepFault is the reason for which a strict worker must park the item, or the suspension of the job, or nil.
 func (l *Lease) stepFault() error {
 	if ledger := l.steps.Load(); ledger != nil {
 		return ledger.Fault()
@@ -45,6 +45,15 @@ func (l *Loop) stepAttempt(ctx context.Context, ref *boardpb.LeaseRef) steps.Att
 	if attempt, given := steps.AttemptIn(ctx); given {
 		return attempt
 	}
+	return steps.Attempt{
+		Ledger: l.stepLedger(ref),
+		Strict: os.Getenv(steps.StrictVariable) == "1" && l.isInherited(),
+		Note:   func(string) {},
+		Warn:   func(text string) { slog.Warn("raftboard: " + ref.GetKey() + ": " + text) },
+	}
+}
+
+func (l *Loop) stepLedger(ref *boardpb.LeaseRef) *steps.Memory {
 	id := leaseID{ref.GetKey(), ref.GetGeneration()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,12 +63,7 @@ func (l *Loop) stepAttempt(ctx context.Context, ref *boardpb.LeaseRef) steps.Att
 	if l.stepLedgers[id] == nil {
 		l.stepLedgers[id] = &steps.Memory{}
 	}
-	return steps.Attempt{
-		Ledger: l.stepLedgers[id],
-		Strict: os.Getenv(steps.StrictVariable) == "1" && os.Getenv("RAFTBOARD_LOOP") == l.id,
-		Note:   func(string) {},
-		Warn:   func(text string) { slog.Warn("raftboard: " + id.key + ": " + text) },
-	}
+	return l.stepLedgers[id]
 }
 
 // repeat deals with a name that has already returned in this attempt. Without an error, the call gets the stored value.

@@ -13,6 +13,11 @@ import (
 // posts all of them or none, and Result.FailedOp names the item that was refused. For a longer list, use
 // [Board.PostAll]. The cluster must be at feature level 2.
 func (w writes) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Result, error) {
+	leave, err := w.c.admitPost(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 }
 

@@ -39,6 +39,10 @@ type PostAllOptions struct {
 	Ready func(batch []*boardpb.Item, indexes []int) ([]*boardpb.Item, error)
 	// Progress gets the totals after each batch.
 	Progress func(Posted)
+	// Child marks the items as children of the job of ctx, or else of the job for which a worker has started this process.
+	// Retention spares them until its item has ended, so the job can post them in every attempt, and wait for them with
+	// [Lease.WaitFor]. It is refused outside a job, and needs feature level 6.
+	Child bool
 }
 
 // Posted counts what PostAll did.
@@ -73,6 +77,19 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	if count <= 0 {
 		return total, nil
 	}
+	leave, err := b.c.admitPost(ctx)
+	if err != nil {
+		return total, err
+	}
+	defer leave()
+	var holder *Loop
+	var parent *boardpb.LeaseRef
+	if opts.Child {
+		if holder, parent, err = b.findParent(ctx); err != nil {
+			return total, err
+		}
+		opts.Afresh = true // the board must see every item to mark it
+	}
 	list, err := newBacklog(count, item)
 	if err != nil {
 		return total, err
@@ -98,7 +115,7 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 			if err != nil {
 				return err
 			}
-			op := &boardpb.Enqueue{Items: batch, SkipExisting: true}
+			op := &boardpb.Enqueue{Items: batch, SkipExisting: true, Fence: parent, Children: opts.Child}
 			if !opts.Afresh {
 				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(count)}
 			}
@@ -123,6 +140,11 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 			offset += sent
 		}
 		return nil
+	}
+	if opts.Child {
+		ctx = WithIdempotencyKey(partway.Track(ctx), "")
+		err = post(ctx, holder.writes)
+		return total, ofAllSteps(ctx, err)
 	}
 	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems { // a loop would triple the commits of a short list
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
@@ -248,6 +270,6 @@ func enqueueWhenRoom(ctx context.Context, w writes, op *boardpb.Enqueue, wait ti
 		if err := w.c.rest(ctx, min(left, backoff(try, 10*time.Millisecond, 5*time.Second))); err != nil {
 			return nil, 0, err
 		}
-		op = &boardpb.Enqueue{Items: op.Items[:(len(op.Items)+1)/2], SkipExisting: op.SkipExisting, Backlog: op.Backlog}
+		op = &boardpb.Enqueue{Items: op.Items[:(len(op.Items)+1)/2], SkipExisting: op.SkipExisting, Backlog: op.Backlog, Fence: op.Fence, Children: op.Children}
 	}
 }

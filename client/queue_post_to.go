@@ -19,6 +19,8 @@ type PostToOptions struct {
 	// RepostRemoved is for a job that needs the items' results. If an earlier attempt has posted an item that was
 	// removed since, the item is posted again under the same key.
 	RepostRemoved bool
+	// Child marks the items as children of the job, as PostAllOptions.Child does.
+	Child bool
 }
 
 // PostTo posts up to 256 items without keys to a queue such as "emails", all or none, and returns their keys. A key is the
@@ -35,10 +37,16 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 	if slices.ContainsFunc(items, func(item *boardpb.Item) bool { return item == nil || item.Key != "" }) {
 		return nil, nil, refusePostTo("key", "an item that is posted to a queue has a value and no key", "give either the key or the queue")
 	}
+	leave, err := b.c.admitPost(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer leave()
 	post, err := b.beginPost(ctx, queue, len(items), func() string { return posts.Digest(slices.All(items)) })
 	if err != nil {
 		return nil, nil, err
 	}
+	post.child = opts.Child
 	res := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: b.Rev(), Tally: &boardpb.Tally{Existing: uint64(len(items))}}
 	if !post.posted || opts.RepostRemoved {
 		res, err = post.enqueue(ctx, items)
@@ -65,6 +73,11 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 // index below count, and so does the caller. The digest stands for the list's content. A job that runs again with the
 // same digest gets the same keys, and send is not called once it has succeeded.
 func (b *Board) PostToFunc(ctx context.Context, queue string, count int, digest string, send func(key func(index int) string) error) (func(index int) string, error) {
+	leave, err := b.c.admitPost(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
 	post, err := b.beginPost(ctx, queue, count, func() string { return digest })
 	if err == nil && !post.posted {
 		err = send(post.key)
@@ -85,6 +98,7 @@ type namedPost struct {
 	b     *Board
 	queue string
 	first itemname.Name
+	child bool
 
 	loop   *Loop // that holds the lease; nil outside a job
 	lease  *boardpb.LeaseRef
@@ -121,7 +135,7 @@ func (p *namedPost) nameInDoubt(ctx context.Context, err error) error {
 }
 
 func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardpb.Result, error) {
-	op := &boardpb.Enqueue{SkipExisting: p.step != ""}
+	op := &boardpb.Enqueue{SkipExisting: p.step != "", Children: p.child}
 	for i, item := range items {
 		named := proto.CloneOf(item)
 		named.Key = p.key(i)

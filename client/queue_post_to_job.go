@@ -24,10 +24,10 @@ type postRecord struct {
 type batchKey struct{}
 
 // findJob returns the job that posts, or nil. The loop is nil if another process holds the lease.
-func (p *namedPost) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
+func (b *Board) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
 	// The next attempt may group the items differently, so no guess would be right.
 	const inBatch = "a job that works on a batch must say which of its items a post belongs to"
-	if job := posts.JobIn(ctx); job != nil || p.b.c.node != nil { // a node's environment is not that of its callers
+	if job := posts.JobIn(ctx); job != nil || b.c.node != nil { // a node's environment is not that of its callers
 		return job, nil, nil
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
@@ -46,7 +46,7 @@ func (p *namedPost) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
 
 // joinJob gives a job's post the name that it had in an earlier attempt, or records the new name.
 func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
-	job, loop, err := p.findJob(ctx)
+	job, loop, err := p.b.findJob(ctx)
 	if job == nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (p *namedPost) leaveDoneJob(ctx context.Context, refused error) bool {
 	if got, _, _ := p.loop.b.Get(ctx, p.lease.Key, ReadOptions{}); !isDoneUnder(got, p.lease) {
 		return false
 	}
-	p.loop = nil
+	p.loop, p.child = nil, false
 	return true
 }
 

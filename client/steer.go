@@ -45,7 +45,11 @@ type Steered struct {
 	Outdated   uint64 // done, held and triggered items that keep a result which Retry sent back; see RetryOptions.Dependents
 	Withdrawn  uint64 // items that triggers had posted for such a result, and that Retry cancelled
 
-	outdatedKeys [10]string // an array keeps the type comparable
+	Children        uint64 // children, and children of those, that Cancel withdrew too
+	ChildrenLeft    uint64 // unfinished items that the cancelled items of the selection have as children, or waited for
+	ChildrenUnknown bool   // they are not counted, because the board did not answer, or in a dry run with CancelOptions.Children
+
+	outdatedKeys, childrenLeftKeys [10]string // an array keeps the type comparable
 }
 
 // OutdatedKeys names up to ten of the outdated items. It leaves out those beyond the token's scope.
@@ -57,6 +61,13 @@ func (s Steered) OutdatedKeys() []string {
 type CancelOptions struct {
 	Reason     string
 	Dependents bool // also cancel the items that need a cancelled one, directly or through others
+	// Children also cancels the items that the jobs have posted as children, and theirs. That includes the children of
+	// named items which were cancelled before, and the status cancelled selects only those. An item that a job only waited for stays.
+	Children bool
+}
+
+func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
+	return &boardpb.Command{Op: &boardpb.Command_CancelItems{CancelItems: &boardpb.CancelItems{Items: s, Reason: o.Reason, Dependents: o.Dependents}}}
 }
 
 // Cancel withdraws the selected items that are not done. A holder loses its lease in the same commit, so
@@ -68,10 +79,25 @@ type CancelOptions struct {
 // that were acknowledged, and a second call does whatever is left. An orchestrator or an operator may change
 // any item, and others only the items that they posted. The cluster must be at feature level 3.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
-	return b.steer(ctx, items, func(s *boardpb.Selection) *boardpb.Command {
-		op := &boardpb.CancelItems{Items: s, Reason: opts.Reason, Dependents: opts.Dependents}
-		return &boardpb.Command{Op: &boardpb.Command_CancelItems{CancelItems: op}}
-	})
+	ctx = partway.Track(ctx)
+	total, err := b.cancelSelected(ctx, items, opts)
+	if err != nil || items.DryRun {
+		total.ChildrenUnknown = opts.Children
+		return total, err
+	}
+	parents := items.Keys
+	if items.Pattern != "" {
+		parents = []string{items.Pattern}
+	}
+	if opts.Children {
+		children, err := b.cancelChildren(ctx, parents, opts, &total)
+		if err != nil {
+			return total, ofAllSteps(ctx, err)
+		}
+		parents = slices.Concat(parents, children)
+	}
+	b.countChildrenLeft(ctx, parents, &total)
+	return total, nil
 }
 
 // RetryOptions are the options of Retry.

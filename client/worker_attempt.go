@@ -9,6 +9,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/stepkey"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/failkind"
@@ -20,9 +21,10 @@ type Attempt struct {
 	Key     string
 	Number  uint32 // see Lease.Attempt
 	Outcome AttemptOutcome
-	Err     error // why the item is not done; nil if it was given back before its work began
+	Err     error // why the item is not done; nil if it waits, or was given back before its work began
 
 	RetryAfter time.Duration // with AttemptFailed, the pause before the item can be claimed again
+	Wait       string        // with AttemptWaiting, the name of the wait or sleep
 }
 
 // AttemptOutcome is what became of an item after an attempt.
@@ -37,6 +39,7 @@ const (
 	AttemptLost      AttemptOutcome = "lost"       // the lease ended first, or the board did not answer
 	AttemptCancelled AttemptOutcome = "cancelled"  // somebody cancelled the item, and no result was stored
 	AttemptPostponed AttemptOutcome = "postponed"  // the item comes back after a delay, and the attempt does not count
+	AttemptWaiting   AttemptOutcome = "waiting"    // a wait or sleep has suspended the job, and the attempt does not count
 )
 
 // closingTime bounds the last word about an item whose work is over: long enough to sit
@@ -87,6 +90,9 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	defer lease.endLog()
 	if errors.Is(err, ErrStopWork) { // a step's fault must not hide it
 		w.stop(err)
+	}
+	if ended, waits := w.suspension(lease, err); waits { // its error is no failure to log
+		return ended, nil
 	}
 	err = w.excuse(lease, w.endSteps(lease, err))
 	if err != nil && w.givesNoReason(lease, err) {
@@ -320,6 +326,9 @@ func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 		case boardpb.EndedBy_ENDED_BY_COMPLETED:
 			return l.attemptWith(AttemptDone, nil), true
 		case boardpb.EndedBy_ENDED_BY_RELEASED:
+			if name := leaseinfo.Suspension(p); name != "" {
+				return l.waitingAt(name), true
+			}
 			if parked {
 				return l.attemptWith(AttemptParked, errors.New(record.Reason)), true
 			}

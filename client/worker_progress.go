@@ -20,6 +20,7 @@ type WorkProgress struct {
 	Lost      uint64
 	Cancelled uint64
 	Postponed uint64
+	Waiting   uint64 // the attempts that a wait or sleep has ended
 	Running   uint64
 	Elapsed   time.Duration
 	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
@@ -60,6 +61,8 @@ func (w *worker) attemptEnded(slot int, a Attempt) {
 		w.progress.Cancelled++
 	case AttemptPostponed:
 		w.progress.Postponed++
+	case AttemptWaiting:
+		w.progress.Waiting++
 	}
 	if w.opts.OnItem != nil {
 		w.opts.OnItem(a)

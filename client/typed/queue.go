@@ -21,6 +21,7 @@ type Item[T any] struct {
 	After    []string // items or patterns that must have ended first, in any way
 	Priority *uint32  // from 0, which goes first, to 9; nil is 5
 	Delay    time.Duration
+	For      string // the only name that can claim or answer it
 }
 
 // Post puts one item into the queue, as [PostAll] does.
@@ -52,6 +53,10 @@ func postTo[T any](ctx context.Context, b *Board, queue string, input T, opts cl
 // PostAll posts any number of items. It leaves those that the board has as they are, so you can repeat it after an error.
 // If one of those has another input, it posts the rest and returns client.ErrExists.
 func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
+	return postAll(ctx, b, items, client.PostAllOptions{})
+}
+
+func postAll[T any](ctx context.Context, b *Board, items []Item[T], opts client.PostAllOptions) error {
 	list := make([]*boardpb.Item, len(items))
 	warned := false
 	for i, item := range items {
@@ -63,9 +68,10 @@ func PostAll[T any](ctx context.Context, b *Board, items []Item[T]) error {
 			warnOfLoss("the input of "+item.Key, loss)
 			warned = loss != nil
 		}
-		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds()}
+		list[i] = &boardpb.Item{Key: item.Key, Value: value, Needs: item.Needs, After: item.After, Priority: item.Priority, DelayMs: item.Delay.Milliseconds(),
+			Assignee: item.For}
 	}
-	posted, err := b.board.PostAll(ctx, list, client.PostAllOptions{})
+	posted, err := b.board.PostAll(ctx, list, opts)
 	if err == nil && posted.Different > 0 {
 		return fmt.Errorf("%w: %s is on the board with another input; use a new key, or edit the item", client.ErrExists, items[posted.FirstDifferent].Key)
 	}

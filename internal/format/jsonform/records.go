@@ -77,7 +77,9 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("unmet_needs", l.GetUnmet())
 	o.AddSet("for", l.GetAssignee())
 	o.AddSet("after", l.GetAfter())
-	if l.GetAwaiting() {
+	o.AddSet("wait", l.GetWait())
+	o.AddSet("sleeping", l.GetSleeping())
+	if l.GetAwaiting() || l.GetWait() != "" {
 		o.AddSet("blocked_by", row.GetBlockedBy())
 	}
 	o.AddSet("held_back", row.GetHeldBack())

@@ -18,6 +18,10 @@ func Steered(s client.Steered, dryRun bool) Object {
 	o.AddSet("outdated", s.Outdated)
 	o.AddSet("outdated_keys", s.OutdatedKeys())
 	o.AddSet("withdrawn", s.Withdrawn)
+	o.AddSet("children", s.Children)
+	o.AddSet("children_left", s.ChildrenLeft)
+	o.AddSet("children_left_keys", s.ChildrenLeftKeys())
+	o.AddSet("children_unknown", s.ChildrenUnknown)
 	o.AddSet("dry_run", dryRun)
 	return o
 }

@@ -188,6 +188,10 @@ func (r *route) responses(named shapes) object {
 		responses["200"] = object{"description": "The file.", "content": fileContent(), "headers": headers}
 		responses["206"] = object{"description": "The bytes that Content-Range names.", "content": fileContent(), "headers": headers}
 	}
+	if r.accepted != "" {
+		responses["202"] = object{"description": "The request was accepted, and its result comes later.",
+			"content": object{mediaJSON: object{"schema": named.schema(r.accepted)}}, "headers": headers}
+	}
 	if r.cached {
 		responses["304"] = object{"description": "The version is the one that If-None-Match names."}
 	}

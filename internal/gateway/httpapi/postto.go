@@ -34,7 +34,7 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 	case in.Call != "":
 		return nil, badRequest("call", "add ?lease=$RAFTBOARD_LEASE; outside a job, send the header Idempotency-Key instead", "call needs the lease of a job")
 	}
-	keys, res, err := q.board.PostTo(ctx, *in.To, op.Items, client.PostToOptions{RepostRemoved: in.RepostRemoved})
+	keys, res, err := q.board.PostTo(ctx, *in.To, op.Items, client.PostToOptions{RepostRemoved: in.RepostRemoved, Child: op.Children})
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func queueRoutes() group {
 		{method: "POST", path: onBoard + "/items/retry", id: "retryItems", summary: "Put the items of a status back into the queue; without a status, end delays",
 			handler: handle(retryItems), answer: requeued + " changed?:int forbidden?:int dependents?:int outdated?:int outdated_keys?:[string] withdrawn?:int"},
 		{method: "POST", path: onBoard + "/items/cancel", id: "cancelItems", summary: "Withdraw unfinished items, and stop their holders",
-			handler: handle(cancelItems), answer: steered},
+			handler: handle(cancelItems), answer: steered + " children?:int children_left?:int children_left_keys?:[string] children_unknown?:bool"},
 		{method: "POST", path: onBoard + "/items/edit", id: "editItems", summary: "Change items that nobody holds",
 			handler: handle(editItems), answer: steered + " done?:int hint?"},
 		{method: "GET", path: onBoard + "/queues", id: "listQueueRules", summary: "List the rules of queues, with the counts of their items",
@@ -82,6 +82,7 @@ type itemsToPost struct {
 	Items        []newItem `json:"items" doc:"Several items instead of one, posted all or none."`
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
 	Identical    bool      `json:"accept_identical" doc:"Leave an item as it is if it exists with the same value, files and options. Any other is a conflict."`
+	Child        bool      `json:"child" doc:"With lease: mark the items as children of yours. Retention spares them until it has ended, and its job may post them again."`
 	Backlog      *struct {
 		ID     string `json:"id" required:"true" doc:"A name for the whole list, such as its hash."`
 		Offset uint64 `json:"offset" doc:"How many items of the list come before these."`
@@ -100,7 +101,10 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	if single {
 		in.Items = []newItem{in.newItem}
 	}
-	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting, AcceptIdentical: in.Identical}
+	if in.Child && in.Lease == nil {
+		return nil, badRequest("child", "add ?lease= with the handle of the parent's claim, or leave out child", "only a job can post a child")
+	}
+	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting, AcceptIdentical: in.Identical, Children: in.Child}
 	if b := in.Backlog; b != nil {
 		op.Backlog = &boardpb.Backlog{Id: b.ID, Offset: b.Offset, Total: b.Total}
 	}
@@ -127,7 +131,9 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
 	plain := in.Priority == nil && in.Delay == 0 && len(in.Needs)+len(in.After)+len(in.Attachments) == 0 && in.For == ""
-	if errors.Is(err, client.ErrNotActive) && single && plain && !in.SkipExisting && !in.Identical && in.Backlog == nil {
+	mayExist := in.SkipExisting || in.Identical || in.Child
+	fitsSet := single && plain && !mayExist
+	if errors.Is(err, client.ErrNotActive) && fitsSet && in.Backlog == nil {
 		// Creating its key also posts an item. Feature level 1 knows no other way, nor does level 2 under a lease.
 		set := &boardpb.Set{Key: in.Key, Value: in.Value, Source: in.Source, Summary: in.Summary, Cites: in.Cites, Fence: op.Fence}
 		res, err = send(&boardpb.Command{Op: &boardpb.Command_Set{Set: set}})

@@ -57,6 +57,7 @@ type request struct {
 	segments []string
 	body     []byte // see readBody
 	replay   *caller.Replay
+	status   int // of a success that is not a 200
 	lean     leanGrants
 	shown    stamp // the revision that a feed has read, which q.board does not learn of
 }
@@ -163,11 +164,14 @@ func (q *request) setHeaders() {
 	}
 }
 
-// send writes a 200.
+// send writes a success.
 func (q *request) send(contentType string, body []byte) {
 	q.setHeaders()
 	q.w.Header().Set("Content-Type", contentType)
 	q.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	if q.status != 0 {
+		q.w.WriteHeader(q.status)
+	}
 	_, _ = q.w.Write(body) // a caller that has left cannot be told
 }
 

@@ -16,7 +16,7 @@ func (a *api) groups() []group {
 		lockRoutes(), inboxRoutes(),
 		hookRoutes(),
 		keyRoutes(), attachmentRoutes(),
-		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(),
+		searchRoutes(), triggerRoutes(), insightRoutes(), attemptRoutes(), stepRoutes(), waitRoutes(),
 		eventRoutes(),
 		overviewRoutes(),
 		fileRoutes(),
@@ -48,9 +48,10 @@ type route struct {
 	handler handler
 	answer  string // the shape of a 200; see shape.go. It is "" if the answer is a file
 
-	media  []string // further content types of a 200, which the handler writes itself
-	cached bool     // it may answer 304
-	public bool     // it needs no credential
+	accepted string   // the shape of a 202, if it may answer so
+	media    []string // further content types of a 200, which the handler writes itself
+	cached   bool     // it may answer 304
+	public   bool     // it needs no credential
 }
 
 // A handler is a route's function together with the description of its input.

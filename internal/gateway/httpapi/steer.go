@@ -33,9 +33,10 @@ func cancelItems(q *request, in *struct {
 	steeredItems
 	Reason     string `json:"reason" doc:"Why the work is withdrawn."`
 	Dependents bool   `json:"dependents" doc:"Also cancel the items that need a cancelled one, directly or through others."`
+	Children   bool   `json:"children,omitempty" doc:"Also cancel the items that their jobs have posted as children, and theirs. A dry run does not count those."`
 }) (jsonform.Object, error) {
 	return in.steer(q, in, func(ctx context.Context, items client.Selection) (client.Steered, error) {
-		return q.board.Cancel(ctx, items, client.CancelOptions{Reason: in.Reason, Dependents: in.Dependents})
+		return q.board.Cancel(ctx, items, client.CancelOptions{Reason: in.Reason, Dependents: in.Dependents, Children: in.Children})
 	})
 }
 
@@ -131,7 +132,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 	}
 	total, err := apply.unlessEmpty(ctx, items)
 	if err != nil {
-		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents+total.Withdrawn > 0))
+		return nil, partlyDone(err, !in.DryRun && (replayed || total.Changed+total.Dependents+total.Children+total.Withdrawn > 0))
 	}
 	o := jsonform.Steered(total, in.DryRun)
 	if total.Done > 0 {

@@ -31,7 +31,7 @@ type stepSelection struct {
 
 func (in stepSelection) read(q *request, key string, generation uint64) (jsonform.Object, error) {
 	page, _, err := q.board.Steps(q.ctx, &wirepb.StepsQuery{Key: key, Generation: generation, Names: in.Names, Prefix: in.Prefix,
-		After: in.After, Limit: in.Limit, WithoutValues: in.Values != nil && !*in.Values}, client.ReadOptions{})
+		After: in.After, Limit: in.Limit, WithoutValues: isFalse(in.Values)}, client.ReadOptions{})
 	return jsonform.Steps(key, page), err
 }
 

@@ -1,6 +1,7 @@
 package posts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime/debug"
@@ -22,7 +23,8 @@ func InStep(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, stepKey{}, name)
 }
 
-func stepIn(ctx context.Context) string {
+// StepIn returns what InStep was given, or "".
+func StepIn(ctx context.Context) string {
 	name, _ := ctx.Value(stepKey{}).(string)
 	return name
 }
@@ -57,17 +59,21 @@ func goroutineID() string {
 	return strings.Fields(creator)[0]
 }
 
+// Step is the name of the step in which the caller runs, or "".
+func (c *Counter) Step(ctx context.Context) string {
+	id := goroutineID()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(c.steps[id], StepIn(ctx))
+}
+
 // Call is for [Job.Call].
 func (c *Counter) Call(ctx context.Context, digest string) (string, error) {
-	id := goroutineID()
+	step := c.Step(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.calls == nil {
 		c.calls = map[string]int{}
-	}
-	step, found := c.steps[id]
-	if !found {
-		step = stepIn(ctx)
 	}
 	equal := Hash(step, digest)
 	c.calls[equal]++

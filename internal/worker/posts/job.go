@@ -61,7 +61,7 @@ func Inherited() (job *Job, inBatch bool) {
 		Incarnation: fmt.Sprintf("b-%x", ids[:8]),
 		Lease:       &boardpb.LeaseRef{Key: strings.ReplaceAll(parts[1], "~", "/"), Generation: generation},
 		Call: func(ctx context.Context, digest string) (string, error) {
-			equal := Hash(cmp.Or(stepIn(ctx), os.Getenv(StepVariable)), digest)
+			equal := Hash(cmp.Or(StepIn(ctx), os.Getenv(StepVariable)), digest)
 			number, err := takeNumber(os.Getenv("RAFTBOARD_IN"), "post-"+Hash(handle, equal))
 			if err != nil {
 				return "", fmt.Errorf("a job counts its posts in the directory above $RAFTBOARD_IN: %w; "+

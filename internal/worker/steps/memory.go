@@ -7,6 +7,8 @@ import (
 
 // Memory is the Ledger of an attempt whose steps run in one process. Its zero value is ready for use.
 type Memory struct {
+	Gate Gate
+
 	mu      sync.Mutex
 	names   map[string]*Name
 	running int
@@ -42,6 +44,16 @@ func (m *Memory) SetFault(err error) {
 func (m *Memory) Fault() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.fault
+}
+
+// Failure is the reason for which no further call may begin, or nil.
+func (m *Memory) Failure() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.idle != nil {
+		return cmp.Or(m.fault, ErrJobFailed)
+	}
 	return m.fault
 }
 

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/worker/posts"
+	"raftboard/internal/worker/steps"
+)
+
+// Enqueue posts up to 256 items in one commit, each with its priority, delay and prerequisites. It posts all of them or none,
+// and Result.FailedOp names the item that was refused. For a longer list, use [Board.PostAll]. The cluster must be at
+// feature level 2. With Children and no Fence, the parent is found as for PostAllOptions.Child.
+func (b *Board) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Result, error) {
+	if !op.GetChildren() || op.Fence != nil {
+		return b.writes.Enqueue(ctx, op)
+	}
+	loop, parent, err := b.findParent(ctx)
+	if err != nil {
+		return nil, err
+	}
+	op = proto.CloneOf(op)
+	op.Fence = parent
+	return loop.Enqueue(ctx, op)
+}
+
+// findParent returns the lease of the job that posts children, and the loop that holds it.
+func (b *Board) findParent(ctx context.Context) (*Loop, *boardpb.LeaseRef, error) {
+	const elsewhere = "a child must be posted to the board of its parent, and through the same client"
+	job, loop, err := b.findJob(ctx)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case job == nil:
+		return nil, nil, refusePostTo("child", "only a job can post a child, and this post comes from none",
+			"post it from a job, in Go with the job's context, or post it as an ordinary item")
+	case loop == nil && (job.Board == "" || job.Board == b.name):
+		return b.AttachLoop(job.Loop), job.Lease, nil
+	case loop != nil && loop.b.c == b.c && loop.b.name == b.name:
+		return loop, job.Lease, nil
+	}
+	return nil, nil, refusePostTo("child", elsewhere, "use the job's own board, or post it as an ordinary item")
+}
+
+// admitPost keeps a wait of the posting job from suspending it before leave is called.
+func (c *Client) admitPost(ctx context.Context) (leave func(), _ error) {
+	var gate *steps.Gate
+	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
+		gate = &item.lease.stepLedger().Gate
+	} else if c.node == nil && posts.JobIn(ctx) == nil {
+		gate = &c.inheritedGate
+	} else {
+		return func() {}, nil
+	}
+	if err := gate.Enter(ctx); err != nil {
+		return nil, fmt.Errorf("nothing was posted: %w", err)
+	}
+	return gate.Leave, nil
+}

@@ -1,0 +1,144 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path"
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	wirepb "raftboard/transport/pb"
+)
+
+// ChildrenLeftKeys names up to ten of the items that ChildrenLeft counts.
+func (s Steered) ChildrenLeftKeys() []string {
+	return slices.DeleteFunc(s.childrenLeftKeys[:], func(key string) bool { return key == "" })
+}
+
+// cancelSelected accepts items that are cancelled already, if the caller wants their children cancelled.
+func (b *Board) cancelSelected(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
+	if opts.Children && slices.Equal(items.Statuses, []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_CANCELLED}) {
+		return Steered{}, nil
+	}
+	total, err := b.steer(ctx, items, opts.command)
+	if opts.Children && errors.Is(err, ErrWrongState) && resultOf(err).Field == boardpb.FieldCancelled {
+		return total, nil
+	}
+	return total, err
+}
+
+// cancelChildren goes down from cancelled parents, so that no job can add to a list that has been read.
+// It returns the keys of all the children that it has met.
+func (b *Board) cancelChildren(ctx context.Context, parents []string, opts CancelOptions, total *Steered) ([]string, error) {
+	ctx = WithIdempotencyKey(ctx, "") // a repeat finds other children
+	met := map[string]bool{}
+	for len(parents) > 0 {
+		rows, err := b.leftBy(ctx, parents)
+		if err == nil && len(parents) == 1 && !isPattern(parents[0]) {
+			rows, err = b.addCancelledChildren(ctx, rows, parents[0])
+		}
+		if err != nil {
+			return nil, err
+		}
+		var children []string
+		for _, row := range rows {
+			if row.Child && !met[row.Key] {
+				met[row.Key], children = true, append(children, row.Key)
+			}
+		}
+		if parents = children; len(children) == 0 {
+			break
+		}
+		done, err := b.steer(ctx, Selection{Keys: children}, opts.command)
+		total.Children += done.Changed
+		total.Dependents += done.Dependents
+		total.Held += done.Held
+		total.Forbidden += done.Forbidden
+		if err != nil {
+			return nil, err
+		}
+	}
+	return slices.Collect(maps.Keys(met)), nil
+}
+
+// addCancelledChildren adds those that an earlier call has cancelled, because their own children may be left.
+func (b *Board) addCancelledChildren(ctx context.Context, rows []*wirepb.AwaitedRow, parent string) ([]*wirepb.AwaitedRow, error) {
+	got, _, err := b.Get(ctx, parent, ReadOptions{})
+	if errors.Is(err, ErrNotFound) {
+		return rows, nil
+	} else if !got.GetLease().GetCancelled() {
+		return rows, err
+	}
+	children, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_CHILDREN, parent)
+	return append(rows, slices.DeleteFunc(children, func(row *wirepb.AwaitedRow) bool { return row.Status != "cancelled" })...), err
+}
+
+// countChildrenLeft returns no error, because the cancel has succeeded.
+func (b *Board) countChildrenLeft(ctx context.Context, parents []string, total *Steered) {
+	rows, err := b.leftBy(ctx, parents)
+	left := map[string]bool{}
+	for _, row := range rows {
+		left[row.Key] = true
+	}
+	total.ChildrenLeft, total.ChildrenUnknown = uint64(len(left)), err != nil
+	copy(total.childrenLeftKeys[:], slices.Sorted(maps.Keys(left)))
+}
+
+// leftBy lists the unfinished items that the cancelled ones among some keys and patterns have as children, or waited for.
+// Keys of one queue share a read.
+func (b *Board) leftBy(ctx context.Context, parents []string) (left []*wirepb.AwaitedRow, _ error) {
+	queues := map[string][]string{}
+	for _, parent := range parents {
+		pattern := parent
+		if queue, _ := path.Split(parent); queue != "" && !isPattern(parent) {
+			pattern = queue + "*"
+		}
+		queues[pattern] = append(queues[pattern], parent)
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(queues)) {
+		rows, err := b.leftInQueue(ctx, pattern, queues[pattern])
+		if err != nil {
+			return nil, err
+		}
+		left = append(left, rows...)
+	}
+	return left, nil
+}
+
+func (b *Board) leftInQueue(ctx context.Context, pattern string, parents []string) (left []*wirepb.AwaitedRow, _ error) {
+	if slices.Contains(parents, pattern) {
+		parents = []string{pattern}
+	}
+	if len(parents) > 1 {
+		slices.Sort(parents)
+		rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, pattern)
+		if err == nil || survivable(err) { // otherwise the credential or the namespace may cover only a part of the queue
+			return slices.DeleteFunc(rows, func(row *wirepb.AwaitedRow) bool {
+				_, selected := slices.BinarySearch(parents, row.Parent)
+				return !selected
+			}), err
+		}
+	}
+	for _, parent := range parents {
+		rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, parent)
+		if err != nil {
+			return nil, err
+		}
+		left = append(left, rows...)
+	}
+	return left, nil
+}
+
+// listAwaited reads the unfinished items of a list, without their values.
+func (b *Board) listAwaited(ctx context.Context, list wirepb.WaitsQuery_List, key string) (rows []*wirepb.AwaitedRow, _ error) {
+	for after := ""; ; {
+		page, _, err := b.Waits(ctx, &wirepb.WaitsQuery{List: list, Key: key, After: after, WithoutValues: true, WithoutDone: true}, ReadOptions{})
+		if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster that does not know the query has no children
+			return nil, nil
+		}
+		if rows, after = append(rows, page.GetItems()...), page.GetNext(); after == "" {
+			return rows, err
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package typed
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"raftboard/client"
+	"raftboard/internal/format/marktext"
+	wirepb "raftboard/transport/pb"
+)
+
+// WaitOptions give a wait a timeout, or let it go on with partial results.
+type WaitOptions = client.WaitOptions
+
+// Waited is what a wait came to.
+type Waited[T any] struct {
+	Results map[string]T         // of the done items, by key
+	Done    []Result[T]          // the same in the order of the keys given, and with who made each
+	Failed  []*wirepb.AwaitedRow // the other items, each with its status and reason
+	Items   []*wirepb.AwaitedRow // all of them, with their inputs and files
+}
+
+// WaitFor returns the results of other items, given as keys or patterns, and holds no slot until they have ended. Return its
+// error from your job. If that is client.ErrSuspended, the job later runs again from the top, and the call with this name
+// returns. So put the work before it into a [Step], and post the items with [PostChild] or [PostChildren].
+//
+// A result that is lacking gives client.ErrWaitFailed, unless opts.Partial is set. That parks the item, as does a result
+// that does not fit T. [client.Lease.WaitFor] has the details.
+func WaitFor[T, In any](ctx context.Context, job *Job[In], name string, keys []string, opts WaitOptions) (Waited[T], error) {
+	raw, failure := job.Lease.WaitFor(ctx, name, keys, opts)
+	if raw == nil {
+		return Waited[T]{}, failure
+	}
+	got := Waited[T]{Results: make(map[string]T, len(raw.Results)), Failed: raw.Failed, Items: raw.Items}
+	for _, row := range raw.Items {
+		if _, done := raw.Results[row.Key]; !done {
+			continue
+		}
+		value, err := decode[T]("the result of "+row.Key, row.Result)
+		if err != nil {
+			return Waited[T]{}, client.Permanent(fmt.Errorf("the wait %q: %w", name, err))
+		}
+		r := Result[T]{Key: row.Key, Ref: row.ResultRef, Worker: row.By, Value: value}
+		if row.ResultMark != nil {
+			r.Warnings = []string{"the result " + marktext.Sentence(row.ResultMark)}
+		}
+		got.Results[row.Key], got.Done = value, append(got.Done, r)
+	}
+	return got, failure
+}
+
+// Sleep returns nil once d has passed since its first call in any attempt. Until then it suspends the job as [WaitFor] does,
+// so return its error.
+func Sleep[In any](ctx context.Context, job *Job[In], name string, d time.Duration) error {
+	return job.Lease.Sleep(ctx, name, d)
+}
+
+// PostChild is [PostTo] for an item that the job of ctx will wait for. Retention spares it until that job's item has ended.
+func PostChild[T any](ctx context.Context, b *Board, queue string, input T) (key string, err error) {
+	posted, err := postTo(ctx, b, queue, input, client.PostToOptions{Child: true})
+	return posted.GetKey(), err
+}
+
+// PostChildren is [PostAll] for such items, and returns their keys. A job that runs again may repeat it outside any step.
+func PostChildren[T any](ctx context.Context, b *Board, items []Item[T]) (keys []string, err error) {
+	if err := postAll(ctx, b, items, client.PostAllOptions{Child: true}); err != nil {
+		return nil, err
+	}
+	for _, item := range items {
+		keys = append(keys, item.Key)
+	}
+	return keys, nil
+}
+
+// Answer completes an item that was posted for the caller. It is safe to repeat; see [client.Board.Answer].
+func Answer[T any](ctx context.Context, b *Board, key string, value T) error {
+	text, loss, err := encodeValue("the answer to "+key, value)
+	if err != nil {
+		return err
+	}
+	warnOfLoss("the answer to "+key, loss)
+	_, err = b.board.Answer(ctx, key, text)
+	return err
+}

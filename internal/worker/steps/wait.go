@@ -1,0 +1,100 @@
+package steps
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"raftboard/internal/worker/posts"
+)
+
+// ErrFinal marks an error of a wait that every attempt would meet, so its item is to be parked.
+var ErrFinal = errors.New("no further attempt can mend this")
+
+type finalError struct{ error }
+
+func (e finalError) Unwrap() []error { return []error{e.error, ErrFinal} }
+
+// Final marks an error with ErrFinal, and keeps its text.
+func Final(err error) error { return finalError{err} }
+
+// WaitInStep refuses a wait that its own step would hold up.
+func WaitInStep(name, step string) error {
+	return Final(fmt.Errorf("the wait %q is inside the step %q, which could not be stored; wait before or after that step", name, step))
+}
+
+// WaitInBatch refuses a wait that would end the job of other items too.
+func WaitInBatch(name string) error {
+	return Final(fmt.Errorf("the wait %q would suspend a whole batch; use a worker that takes one item at a time", name))
+}
+
+// WaitRepeated refuses a wait with which a loop would spin.
+func WaitRepeated(name string) error {
+	return Final(fmt.Errorf("the wait %q is already over in this attempt; put the index of the loop in its name, or postpone the item to poll", name))
+}
+
+// WaitAfterFiles refuses a wait that would lose output files.
+func WaitAfterFiles(name string) error {
+	return Final(fmt.Errorf("the wait %q would lose the job's output files; write them after the last wait", name))
+}
+
+// WaitAfterChanges refuses a wait that would lose work in a Git tree.
+func WaitAfterChanges(name string) error {
+	return Final(fmt.Errorf("the wait %q would lose the job's changes to its Git tree; make them after the last wait", name))
+}
+
+// SleepOverlaps refuses a race between a sleep and another wait, which would run one after the other.
+func SleepOverlaps(name string) error {
+	return Final(fmt.Errorf("the sleep %q overlaps another wait; give that wait a timeout instead, or sleep before or after it", name))
+}
+
+// WaitHeldUp is the warning about a wait that has not begun after Grace.
+func WaitHeldUp(name string) string {
+	return fmt.Sprintf("the wait %q has not begun after %v, because steps or posts still run; if one of those steps has started it, move it out of that step", name, Grace)
+}
+
+// CheckInheritedWait refuses a wait that cannot work in the job for which a worker has started this process.
+func CheckInheritedWait(name string) error {
+	switch step := os.Getenv(posts.StepVariable); {
+	case step != "":
+		return WaitInStep(name, step)
+	case os.Getenv("RAFTBOARD_BATCH_ITEM") != "":
+		return WaitInBatch(name)
+	case hasFiles(os.Getenv("RAFTBOARD_OUT")):
+		return WaitAfterFiles(name)
+	}
+	return checkTree(name)
+}
+
+// checkTree asks the program of a worker with --git, which alone knows what the tree held before the job.
+func checkTree(name string) error {
+	program := os.Getenv("RAFTBOARD_TREE_CHECK")
+	if program == "" {
+		return nil
+	}
+	changes, err := exec.Command(program, "tree-changes").Output()
+	if failed, is := errors.AsType[*exec.ExitError](err); is {
+		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(failed.Stderr))
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("the wait %q did not begin, because the Git tree could not be checked for changes: %w", name, err)
+	case len(changes) > 0:
+		return WaitAfterChanges(name)
+	}
+	return nil
+}
+
+func hasFiles(dir string) (found bool) {
+	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error { // a missing directory has none
+		if found = err == nil && !entry.IsDir(); found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found
+}
