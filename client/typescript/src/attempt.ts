@@ -6,7 +6,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { format, inspect } from "node:util";
 import { forOtherDisks, NeedsOtherDisk } from "./disk-names.js";
-import { failure, hasCode, isTransient, isUnsupported, PauseWorker, Permanent, RetryAfter, StopWork, unstorable } from "./errors.js";
+import {
+  failure,
+  hasCode,
+  isTransient,
+  isUnsupported,
+  PauseWorker,
+  Permanent,
+  RetryAfter,
+  StopWork,
+  Suspended,
+  unstorable,
+  WaitFailed,
+} from "./errors.js";
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedJob } from "./guesses.js";
@@ -21,11 +33,14 @@ import { type Call, PARTING } from "./session.js";
 import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
 import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
-import { PendingSteps } from "./unawaited.js";
-import { uploadOutputs } from "./uploads.js";
+import { excuse, PendingSteps } from "./unawaited.js";
+import { hasFiles, uploadOutputs } from "./uploads.js";
+import { Waits } from "./waits.js";
 
 const FILES_DELAY_MS = 10_000;
 const RUNNING_STEPS_MS = 60_000; // A lease that has adapted to quick items is shorter than a call of a model.
+const UNWINDING_MS = 1000; // For so long, a job that a wait has ended keeps its slot, so that its `finally` can free what the next needs.
+const HAS_OUTPUTS = "the files in job.outputDir would be lost: write them after the last wait";
 
 type Ending = keyof WorkSummary;
 const BY_CAUSE: Answer = { completed: "done", failed: "failed", time_limit: "failed", released: "givenBack", cancelled: "cancelled" };
@@ -60,6 +75,8 @@ export class Attempt {
   /** The item that the completion has claimed. */
   next: Granted | undefined;
   wasAgent = false;
+  readonly waits: Waits;
+  #unwinding: NodeJS.Timeout | undefined;
   #closed = false;
   readonly #steps: Steps;
   readonly #pending = new PendingSteps();
@@ -79,6 +96,27 @@ export class Attempt {
     private readonly options: WorkOptions,
   ) {
     this.#steps = new Steps(lease, journal, options.strict ? (reason) => this.#interrupt(reason) : undefined);
+    this.waits = new Waits({
+      lease,
+      journal,
+      obstacle: async () => ((await hasFiles(this.#outputDir)) ? HAS_OUTPUTS : undefined),
+      warn: (message) => this.#steps.warnOnce(message),
+      complain: (message) => this.#steps.complain(message),
+      onThrow: (error) => this.#onWaitError(error as Error),
+      interrupt: (error) => this.#interrupt(error as Error),
+    });
+  }
+
+  #onWaitError(error: Error): void {
+    const interrupt = () => this.#interrupt(error);
+    excuse(error, interrupt);
+    if (error instanceof Suspended) {
+      this.lease.stop();
+      this.lease.job.abort(error);
+    }
+    const isMistake = error instanceof Permanent && !(error instanceof WaitFailed);
+    if (error === this.waits.ending) this.#unwinding ??= setTimeout(interrupt, UNWINDING_MS).unref();
+    else if (isMistake && this.options.strict) interrupt();
   }
 
   /** A job calls tools in the loop that holds its item, which binds its locks and messages to that. The loop then ends with the job. */
@@ -116,6 +154,7 @@ export class Attempt {
       }).finally(() => (this.#pending.jobEnded = true));
       this.#steps.mustRead = true;
       if (lease.loss) throw lease.loss; // What a stopped job returns is no result.
+      this.waits.checkReturn();
       const unawaited = this.#pending.leftBehind();
       if (unawaited?.certain) this.#steps.complain(unawaited.message);
       else if (unawaited) this.#steps.warnOnce(unawaited.message);
@@ -129,7 +168,13 @@ export class Attempt {
       if (claim?.lease) this.next = { grant: claim, askedAt };
       return "done";
     } catch (error) {
-      return await this.#settle(this.#steps.explain(error));
+      const wasEndedByWait = this.waits.ending;
+      this.#steps.close();
+      await this.waits.close();
+      if (!(this.waits.ending instanceof Suspended)) return await this.#settle(wasEndedByWait ?? this.#steps.explain(error));
+      if (!wasEndedByWait && !lease.loss)
+        this.#steps.warnOnce(`the item waits, although its job has meanwhile ended with ${this.journal.line(String(error))}`);
+      return "waiting";
     }
   }
 
@@ -200,10 +245,12 @@ export class Attempt {
       inputDir: this.#inputDir,
       input: grant.input as never,
       step: (name: string, fn: (...args: never[]) => unknown, ...args: never[]) => {
-        const step = this.#steps.run(name, fn, args);
+        const step = this.waits.pass(() => this.#steps.run(name, fn, args));
         this.#pending.watch(name, step);
         return step as Promise<never>;
       },
+      waitFor: (name, keys, options) => this.waits.waitFor(name, keys, options),
+      sleep: (name, ms) => this.waits.sleep(name, ms),
       log: (...parts) => this.journal.log(format(...parts)),
       progress: (...parts) => this.journal.progress(parts.length > 1 ? format(...parts) : parts[0]),
       count: (name, amount) => this.journal.count(name, amount),
@@ -283,7 +330,6 @@ export class Attempt {
     const { lease } = this;
     const deadline = now() + (this.options.ttlMs ?? Math.max(lease.grant.ttl_ms, RUNNING_STEPS_MS));
     const hasTime = () => now() < deadline && !this.#pastDeadline;
-    this.#steps.close();
     if (this.#steps.running) this.journal.log("the attempt ends when its running steps have finished");
     const mayStillStore = () => !lease.loss && (hasTime() || lease.sending);
     while (this.#steps.running && mayStillStore()) await pause(50);
@@ -325,6 +371,7 @@ export class Attempt {
     const { session, grant } = this.lease;
     const warn = (error: unknown) => session.warn(`cleaning up after ${grant.key} failed: ${error}`);
     this.#closed = true;
+    clearTimeout(this.#unwinding);
     this.lease.stop();
     const mayStillRun = this.#steps.running || this.#interruption;
     if (mayStillRun) this.lease.job.abort(failure("no_lease", `the job of ${grant.key} has ended`, "stop the work"));

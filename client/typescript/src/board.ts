@@ -7,13 +7,14 @@ import { saveFiles } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
+import { inheritedWaits } from "./inherited-waits.js";
 import { inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
-import { checkOptions, refuseUnknownOptions } from "./options.js";
+import { checkOptions, refuseUnknownOptions, SCHEDULE_EXAMPLE } from "./options.js";
 import { refuseOtherWords, warnOfUnknownWords } from "./other-words.js";
 import { readHistory, readKeys, readNames } from "./pages.js";
 import { readResults } from "./queue.js";
@@ -22,6 +23,8 @@ import { type Call, randomName, Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
 import type * as api from "./types.js";
 import { uploadPaths } from "./uploads.js";
+import { postedKeys } from "./wait-request.js";
+import type { Waits } from "./waits.js";
 import { loopAdvice, watch } from "./watch.js";
 import { Worker } from "./worker.js";
 
@@ -34,7 +37,8 @@ const LONGEST_WAIT_MS = 3_600_000;
 type Abortable = { signal?: AbortSignal };
 type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
 type DeleteOptions = api.CallOptions & { ifVersion?: number; lease?: string };
-type PostToOptions = api.ItemOptions & api.WriteOptions;
+type PostToOptions = api.ItemOptions & api.WriteOptions & api.ChildOption;
+type PostAllOptions = Abortable & api.ChildOption & { lease?: string; waitMs?: number };
 type PostOptions = PostToOptions & { acceptIdentical?: boolean };
 
 /** Reads the settings and the login. It sends nothing yet, so a worker can start during an outage. */
@@ -51,12 +55,18 @@ function checkText(argument: unknown, example: string): void {
   if (typeof argument !== "string") throw new TypeError(`a string is missing: write the call like \`await board.${example}\``);
 }
 
+/** A node before 0.6.0 takes a new route or field for a mistake. */
+function rethrowIfTooNew(error: unknown, what: string): void {
+  if (isUnsupported(error)) throw failure("not_active", `${what} need feature level 6`, "upgrade every node to 0.6.0 or later");
+}
+
 /** A client of one board. Every call that does not succeed throws a RaftboardError, also after a conflict. */
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;
   /** The names of a job's posts by their idempotency keys, because a repeat must be the same request. */
   readonly #callsInDoubt = new Map<string | undefined, string>();
+  readonly #hasInheritedJob = Boolean(setting("LEASE") ?? setting("BATCH_ITEM"));
   #ownAgent: string | undefined;
 
   static {
@@ -274,8 +284,15 @@ export class Board {
       });
     }
     checkOptions(this.#session, "post", options);
-    const { lease, signal, idempotencyKey, acceptIdentical, ...item } = options;
-    const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
+    const posted = await this.#betweenWaits(() => this.#post(key, value, options));
+    postedKeys.set(posted, [key]);
+    return posted;
+  }
+
+  async #post(key: string, value: unknown, options: PostOptions): Promise<api.Posted> {
+    const { lease: given, child, signal, idempotencyKey, acceptIdentical, ...item } = options;
+    const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined, child: child || undefined };
+    const lease = child ? await this.#leaseOfParent(options) : given;
     this.#warnOfGetters(key, value);
     return this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal, idempotencyKey }).catch(rethrowWithOptions);
   }
@@ -283,18 +300,20 @@ export class Board {
   /** Posts an item under a new key in the queue, and returns that key. A job that runs again gets the same key, and posts nothing. */
   async postTo(queue: string, value: unknown, options: PostToOptions = {}): Promise<string> {
     refuseUnknownOptions("postTo", options);
-    return (await this.#postTo(queue, value, options)).key;
+    return (await this.#betweenWaits(() => this.#postTo(queue, value, options))).key;
   }
 
   async #postTo(queue: string, value: unknown, options: PostToOptions, more?: api.Answer): Promise<api.Answer> {
     checkText(queue, 'postTo("emails", value)');
     encode(value); // The body would leave out an undefined value.
-    const { lease = await this.#leaseOfJob(options.signal), signal, idempotencyKey, ...rest } = options;
+    const { lease: given, child, signal, idempotencyKey, ...rest } = options;
+    const lease = given ?? (await (child ? this.#leaseOfParent(options) : this.#leaseOfJob(signal)));
     const item = { ...itemJson({ ...rest, value }), to: queue };
     const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
     this.#warnOfGetters(queue, value);
     try {
-      return await this.#send("POST", "items", { body: { ...item, ...more, call }, query: { lease }, signal, idempotencyKey });
+      const body = { ...item, ...more, call, child: child || undefined };
+      return await this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
       if (call && keyToRepeat) this.#callsInDoubt.set(keyToRepeat, call);
@@ -311,7 +330,8 @@ export class Board {
     refuseUnknownOptions("postAndWait", options);
     const { timeoutMs, ...rest } = options;
     const deadline = deadlineAfter(timeoutMs);
-    return this.#result(await this.#postTo(queue, value, rest, { repost_removed: true }), deadline, options.signal);
+    const posted = await this.#betweenWaits(() => this.#postTo(queue, value, rest, { repost_removed: true }));
+    return this.#result(posted, deadline, options.signal);
   }
 
   /** Waits until the item is done, and returns its result. It throws with the reason if the item is parked, cancelled or removed. */
@@ -339,7 +359,7 @@ export class Board {
   }
 
   /** Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`. */
-  async postAll(items: Iterable<api.Item>, options: Abortable & { lease?: string; waitMs?: number } = {}): Promise<api.Posted> {
+  async postAll(items: Iterable<api.Item>, options: PostAllOptions = {}): Promise<api.Posted> {
     const list = [...items];
     if (list.some((item) => item?.key === undefined)) {
       const queue = typeof items === "string" ? items : "emails";
@@ -348,10 +368,18 @@ export class Board {
       );
     }
     checkOptions(this.#session, "postAll", options);
-    const { lease, signal, waitMs = 0 } = options;
+    const keys = list.map((item) => item.key);
+    const posted = await this.#betweenWaits(() => this.#postAll(list, options));
+    postedKeys.set(posted, keys);
+    return posted;
+  }
+
+  async #postAll(list: api.Item[], options: PostAllOptions): Promise<api.Posted> {
+    const { child, signal, waitMs = 0 } = options;
+    const lease = child ? await this.#leaseOfParent(options) : options.lease;
     const total = { posted: 0, existing: 0, different: 0 };
     for (const item of list) checkOptions(this.#session, "an item of postAll", item);
-    const bodies = batches(list);
+    const bodies = batches(list).map((body): api.Answer => ({ ...body, child: child || undefined }));
     for (const { key, value } of list) this.#warnOfGetters(key, value);
     for (const body of bodies) {
       for (let failures = 0, deadline = now() + waitMs; ; await pause(backoff(failures++), signal)) {
@@ -393,6 +421,76 @@ export class Board {
     return new Worker(this.#session, pattern, fn, options).run();
   }
 
+  /** Is `job.waitFor` for code that has no `job`, such as a program that `raftboard work` has started. */
+  waitFor<T = unknown>(name: string, keys: api.WaitKeys, options?: api.WaitOptions): Promise<api.WaitResults<T>> {
+    const key = keys === undefined ? JSON.stringify(name) : "key";
+    return this.#waitsOfJob(`write \`await board.result(${key})\``).waitFor(name, keys, options);
+  }
+
+  /** Is `job.sleep` for code that has no `job`. */
+  sleep(name: string, ms: number): Promise<void> {
+    return this.#waitsOfJob('use setTimeout of "node:timers/promises"').sleep(name, ms);
+  }
+
+  /** Completes an item that is assigned to you, such as a question for which a job waits. */
+  async answer(key: string, value: unknown, options: api.CallOptions = {}): Promise<void> {
+    checkText(key, 'answer("approvals/7", "yes")');
+    refuseUnknownOptions("answer", options);
+    encode(value); // The body would leave out an undefined value.
+    this.#warnOfGetters(key, value);
+    await this.#send("POST", "items/answer", { ...options, body: { key, value } }).catch((error) => {
+      rethrowIfTooNew(error, "answers");
+      throw error;
+    });
+  }
+
+  /** Adds a schedule, or a trigger that follows events. Adding the same again changes nothing, so a worker can do so at its start. */
+  async addTrigger(name: string, options: api.TriggerOptions): Promise<api.TriggerChange> {
+    if (typeof name !== "string" || typeof options !== "object") throw new TypeError(`write the call like \`${SCHEDULE_EXAMPLE}\``);
+    refuseUnknownOptions("addTrigger", options);
+    const { everyMs, maxDepth, stalledForMs, signal, ...same } = options;
+    const body = { ...same, name, every_ms: everyMs, max_depth: maxDepth, stalled_for_ms: stalledForMs };
+    this.#warnOfGetters(name, same.value);
+    const added = await this.#send<api.TriggerChange>("POST", "triggers", { body, signal }).catch((error) => {
+      if (!same.on) rethrowIfTooNew(error, "schedules");
+      throw error;
+    });
+    if (added.warning && !same.paused) this.#session.warn(`the trigger ${name}: ${added.warning}`);
+    return added;
+  }
+
+  /** Lists the schedules and the other triggers. */
+  async triggers(options: Abortable = {}): Promise<api.Trigger[]> {
+    refuseUnknownOptions("triggers", options);
+    return (await this.#send<api.Answer>("GET", "triggers", options)).triggers;
+  }
+
+  /** Removes a schedule or another trigger, and keeps its items. */
+  async removeTrigger(name: string, options: Abortable = {}): Promise<api.TriggerChange> {
+    checkText(name, 'removeTrigger("nightly")');
+    refuseUnknownOptions("removeTrigger", options);
+    return this.#send("DELETE", `triggers/${name}`, options);
+  }
+
+  /** Lets a schedule post nothing until you resume it. */
+  pauseSchedule(name: string, options: Abortable = {}): Promise<api.TriggerChange> {
+    return this.#steerSchedule("pause", name, options);
+  }
+
+  /** The schedule goes on with its next time, and posts nothing for the times of its pause. */
+  resumeSchedule(name: string, options: Abortable = {}): Promise<api.TriggerChange> {
+    return this.#steerSchedule("resume", name, options);
+  }
+
+  async #steerSchedule(verb: "pause" | "resume", name: string, options: Abortable): Promise<api.TriggerChange> {
+    checkText(name, `${verb}Schedule("nightly")`);
+    refuseUnknownOptions(`${verb}Schedule`, options);
+    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options).catch((error) => {
+      rethrowIfTooNew(error, "schedules");
+      throw error;
+    });
+  }
+
   /** Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue. */
   async addNamespace(pattern: string, mode: "shared" | "append" | "leased" | "owned", options: Abortable = {}): Promise<void> {
     for (const argument of [pattern, mode]) checkText(argument, 'addNamespace("notes/**", "shared")');
@@ -424,6 +522,8 @@ export class Board {
   }
 
   async #callTool(name: string, body: unknown, attempt?: Attempt, signal = attempt?.lease.job.signal): Promise<string> {
+    const waits = this.#waits(attempt);
+    if (waits?.ending) return waits.refuse();
     if (!this.#namedAgent && !attempt) this.#ownAgent ??= `typescript-${randomName()}`;
     const headers = { ...this.#origin(attempt), "raftboard-agent": this.#namedAgent ?? attempt?.actAsAgent() ?? this.#ownAgent ?? "" };
     const [path, call] = [`tools/${name}`, { body, headers, signal, waitMs: LONGEST_WAIT_MS, forModel: true }];
@@ -440,6 +540,8 @@ export class Board {
   }
 
   #send<T>(method: string, path: string, call: Call): Promise<T> {
+    const waits = method === "GET" ? undefined : this.#waits();
+    if (waits?.ending) return waits.refuse(); // A `catch` that takes the suspension for a failure must not record that.
     return this.#session.send(method, path, { ...call, headers: { ...this.#origin(), ...call.headers } }) as Promise<T>;
   }
 
@@ -460,6 +562,26 @@ export class Board {
     if (isInJob) session.incarnation ??= (await session.send("GET", `/v1/boards/${session.board}`, { signal })).incarnation || undefined;
     if (!session.incarnation) return undefined;
     return this.#attempt()?.lease.grant.lease ?? (this.#isInherited() ? inheritedLease() : undefined);
+  }
+
+  async #leaseOfParent({ lease, signal }: api.WriteOptions): Promise<string> {
+    const handle = lease ?? (await this.#leaseOfJob(signal));
+    if (handle) return handle;
+    throw new TypeError("only a job on this board can post a child: leave out the option child, or pass { lease } of the parent");
+  }
+
+  #waits(attempt = this.#attempt()): Waits | undefined {
+    return attempt?.waits ?? (this.#hasInheritedJob && this.#isInherited() ? inheritedWaits(this.#session) : undefined);
+  }
+
+  #waitsOfJob(otherwise: string): Waits {
+    const waits = this.#waits();
+    if (!waits) throw new TypeError(`only a job on this board can give its item back and wait: elsewhere, ${otherwise}`);
+    return waits;
+  }
+
+  #betweenWaits<T>(post: () => Promise<T>): Promise<T> {
+    return this.#waits()?.pass(post) ?? post();
   }
 
   #attempt(): Attempt | undefined {

@@ -1,4 +1,4 @@
-import type { Answer } from "./types.js";
+import type { Answer, WaitResults, WaitRow } from "./types.js";
 
 /** A call did not succeed. Test `code`, which also holds outcomes such as "conflict". `details` is the whole answer. */
 export class RaftboardError extends Error {
@@ -18,6 +18,35 @@ export class StopWork extends RaftboardError {}
 /** A job throws this to park its item, because another attempt would fail too. */
 export class Permanent extends Error {
   override name = "Permanent";
+}
+
+/** A wait is over, and lacks results. Every attempt would get the same, so the item is parked unless the job catches this. */
+export class WaitFailed extends Permanent {
+  override name = "WaitFailed";
+  readonly #results: WaitResults; // It is private, so that a log of the error does not copy the results.
+
+  constructor(message: string, results: WaitResults) {
+    super(message);
+    this.#results = results;
+  }
+
+  /** What the wait would have returned with `partial`. */
+  get results(): WaitResults {
+    return this.#results;
+  }
+
+  get failed(): WaitRow[] {
+    return this.#results.failed;
+  }
+}
+
+/** Ends a job whose item now waits. If the job catches this, it can store, post and complete nothing. */
+export class Suspended extends Error {
+  override name = "Suspended";
+
+  constructor(key: string, wait: string) {
+    super(`${key} waits at ${wait}, and its job runs again afterwards; this is no failure, so throw it on if you catch it`);
+  }
 }
 
 /** A job throws this to delay its item without using an attempt. `delay` is in milliseconds, or the text of a header Retry-After. */

@@ -15,11 +15,14 @@ const JOB_MEMBERS = new Map<PropertyKey, keyof Job>([
   ["output_dir", "outputDir"],
   ["input_warnings", "inputWarnings"],
   ["result_of", "resultOf"],
+  ["wait_for", "waitFor"],
 ]);
-const JOB_ARGUMENTS: Partial<Record<keyof Job, string>> = { progress: "(50)", resultOf: "(key)" };
+const JOB_ARGUMENTS: Partial<Record<keyof Job, string>> = { progress: "(50)", resultOf: "(key)", waitFor: "(name, keys)" };
 const PARK = 'import Permanent from "raftboard", and throw new Permanent("the reason") to park the item at once';
 const POSTPONE = 'import RetryAfter from "raftboard", and throw new RetryAfter(30_000) to put the item back';
 const BOARD_CALLS = ["post", "postTo", "postAndWait", "append", "set", "mutate", "search", "lock"];
+const WAIT_WORDS = ["wait", "waitForEvent", "waitForChildren", "moveToWaitingChildren", "getChildrenValues"];
+const SLEEP_WORDS = ["sleepUntil", "moveToDelayed"];
 const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attemptsMade", "write job.attempt - 1"],
   ["attempts", "write job.attempt"],
@@ -28,7 +31,9 @@ const JOB_ADVICE = new Map<PropertyKey, string>([
   ["ack", "return the result"],
   ["fail", `throw an error to try again, or ${PARK}`],
   ...BOARD_CALLS.map((name) => [name, `call it on the board, as in await board.${name}(…)`] as const),
-  ["spawn", "write await board.postTo(queue, value)"],
+  ["spawn", "write await board.postTo(queue, value, { child: true })"],
+  ...WAIT_WORDS.map((name) => [name, 'write await job.waitFor("parts", keys)'] as const),
+  ...SLEEP_WORDS.map((name) => [name, 'write await job.sleep("pause", 60_000)'] as const),
   ["park", PARK],
   ["discard", PARK],
   ["retry", POSTPONE],
@@ -74,7 +79,7 @@ export function withoutValue<T extends object>(session: Session, target: T, subj
 }
 
 /** The member stays undefined, so code that only probes for it goes on working. */
-function withWarning<T extends object>(target: T, name: PropertyKey, warn: () => void): T {
+export function withWarning<T extends object>(target: T, name: PropertyKey, warn: () => void): T {
   const set = (value: unknown) => Object.defineProperty(target, name, { value, writable: true, enumerable: true });
   return withHidden(target, Object.defineProperty({}, name, { get: () => void warn(), set, configurable: true }));
 }

@@ -7,6 +7,8 @@ const ITEM = ["priority", "delayMs", "needs", "after", "assignee", "attachments"
 const CREDENTIALS = ["profile", "login", "token", "tokenFile", "cacert", "cert", "keyFile", "serverName", "as", "name"];
 const RETRIES = ["maxAttempts", "retryForMs", "retryAfterMs", "rideOutMs", "backOffAlone"];
 
+export const SCHEDULE_EXAMPLE = 'await board.addTrigger("nightly", { cron: "0 22 * * *", post: "claims/nightly/" })';
+
 const OPTIONS = {
   connect: ["url", "board", ...CREDENTIALS, "agent", "timeoutMs", "warn"],
   request: ["query", "body", "headers", "raw", "signal", "idempotencyKey"],
@@ -26,14 +28,21 @@ const OPTIONS = {
   mutate: ["default", ...PROVENANCE, "lease", "signal"],
   lock: ["waitMs", "ttlMs", "signal"],
   search: ["pattern", "limit", "offset", "signal"],
-  post: ["acceptIdentical", ...ITEM, ...WRITE],
-  postTo: [...ITEM, ...WRITE],
-  postAndWait: ["timeoutMs", ...ITEM, ...WRITE],
+  post: ["acceptIdentical", "child", ...ITEM, ...WRITE],
+  postTo: ["child", ...ITEM, ...WRITE],
+  postAndWait: ["timeoutMs", "child", ...ITEM, ...WRITE],
   result: ["timeoutMs", "signal"],
-  postAll: ["waitMs", "lease", "signal"],
+  postAll: ["child", "waitMs", "lease", "signal"],
   "an item of postAll": ["key", "value", ...ITEM, ...PROVENANCE],
   results: ["waitMs", "signal"],
   work: ["strict", "concurrency", "untilEmpty", "ttlMs", "timeLimitMs", ...RETRIES, "signal", "drainTimeoutMs", "handleSignals"],
+  waitFor: ["timeoutMs", "partial"],
+  answer: ["signal", "idempotencyKey"],
+  addTrigger: ["post", "cron", "tz", "everyMs", "value", "paused", "on", "event", "existing", "maxDepth", "stalledForMs", "signal"],
+  triggers: ["signal"],
+  removeTrigger: ["signal"],
+  pauseSchedule: ["signal"],
+  resumeSchedule: ["signal"],
   tools: ["schema", "toolsets"],
 };
 
@@ -46,6 +55,9 @@ const SYNONYMS: Record<string, string[]> = {
   concurrency: ["j", "jobs", "workers"],
   ifVersion: ["version"],
   cites: ["cite"],
+  child: ["children", "parent"],
+  tz: ["timezone", "zone"],
+  everyMs: ["interval"],
   needs: ["dependson", "requires", "blockedby"],
   assignee: ["assign", "assignto", "for", "owner"],
   default: ["initial", "defaultvalue"],
@@ -92,7 +104,8 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
       "a key takes only A-Z a-z 0-9 . _ - and /, so for a URL or other free text, end the key in its hash",
   ],
   [/post/, ["attach", "files"], "write `{ attachments: await board.upload(paths) }`"],
-  [/post/, ["repeat", "cron"], "the board has no schedules, so post from a timer or from cron"],
+  [/post/, ["repeat", "cron", "every", "schedule"], `add a schedule, as in \`${SCHEDULE_EXAMPLE}\``],
+  [/^an item of postAll$/, ["child"], "mark the whole list, as in postAll(items, { child: true })"],
   [/^connect$/, ["host", "hosts", "port", "endpoints", "connection"], 'write `await connect({ url: "http://127.0.0.1:8972" })`'],
   [/^(search|list|keys|history|watch)$/, ["author", "by"], "it has no filter by author, so test .author of what it gives"],
   [/^search$/, ["prefix", "in"], 'write a pattern, as in { pattern: "findings/**" }'],

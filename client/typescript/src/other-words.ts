@@ -2,6 +2,7 @@
 
 import { exampleWorker } from "./hints.js";
 import { withHidden } from "./listing.js";
+import { SCHEDULE_EXAMPLE } from "./options.js";
 import { ROUTE_WORDS } from "./route-words.js";
 import { loopAdvice } from "./watch.js";
 
@@ -37,13 +38,18 @@ const ADVICE: Record<string, Advice> = {
   "addBulk postMany postBulk postBatch enqueueMany": (queue) =>
     write(`await Promise.all(values.map((value) => board.postTo("${queue}", value)))`),
   "process worker consume lpop rpop blpop brpop": (queue) => write(`await ${exampleWorker(items(queue))}`),
-  "wait waitFor waitUntilFinished getResult": (key) => write(`await board.result("${key}")`),
+  "wait waitUntilFinished getResult": (key) => write(`await board.result("${key}")`),
   "publish xadd": (key) => write(`await board.append("${key}", value)`),
   "subscribe psubscribe": loopAdvice,
   on: () => `calls throw their errors, and ${loopAdvice("**")}`,
   "acquire unlock withLock elect election": (key) => write(`await board.lock("${key}", async () => { /* your work */ })`),
   "quit disconnect": () => write("await board.close()"),
   connect: () => "it connects by itself, so leave this call out",
+  "schedule cron addSchedule createSchedule upsertJobScheduler trigger add_trigger": () => write(SCHEDULE_EXAMPLE),
+  "schedules listSchedules listTriggers getJobSchedulers": () => write("await board.triggers()"),
+  "unschedule removeSchedule deleteSchedule removeJobScheduler remove_trigger": (name) => write(`await board.removeTrigger("${name}")`),
+  "pauseTrigger pause_schedule": (name) => write(`await board.pauseSchedule("${name}")`),
+  "resumeTrigger resume_schedule": (name) => write(`await board.resumeSchedule("${name}")`),
   post_to: (queue) => write(`await board.postTo("${queue}", value)`),
   post_all: () => write("await board.postAll([{ key, value }])"),
   post_and_wait: (queue) => write(`await board.postAndWait("${queue}", value)`),

@@ -48,6 +48,7 @@ export const ROUTE_WORDS: Record<string, Code> = {
   removed: (queue) => `(${get("results", `${pattern(queue)}, limit: 1`)}).removed`,
   "logs followLogs": (key) => get("logs", `key: ${text(key, "emails/1")}`),
   steps: (key) => get(`steps/${key || "emails/1"}`),
+  waits: (key) => get(`waits/${key || "emails/1"}`),
   claim: (name) => post("claims", isKey(name) ? selection(name) : `next: ${items(name)}`),
   claimAll: () => post("claims", "keys"),
   "claimBatch workBatch": (queue) => post("claims/batch", `next: ${items(queue)}, count: 10`),
@@ -72,8 +73,6 @@ export const ROUTE_WORDS: Record<string, Code> = {
   reply: (_, message) => post("inbox", `to: [sender], reply_to: sequence, text: ${text(message, "yes")}`),
   answers: () => get("inbox", "answers_to: sequence"),
   markRead: () => post("inbox/read", "through: sequence"),
-  "addTrigger trigger": (name) => post("triggers", `name: ${text(name, "review")}, on: "facts/*", post: "claims/review/"`),
-  removeTrigger: (name) => `await board.request("DELETE", "triggers/${name || "review"}")`,
   callTool: (name, input) => post(`tools/${name || "bb_list"}`, JSON.stringify(input ?? {}).slice(1, -1)),
   "readFile getFile": (path) => get(`files${sharedPath(path)}`),
   "writeFile putFile createFile": (path, content) => {
@@ -98,7 +97,7 @@ export const ROUTE_WORDS: Record<string, Code> = {
   phaseConflicts: () => get("phase-conflicts"),
   "schema namespaces ping info": () => get("schema"),
 };
-for (const name of ["questions", "news", "locks", "triggers", "files", "phases", "transcript", "workers"]) {
+for (const name of ["questions", "news", "locks", "asked", "files", "phases", "transcript", "workers"]) {
   ROUTE_WORDS[name] = () => get(name);
 }
 for (const name of ["delta", "standings", "directory", "bids"]) ROUTE_WORDS[name] = () => get(`transcript/${name}`);

@@ -260,6 +260,13 @@ export interface Job<Input = unknown> {
   step<T>(name: string, fn: () => T | PromiseLike<T>): Promise<Stored<T>>;
   /** Passes `args` to `fn`. Only the name finds a stored result, so give each call its own. */
   step<T, Args extends unknown[]>(name: string, fn: (...args: Args) => T | PromiseLike<T>, ...args: Args): Promise<Stored<T>>;
+  /**
+   * Returns the results of the items, once all have ended. Until then it throws Suspended, which frees the slot and uses no attempt, and
+   * the job later runs again from the top. It throws WaitFailed if a result is lacking. Give each wait its own name.
+   */
+  waitFor<T = unknown>(name: string, keys: WaitKeys, options?: WaitOptions): Promise<WaitResults<T>>;
+  /** Like `waitFor`, but waits until `ms` milliseconds have passed since an attempt first made this call. */
+  sleep(name: string, ms: number): Promise<void>;
   /** Adds a line to the attempt's log. It formats as console.log does, masks secrets, and never waits. */
   log(...parts: unknown[]): void;
   /** Says how far the job is. A number or an object is shown as text, and several arguments as by `log`. */
@@ -298,5 +305,116 @@ export interface WorkOptions {
   handleSignals?: boolean;
 }
 
-/** The attempts of one call of `work`, by how they ended. `failed` includes those that parked their item. */
-export type WorkSummary = Record<"done" | "failed" | "givenBack" | "cancelled" | "lost", number>;
+/** The attempts of one call of `work`, by how they ended. `failed` includes those that parked their item. `waiting` is absent if it is 0. */
+export type WorkSummary = Record<"done" | "failed" | "givenBack" | "cancelled" | "lost", number> & { waiting?: number };
+
+export interface ChildOption {
+  /** Marks what a job posts as its child. The job may then post it again, and retention spares it until the job's item has ended. */
+  child?: boolean;
+}
+
+/** A key, a pattern, what a post has returned, or a list of those. */
+export type WaitKeys = string | Posted | { key: string } | Iterable<string | Posted | { key: string }>;
+
+export interface WaitOptions {
+  /** Counts from the first attempt that has made the call. The default is no limit. */
+  timeoutMs?: number;
+  /** Returns the results that there are, instead of throwing WaitFailed. */
+  partial?: boolean;
+}
+
+/** What a wait knows of one item. */
+export interface WaitRow<T = unknown> {
+  key: string;
+  status: "done" | "parked" | "cancelled" | "timed_out" | "missing" | "removed" | "wrong_person";
+  input?: unknown;
+  result?: T;
+  /** `board.download` takes this to fetch the attachments. */
+  result_ref?: string;
+  attachments?: Attachment[];
+  /** Who has completed the item. */
+  by?: string;
+  for?: string;
+  /** Why it is not done. */
+  reason?: string;
+  mark?: Marks;
+  child?: boolean;
+}
+
+/** The results of the done items by key, in the order in which you gave them. JSON and Object.values see only these. */
+export type WaitResults<T = unknown> = Record<string, T> & WaitRows<T>;
+
+/** As an interface, it stays out of the type that Object.values gives. */
+interface WaitRows<T> {
+  /** The items that have no result. */
+  readonly failed: WaitRow<T>[];
+  /** All items. */
+  readonly rows: WaitRow<T>[];
+}
+
+/** Give `cron` or `everyMs` for a schedule, and `on` for a trigger that follows events. */
+export interface TriggerOptions {
+  /** What the keys of the items begin with, such as "claims/nightly/". */
+  post: string;
+  /** Five fields, such as "0 22 * * *", or a word such as "@daily". */
+  cron?: string;
+  /** The time zone of `cron`, such as "Europe/Oslo". The default is UTC. */
+  tz?: string;
+  /** A multiple of 1000. */
+  everyMs?: number;
+  /** A schedule's jobs find this in `job.input.value`. */
+  value?: unknown;
+  paused?: boolean;
+  /** A pattern of keys. */
+  on?: string;
+  event?: "write" | "done" | "parked" | "invalidated" | "question" | "stalled" | "schedule";
+  /** Also posts an item for what is there already. */
+  existing?: boolean;
+  /** Parks an item that more triggers in a row have led to. The default is 8. */
+  maxDepth?: number;
+  /** For the event "stalled": how long the pattern may have work but no completion. The default is 15 minutes. */
+  stalledForMs?: number;
+  signal?: AbortSignal;
+}
+
+interface TriggerState {
+  name: string;
+  /** The pattern for a worker. */
+  items: string;
+  /** The next three times of a schedule that is not paused. */
+  next?: string[];
+  paused?: boolean;
+  paused_by?: "request" | "fork" | "import";
+  warning?: string;
+}
+
+export interface TriggerChange extends TriggerState {
+  changed: boolean;
+}
+
+export interface Trigger extends TriggerState {
+  event: string;
+  on: string;
+  post: string;
+  author: string;
+  posted: number;
+  cron?: string;
+  tz?: string;
+  every_ms?: number;
+  value?: unknown;
+  last_item?: string;
+  /** A time is due and has no item yet, which `reason` explains. */
+  held_up?: "last_item" | "full" | "unreadable";
+  held_up_since?: string;
+  reason?: string;
+}
+
+/** The input of an item that a schedule has posted. */
+export interface Scheduled<T = unknown> {
+  trigger: string;
+  /** The due time, with the offset of the schedule's zone. */
+  due: string;
+  /** For how many earlier times this item also stands. */
+  missed: number;
+  value: T;
+}

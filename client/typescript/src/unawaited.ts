@@ -1,9 +1,34 @@
-// Notices the steps that a job leaves behind, and keeps their errors from ending the process.
+// Notices the steps and waits that a job leaves behind, and keeps their errors from ending the process.
 
 /** `justBegun` means that the job has neither waited for anything since the call, nor handed the step to a Promise.race. */
 type Pending = { name: string; justBegun: boolean };
 
-const lateErrors = new WeakSet<object>();
+/** Each error has what happens instead of the end of the process. */
+const excused = new WeakMap<object, (() => void) | undefined>();
+
+/** Knows whether anybody waits for it, because `await` calls the `then` of a subclass. Its rejection never counts as unhandled. */
+export class WatchedPromise<T> extends Promise<T> {
+  isAwaited = false;
+
+  static override get [Symbol.species]() {
+    return Promise;
+  }
+
+  static of<T>(outcome: Promise<T>): WatchedPromise<T> {
+    const watched = new WatchedPromise<T>((resolve) => resolve(outcome));
+    Promise.prototype.then.call(watched, undefined, () => {});
+    return watched;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: the object is a promise.
+  override then<A = T, B = never>(
+    onValue?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isAwaited = true;
+    return super.then(onValue, onError);
+  }
+}
 
 export class PendingSteps {
   jobEnded = false;
@@ -43,15 +68,18 @@ export class PendingSteps {
 }
 
 /** The step must reject, so that its caller's `finally` runs. But nobody can attach a handler to a promise that forEach has dropped. */
-function excuse(error: unknown): void {
+export function excuse(error: unknown, instead?: () => void): void {
   if (typeof error !== "object" || !error) return;
-  lateErrors.add(error);
+  excused.set(error, instead);
   process.off("unhandledRejection", onUnhandled).on("unhandledRejection", onUnhandled);
 }
 
 function onUnhandled(error: unknown): void {
   const programHandlesIt = process.listenerCount("unhandledRejection") > 1;
-  if (lateErrors.has(error as object) || programHandlesIt) return;
+  // A call that job.signal has aborted gives the signal's reason as its cause.
+  const ours = [error, (error as Error | undefined)?.cause].find((one) => excused.has(one as object));
+  if (ours) excused.get(ours)?.();
+  if (ours || programHandlesIt) return;
   process.off("unhandledRejection", onUnhandled);
   Promise.reject(error); // Node.js now treats it as if this listener had never existed.
 }

@@ -39,6 +39,11 @@ export async function uploadOutputs(send: SendPiece, directory: string): Promise
   }
 }
 
+export async function hasFiles(directory: string | undefined): Promise<boolean> {
+  if (!directory || !existsSync(directory)) return false;
+  return (await readdir(directory, { recursive: true, withFileTypes: true })).some((entry) => !entry.isDirectory());
+}
+
 async function find(found: LocalFile[], root: string, path: string, name: string): Promise<void> {
   if ((await lstat(path)).isDirectory()) {
     for (const child of (await readdir(path)).sort()) await find(found, root, join(path, child), name ? `${name}/${child}` : child);

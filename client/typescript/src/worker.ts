@@ -164,7 +164,7 @@ export class Worker {
       if (this.#draining.aborted) return undefined;
       const nextClaim = () => (this.#draining.aborted || attempt.wasAgent ? {} : this.#claim);
       const ending = await attempt.run(this.fn, nextClaim);
-      this.#summary[ending]++;
+      this.#summary[ending] = (this.#summary[ending] ?? 0) + 1;
       if (ending === "done") this.#noteSuccess(slot);
       return attempt.next;
     } finally {

@@ -124,8 +124,8 @@ const TOLD: [line: string, message: string][] = [
 const REQUESTED = `status("claims/a") why("claims/a") edit("claims/a") cancel("claims/a") retry("claims/a") pause("claims")
   resume_queue("claims") limit("claims") openQueue("claims") finishQueue("claims") rules() failures("claims") claims() sums() removed()
   claim("claims") logs("claims/a") steps("claims/a") claimBatch("claims") cancel("claims") retry("claims") reopen("claims") purge("claims")
-  trace("facts/a") whoRead("facts/a@1") invalidate("facts/a@1") send("all","hi") ask("Now?") addTrigger() removeTrigger() say("hi")
-  inbox() questions() news() who() locks() triggers() files() phases() transcript() workers() standings() directory() bids()
+  trace("facts/a") whoRead("facts/a@1") invalidate("facts/a@1") send("all","hi") ask("Now?") waits("claims/a") say("hi")
+  inbox() questions() news() who() locks() asked() files() phases() transcript() workers() standings() directory() bids()
   writeFile("a.md","hi") readFile("a.md") broadcast("hi") inbox("ann") assign("claims/a","ann") planDigest() phaseAudit() phaseConflicts() schema() callTool() memory() notice()`.split(
   /\s+/,
 );

@@ -1,0 +1,67 @@
+// The waits of a program that `raftboard work` has started. That command renews the lease, and sees a suspension on the board.
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { setting } from "./access.js";
+import { Permanent, Suspended } from "./errors.js";
+import { Journal, Reporter } from "./journal.js";
+import { Lease } from "./lease.js";
+import type { Session } from "./session.js";
+import { hasFiles } from "./uploads.js";
+import { Waits } from "./waits.js";
+
+/** A process has one such job, which all its clients share. */
+let waits: Waits | undefined;
+
+export function inheritedWaits(session: Session): Waits {
+  waits ??= create(session);
+  return waits;
+}
+
+function create(session: Session): Waits {
+  const grant = { key: setting("KEY"), lease: setting("LEASE") };
+  const lease = new Lease(session, grant, new AbortController().signal, true, () => 0);
+  const thrown = new Set<unknown>();
+  // Only where Node.js is about to end the process with one of these errors does this take over.
+  const onUncaught = (error: Error) => {
+    if (!thrown.has(error) || process.listenerCount("uncaughtException")) return;
+    if (error instanceof Suspended) process.exit(0);
+    if (!(error instanceof Permanent)) return;
+    process.on("uncaughtException", (later) => later === error || console.error(later));
+    created.end(error);
+    void parkAndExit(lease, error);
+  };
+  const created = new Waits({
+    lease,
+    obstacle,
+    warn: session.warn,
+    complain: (message) => session.warnSeldom(message, message),
+    onThrow: (error) => {
+      if (!thrown.size) process.on("uncaughtExceptionMonitor", onUncaught);
+      thrown.add(error);
+    },
+    interrupt: (error) =>
+      process.nextTick(() => {
+        throw error;
+      }),
+  });
+  return created;
+}
+
+async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {
+  const { session, grant } = lease;
+  console.error(String(error));
+  if (!grant.lease) process.exit(1); // A batch has no lease of its own, and its worker takes the last line for the reason.
+  const reason = new Journal(grant.lease, new Reporter(session)).line(String(error));
+  await lease.send("POST", "fail", { body: { park: true, reason } }).catch((cause) => session.warn(`the item was not parked: ${cause}`));
+  process.exit(1);
+}
+
+async function obstacle(): Promise<string | undefined> {
+  if (setting("BATCH_ITEM")) return "one item cannot leave its batch: run the worker without --batch";
+  if (setting("STEP")) return `it is inside the step ${setting("STEP")}, which would run twice: wait before or after that step`;
+  if (await hasFiles(setting("OUT"))) return "the files in RAFTBOARD_OUT would be lost: write them after the last wait";
+  const worker = setting("TREE_CHECK");
+  if (!worker) return undefined;
+  const [changed] = (await promisify(execFile)(worker, ["tree-changes"], { maxBuffer: Infinity })).stdout.split("\n");
+  return changed ? `the changes in the work tree, such as ${changed}, would be lost: make them after the last wait` : undefined;
+}

@@ -1,0 +1,52 @@
+// Turns the arguments of waitFor and sleep into a request. A mistake would be the same in every attempt, so it is permanent.
+import { inspect } from "node:util";
+import { Permanent } from "./errors.js";
+import { isObject } from "./getters.js";
+import { refuseUnknownOptions } from "./options.js";
+import type { Answer, WaitOptions } from "./types.js";
+
+export const WAIT_EXAMPLE = 'await job.waitFor("parts", keys)';
+export const SLEEP_EXAMPLE = 'await job.sleep("pause", 60_000)';
+
+/** The keys behind the answers of `post` and `postAll`. */
+export const postedKeys = new WeakMap<object, string[]>();
+
+const show = (value: unknown) => inspect(value, { depth: 0, breakLength: Infinity }).slice(0, 100);
+
+function milliseconds(value: unknown, example: string): number {
+  if (typeof value !== "number" || !Number.isSafeInteger(Math.ceil(value))) {
+    throw new Permanent(`${show(value)} is no number of milliseconds: write the call like \`${example}\``);
+  }
+  return Math.max(Math.ceil(value), 0); // The time until a fixed moment is negative in the attempt that follows the wait.
+}
+
+export function sleepRequest(ms: unknown): Answer {
+  return { sleep_ms: milliseconds(ms, SLEEP_EXAMPLE) };
+}
+
+export function waitRequest(items: unknown, options: WaitOptions = {}): Answer {
+  const keys = [...new Set(keysOf(items))];
+  try {
+    refuseUnknownOptions("waitFor", options);
+  } catch (cause) {
+    throw new Permanent((cause as Error).message);
+  }
+  const { timeoutMs = Infinity, partial } = options;
+  const example = 'await job.waitFor("parts", keys, { timeoutMs: 60_000 })';
+  return { keys, partial, timeout_ms: timeoutMs === Infinity ? undefined : milliseconds(timeoutMs, example) };
+}
+
+function keysOf(items: unknown): string[] {
+  if (items instanceof Promise) {
+    throw new Permanent("a wait takes keys, not promises: await the post, or write `const keys = await Promise.all(posts)`");
+  }
+  if (typeof items === "string") return [items];
+  if (isObject(items)) {
+    const posted = postedKeys.get(items);
+    if (posted) return posted;
+    if (Symbol.iterator in items) return Array.from(items as Iterable<unknown>, keysOf).flat();
+    const isOfSeveral = items.posted + items.existing > 1;
+    if (typeof items.key === "string" && !isOfSeveral) return [items.key];
+  }
+  throw new Permanent(`${show(items)} names no item: give the wait a name, and then keys or patterns, as in \`${WAIT_EXAMPLE}\``);
+}

@@ -1,0 +1,217 @@
+// The waits and sleeps of one attempt: when they may begin, and how they end the job.
+import { setImmediate } from "node:timers/promises";
+import { failure, hasCode, isUnsupported, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
+import { Gate } from "./gate.js";
+import type { Journal } from "./journal.js";
+import type { Lease } from "./lease.js";
+import { currentStep } from "./steps.js";
+import { Turns } from "./time.js";
+import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
+import { excuse, WatchedPromise } from "./unawaited.js";
+import { SLEEP_EXAMPLE, sleepRequest, WAIT_EXAMPLE, waitRequest } from "./wait-request.js";
+import { asResults, describeMark, inOrderOf, readRows } from "./wait-results.js";
+
+const NO_WAITS = { code: "not_active", message: "waitFor and sleep need feature level 6", hint: "upgrade every node to 0.6.0 or later" };
+const INCURABLE = ["bad_request", "bad_encoding", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace"];
+const AWAIT_IT =
+  "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), and use timeoutMs instead of Promise.race";
+const QUIET_MS = 60_000;
+/** Further waits of a job that has ended never settle, which is the only way to stop a loop that catches every error. */
+const MAX_LATE_CALLS = 100;
+
+/** Whatever runs the job: a worker of this package, or `raftboard work`. */
+export interface WaitHost {
+  lease: Lease;
+  journal?: Journal;
+  /** Says why the job must not wait now, and what to change. */
+  obstacle(): Promise<string | undefined>;
+  warn(message: string): void;
+  /** Like `warn`, but a strict worker parks the item. */
+  complain(message: string): void;
+  /** Hears of each error before the job does. */
+  onThrow(error: unknown): void;
+  /** Ends the job with an error that it has not thrown itself. */
+  interrupt(error: unknown): void;
+}
+
+type Wait = { name: string; isSleep: boolean; refusal?: Permanent };
+
+export class Waits {
+  /** Why the job must not go on, even if it catches that: the item is suspended, or nobody knows whether it is. */
+  ending: unknown;
+  readonly #gate = new Gate();
+  readonly #promises = new Map<string, WatchedPromise<unknown>>();
+  readonly #pending = new Set<Wait>();
+  readonly #turns = new Turns(1);
+  #asking: Promise<unknown> | undefined;
+  #closed = false;
+  #lateCalls = 0;
+
+  constructor(private readonly host: WaitHost) {}
+
+  /** Runs a step or a post, but not during a wait. */
+  pass<T>(task: () => Promise<T>): Promise<T> {
+    return this.ending ? this.refuse() : this.#gate.pass(task, currentStep.getStore() !== undefined);
+  }
+
+  end(reason: unknown): void {
+    this.ending ??= reason;
+    this.#gate.turnAway(this.ending);
+  }
+
+  /** Throws the ending, after a pause, because a job that retries for ever must not starve the worker. */
+  async refuse(): Promise<never> {
+    throw await setImmediate(this.ending);
+  }
+
+  waitFor<T>(name: string, items: unknown, options?: WaitOptions): Promise<WaitResults<T>> {
+    return this.#begin({ name, isSleep: false }, () => waitRequest(items, options)) as Promise<WaitResults<T>>;
+  }
+
+  sleep(name: string, ms: number): Promise<void> {
+    return this.#begin({ name, isSleep: true }, () => sleepRequest(ms)) as Promise<void>;
+  }
+
+  /** Throws unless what the job has returned may be its result. */
+  checkReturn(): void {
+    if (this.ending) throw this.ending;
+    const [pending] = this.#pending;
+    if (pending) throw pending.refusal ?? new Permanent(`the job returned before its wait ${pending.name} was over: ${AWAIT_IT}`);
+    for (const [name, { isAwaited }] of this.#promises) {
+      if (!isAwaited) this.host.complain(`the job has not awaited its wait ${name}, so the code after it ran too early: ${AWAIT_IT}`);
+    }
+    this.#closed = true;
+  }
+
+  /** Lets no wait begin, and returns once it is known whether one that is on its way has suspended the item. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    if (this.#turns.free < 1) this.#gate.turnAway(this.#tooLate());
+    await this.#asking;
+  }
+
+  #tooLate(): unknown {
+    if (this.ending) return this.ending;
+    const error = failure("no_lease", `the job of ${this.host.lease.grant.key} has ended`, "await its waits");
+    excuse(error);
+    return error;
+  }
+
+  #checkOpen(): void {
+    if (this.#closed || this.ending) throw this.#tooLate();
+  }
+
+  #begin(wait: Wait, request: () => Answer): Promise<unknown> {
+    const isLate = this.#closed || this.ending;
+    if (isLate && ++this.#lateCalls > MAX_LATE_CALLS) return new Promise(() => {});
+    wait.refusal = this.#misuse(wait);
+    this.#pending.add(wait);
+    const outcome = this.#run(wait, request).finally(() => this.#pending.delete(wait));
+    const promise: WatchedPromise<unknown> = WatchedPromise.of(
+      outcome.catch((error) => {
+        this.host.onThrow(error);
+        if (!promise.isAwaited) this.host.interrupt(error);
+        throw error;
+      }),
+    );
+    this.#promises.set(wait.name, promise);
+    return promise;
+  }
+
+  #misuse({ name, isSleep }: Wait): Permanent | undefined {
+    if (typeof name !== "string" || !name) {
+      return new Permanent(`a wait takes its name first, as in \`${isSleep ? SLEEP_EXAMPLE : WAIT_EXAMPLE}\``);
+    }
+    const step = currentStep.getStore();
+    if (step) return new Permanent(`the wait ${name} is inside the step ${step}, which would run twice: wait before or after that step`);
+    if (this.#promises.has(name)) {
+      const fix = "put the index of the loop in the name, or throw RetryAfter to poll";
+      return new Permanent(`this attempt already has a wait named ${name}, so another would be over at once: ${fix}`);
+    }
+    const [other] = this.#pending;
+    if (!other || !(isSleep || other.isSleep)) return undefined;
+    const fix = "await one after the other, or limit waitFor with its option timeoutMs";
+    const refusal = new Permanent(`a sleep cannot overlap another wait, as ${other.name} and ${name} do: ${fix}`);
+    for (const pending of this.#pending) pending.refusal ??= refusal;
+    return refusal;
+  }
+
+  async #run(wait: Wait, request: () => Answer): Promise<unknown> {
+    let body: Answer;
+    try {
+      this.#checkOpen();
+      if (wait.refusal) throw wait.refusal;
+      body = { name: wait.name, ...request() };
+    } catch (error) {
+      if (error instanceof Permanent) wait.refusal = error;
+      throw await setImmediate(error); // A job that retries for ever must not starve the worker.
+    }
+    return new Promise((resolve, reject) => {
+      void this.#turns.take(async () => {
+        await this.#wait(wait, body).then(resolve, async (error) => {
+          reject(error);
+          await setImmediate(); // If the error ends the job, the steps that were held back must not begin.
+        });
+        this.#gate.open();
+      });
+    });
+  }
+
+  async #wait(wait: Wait, body: Answer): Promise<WaitResults | undefined> {
+    await this.#prepare(wait.name);
+    this.#checkOpen();
+    if (wait.refusal) throw wait.refusal;
+    const asking = this.#ask(body).catch((error) => {
+      throw this.#judge(wait.name, error);
+    });
+    this.#asking = asking.catch(() => {});
+    return asking;
+  }
+
+  async #prepare(name: string): Promise<void> {
+    const delayed = `the wait ${name} begins when the running steps have finished, so none of them may await it or a later step`;
+    const reminder = setTimeout(() => this.host.journal?.log(delayed), QUIET_MS).unref();
+    await this.#gate.close();
+    clearTimeout(reminder);
+    await setImmediate(); // A step that has failed, or a missing await, ends the job first.
+    this.#checkOpen();
+    const obstacle = await this.host.obstacle();
+    if (obstacle) throw new Permanent(`the wait ${name} is refused, because ${obstacle}`);
+  }
+
+  async #ask(body: Answer): Promise<WaitResults | undefined> {
+    const { lease, journal } = this.host;
+    if (lease.loss) throw lease.loss;
+    lease.job.signal.throwIfAborted();
+    await this.#sendLog();
+    const send = (totals?: Answer) => lease.send("POST", "wait", { body: { ...body, ...totals } });
+    const answer = await (journal?.withUnsentTotals(send) ?? send()).catch(async (error) => {
+      if (!hasCode(error, "wrong_state") || error.details.field !== "wait_failed") throw error;
+      throw new WaitFailed(error.details.message, this.#results(body, await readRows(lease, body.name)));
+    });
+    if (answer.suspended) throw new Suspended(lease.grant.key, body.name);
+    return body.keys && this.#results(body, await readRows(lease, body.name, answer));
+  }
+
+  /** A wait carries only counts, and the worker may be killed before its next regular report. That one also warns of a refusal. */
+  async #sendLog(): Promise<void> {
+    const { lease, journal } = this.host;
+    if (!journal?.reporter.due.has(journal)) return;
+    const { json, delivered } = journal.report();
+    await lease.send("POST", "report", { body: json }).then(delivered, () => {});
+  }
+
+  #results({ keys }: Answer, rows: WaitRow[]): WaitResults {
+    for (const { key, mark } of rows) if (mark) this.host.warn(describeMark(key, mark));
+    return asResults(inOrderOf(keys, rows), this.host.complain);
+  }
+
+  /** A job may go on only after an error that every attempt would get. Otherwise its `catch` would take an outage for a timeout. */
+  #judge(name: string, error: unknown): unknown {
+    if (error instanceof Permanent) return error;
+    const isTooNew = isUnsupported(error);
+    if (!isTooNew && hasCode(error, ...INCURABLE)) return new Permanent(`the wait ${name} is refused: ${error.message}`, { cause: error });
+    this.end(isTooNew ? new StopWork(NO_WAITS) : error);
+    return this.ending;
+  }
+}

@@ -1,0 +1,303 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { describe, test } from "node:test";
+import { type Board, connect, type Job, Permanent, Suspended, WaitFailed, type WorkOptions } from "raftboard";
+import { execute, freshBoard, startNode, startProgram, startRelay, stateOf, until } from "./nodes.js";
+
+const node = await startNode();
+const PARENT = "claims/parent";
+const child = { child: true };
+const quickly = { untilEmpty: true, retryAfterMs: 0, handleSignals: false };
+const never = () => new Promise<never>(() => {});
+
+type Parent = (job: Job, board: Board) => unknown;
+type Fresh = Awaited<ReturnType<typeof freshBoard>>;
+
+function double({ input }: Job): unknown {
+  if (input === "bad") throw new Permanent("a bad child");
+  return typeof input === "number" ? input * 2 : input;
+}
+
+async function outcomeOf(board: Board): Promise<{ result?: unknown; reason: string }> {
+  return board.result(PARENT, { timeoutMs: 0 }).then(
+    (result) => ({ result, reason: "" }),
+    (error) => ({ reason: error.message }),
+  );
+}
+
+/** One slot serves the parent and its children. */
+async function run(parent: Parent, options: WorkOptions = {}, given?: Fresh) {
+  const fresh = given ?? (await freshBoard(node));
+  const { board } = fresh;
+  const attempts: number[] = [];
+  const serve = (job: Job) => {
+    if (job.key !== PARENT) return double(job);
+    attempts.push(job.attempt);
+    return parent(job, board);
+  };
+  await board.post(PARENT, null);
+  const summary = await board.work("claims/**", serve, { ...quickly, ...options }).catch((error) => {
+    if (error.code !== "stuck") throw error;
+    return error.details.summary;
+  });
+  return { ...fresh, summary, attempts, ...(await outcomeOf(board)) };
+}
+
+/** Runs the code as the parent's job under `raftboard work`. */
+async function runInherited({ board, options }: Fresh, code: string, flags: string[] = [], cwd?: string) {
+  const file = resolve(mkdtempSync("job-"), "job.mjs");
+  writeFileSync(file, `import { connect } from "raftboard"; import fs from "node:fs"; const board = await connect(); ${code}`);
+  await board.post(PARENT, null);
+  const args = ["work", PARENT, `--endpoints=${node.grpc}`, `--board=${options.board}`, "--until-empty", ...flags, "--", "node", file];
+  const env = { ...process.env, RAFTBOARD_TREES: resolve("trees") };
+  const { stderr } = await execute(process.env.TEST_BINARY as string, args, { cwd, env }).catch((error) => error);
+  return { stderr, ...(await outcomeOf(board)) };
+}
+
+const MISTAKES: [string, Parent, RegExp][] = [
+  ["no await", (job) => void job.sleep("s", 1), /returned before its wait s was over: await it/],
+  ["no name", (job) => job.sleep(1000 as never, undefined as never), /takes its name first/],
+  ["no keys", (job) => job.waitFor("claims/a", undefined as never), /undefined names no item/],
+  ["promises for keys", (job) => job.waitFor("w", [Promise.resolve("claims/a")] as never), /await the post/],
+  ["a text for a duration", (job) => job.sleep("s", "1h" as never), /'1h' is no number of milliseconds/],
+  ["an unknown option", (job) => job.waitFor("w", [], { timeout: 1 } as never), /write timeoutMs/],
+  ["a step around it", (job) => job.step("outer", () => job.sleep("s", 1)), /inside the step outer/],
+  ["a repeated name", (job) => job.waitFor("w", []).then(() => job.waitFor("w", [])), /index of the loop/],
+  ["a race with a sleep", (job) => Promise.race([job.waitFor("w", "claims/a"), job.sleep("s", 1)]), /option timeoutMs/],
+  ["output files", (job) => Promise.all([writeFileSync(`${job.outputDir}/a`, ""), job.sleep("s", 1)]), /after the last wait/],
+  ["its own key", (job) => job.waitFor("w", PARENT), /the wait w is refused/],
+  ["a key that is no item", (job) => job.waitFor("w", "claims/typo"), /WaitFailed.*claims\/typo/],
+];
+
+describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
+  test("frees the slot, uses no attempt, and keeps steps, logs and counts", async () => {
+    let plans = 0;
+    const parent: Parent = async (job, board) => {
+      await job.step("plan", () => job.log("plan number", ++plans));
+      const one = await board.post("claims/z", 1, child);
+      const list = await board.postAll(
+        [3, 2].map((value) => ({ key: `claims/n${value}`, value })),
+        child,
+      );
+      await board.post("claims/a/unmarked", 4);
+      job.count("runs", 1);
+      const results = await job.waitFor("parts", [one, "claims/a/*", list, "claims/z"]);
+      await job.sleep("rest", 200);
+      return job.step("keep", () => results).then((kept) => [Object.values(kept), results]);
+    };
+    const { board, result, attempts, summary, warnings, command } = await run(parent, { strict: true, maxAttempts: 1 });
+    assert.deepEqual(result, [[2, 8, 6, 4], { "claims/z": 2, "claims/a/unmarked": 8, "claims/n3": 6, "claims/n2": 4 }]);
+    assert.deepEqual([plans, attempts, warnings], [1, [1, 1, 1], []]);
+    assert.deepEqual(summary, { done: 5, waiting: 2, failed: 0, givenBack: 0, cancelled: 0, lost: 0 });
+    assert.deepEqual((await board.results(PARENT).next()).value.sums, { runs: 3 });
+    assert.match(await command("logs", PARENT, "--gen=1"), /plan number 1/);
+  });
+
+  test("reads more than a page of children, which retention spares", async () => {
+    const items = Array.from({ length: 1010 }, (_, value) => ({ key: `claims/n${value}`, value }));
+    const parent: Parent = async (job, board) => Object.values(await job.waitFor("parts", await board.postAll(items, child)));
+    const { result, attempts } = await run(parent, { concurrency: 16 }, await freshBoard(node, "claims/**:keep_done=3"));
+    assert.deepEqual(
+      result,
+      items.map(({ value }) => value * 2),
+    );
+    assert.ok(attempts.length <= 2);
+  });
+
+  test("for a bad child gives partial results, or an error that parks at once", async () => {
+    const seen: unknown[] = [];
+    const { reason, attempts } = await run(async (job, board) => {
+      const keys = await Promise.all([1, "bad"].map((value) => board.postTo("claims/part", value, child)));
+      const results = await job.waitFor<number>("some", keys, { partial: true });
+      const values: number[] = Object.values(results);
+      seen.push(
+        values,
+        results.failed.map((row) => [row.status, row.input]),
+      );
+      await job.waitFor("all", keys).catch((error) => {
+        if (error instanceof WaitFailed) seen.push(Object.values(error.results), error.failed.length);
+        throw error;
+      });
+    });
+    assert.deepEqual(seen, [[2], [["parked", "bad"]], [2], 1]);
+    assert.deepEqual(attempts, [1, 1]);
+    assert.match(reason, /parked.*WaitFailed.*claims\/part/s);
+  });
+
+  test("for a person times out, or says who has answered", async () => {
+    const fresh = await freshBoard(node);
+    const parent: Parent = async (job, board) => {
+      const asked = await board.post("claims/ask", "May I?", { assignee: "ann", child: true });
+      const early = await job.waitFor("briefly", asked, { timeoutMs: 1, partial: true });
+      const answers = await job.waitFor("approval", asked);
+      return [early.failed[0]?.status, answers["claims/ask"], answers.rows[0]?.by];
+    };
+    const running = run(parent, {}, fresh);
+    await until(async () => (await stateOf(fresh.board, PARENT).catch(() => undefined))?.wait === "approval");
+    await assert.rejects((await connect({ ...fresh.options, name: "bob" })).answer("claims/ask", true), /ann/);
+    await (await connect({ ...fresh.options, name: "ann" })).answer("claims/ask", false);
+    assert.deepEqual((await running).result, ["timed_out", false, "ann"]);
+  });
+
+  test("until a moment that has passed is over", async () => {
+    const left = [200.5, -5];
+    const { result, reason } = await run(async (job) => {
+      await job.sleep("until", left.shift() ?? -5);
+      await job.sleep("none", 0);
+      return job.waitFor("nothing", []);
+    });
+    assert.deepEqual([result, reason], [{}, ""]);
+  });
+
+  test("that is caught lets the job store, post and complete nothing", async () => {
+    let refusals: unknown[] = [];
+    const { board, result, warnings } = await run(async (job, board) => {
+      try {
+        return await job.waitFor("w", await board.post("claims/a", 1, child));
+      } catch {
+        const calls = [job.step("s", assert.fail), board.post("claims/b", 1), board.set("draft", 1), job.sleep("s", 1)];
+        refusals = await Promise.all(calls.map((call) => call.catch((error) => error instanceof Suspended && job.signal.aborted)));
+        return "caught";
+      }
+    });
+    assert.deepEqual([result, refusals, warnings], [{ "claims/a": 2 }, [true, true, true, true], []]);
+    assert.deepEqual(await board.keys(), ["claims/a", PARENT]);
+  });
+
+  test("ends a job that retries it for ever, and frees a lock", async () => {
+    const { result, warnings } = await run(async (job, board) => {
+      await board.lock("gpu", () => job.sleep("locked", 200));
+      while (await job.sleep("rest", 200).catch(() => true));
+      return "rested";
+    });
+    assert.deepEqual([result, warnings], ["rested", []]);
+  });
+
+  test("lets running steps finish, holds back later ones, and takes turns with other waits", async () => {
+    const order: string[] = [];
+    const { result, warnings } = await run((job, board) => {
+      order.push("top");
+      const before = job.step("before", async () => {
+        await job.step("nested", () => board.post("claims/a", 1, child));
+        order.push("before");
+      });
+      const first = job.waitFor("first", "claims/a");
+      const after = job.step("after", () => board.post("claims/b", 2, child).then(() => void order.push("after")));
+      return Promise.all([before, first, after, job.waitFor("second", "claims/b")]);
+    });
+    assert.deepEqual([result, warnings], [[null, { "claims/a": 2 }, null, { "claims/b": 4 }], []]);
+    assert.deepEqual(order, ["top", "before", "top", "after", "top"]);
+  });
+
+  test("does not hide the failure of a step beside it", async () => {
+    const { reason, summary } = await run((job) => Promise.all([job.step("s", () => assert.fail("planned")), job.sleep("rest", 200)]));
+    assert.match(reason, /planned/);
+    assert.deepEqual([summary.failed, summary.waiting], [3, undefined]);
+  });
+
+  test("without await lets no step pass its failure, and is pointed out after a success", async () => {
+    let steps = 0;
+    const forgetful = (input: unknown) => async (job: Job, board: Board) => {
+      void job.waitFor("check", await board.post("claims/a", input, child));
+      return job.step("deploy", () => ++steps);
+    };
+    assert.match((await run(forgetful("bad"))).reason, /WaitFailed/);
+    const { result, warnings } = await run(forgetful(1));
+    assert.equal(result, 1);
+    assert.match(warnings.join(), /has not awaited its wait check/);
+  });
+
+  test("in a dropped promise ends its job, not the process", async (t) => {
+    const { board, env } = await freshBoard(node);
+    await board.post(PARENT, 1);
+    const code = `import { setTimeout } from "node:timers/promises";
+      const { details } = await board.work("claims/*", (job) => {
+        [1].forEach(async () => { await job.sleep("rest", 200); await job.waitFor("w", "claims/typo"); });
+        setTimeout(1e6, 0, { signal: job.signal }).catch((error) => { if (error.cause.name === "Suspended") throw error; });
+        return new Promise(() => {});
+      }, { untilEmpty: true }).catch((error) => error);
+      console.log(details.summary.waiting, details.parked[0].reason);
+      Promise.reject(new Error("the program's own"));`;
+    const { said, exit } = startProgram(t, env, code);
+    assert.match(await said(), /^1 WaitFailed/);
+    assert.deepEqual(await exit, [1, null]);
+  });
+
+  test("outlasts lost answers", async (t) => {
+    const fresh = await freshBoard(node);
+    const relay = await startRelay(t, node, (route, nth) => route === "wait" && nth % 2 === 1 && "lose");
+    const lossy = { ...fresh, board: await connect({ ...fresh.options, url: relay.url }) };
+    const parent: Parent = async (job, board) => job.waitFor("w", await board.post("claims/a", 1, child)).catch(() => "caught");
+    const { result, attempts } = await run(parent, {}, lossy);
+    assert.deepEqual([result, attempts, relay.seen.wait], [{ "claims/a": 2 }, [1, 1], 4]);
+  });
+
+  test("warns of an invalidated result, and of results that are mistaken for something else", async () => {
+    const { warnings, reason } = await run(async (job, board) => {
+      const results = await job.waitFor("w", await board.post("claims/a", { approved: true }, child));
+      await board.request("POST", "invalidate", { body: { ref: results.rows[0]?.result_ref, reason: "wrong" } });
+      await job.waitFor("again", "claims/a");
+      assert.throws(() => (results as unknown as number[]).map(String), /Object.values/);
+      return Boolean(results.approved ?? results.length);
+    });
+    assert.equal(reason, "");
+    assert.match(warnings.join(), /claims\/a is invalidated.*results\[key\].approved.*Object.values/s);
+  });
+
+  for (const [mistake, parent, fix] of MISTAKES) {
+    test(`with ${mistake} parks its item at once`, async () => {
+      const { reason, attempts } = await run(parent);
+      assert.match(reason, fix);
+      assert.deepEqual(attempts, [1]);
+    });
+  }
+
+  test("that is refused parks the item of a strict worker, even if the job catches that", async () => {
+    assert.match((await run((job) => job.sleep("s", Number.NaN).catch(never), { strict: true })).reason, /NaN is no number/);
+  });
+
+  test("and a child are refused outside a job", async () => {
+    const { board } = await freshBoard(node);
+    assert.throws(() => board.waitFor("claims/a", undefined as never), /board.result\("claims\/a"\)/);
+    await assert.rejects(board.post("claims/a", 1, child), /only a job/);
+    await assert.rejects(board.postTo("claims", 1, child), /only a job/);
+    await assert.rejects(board.postAll([{ key: "claims/a", value: 1 }], child), /only a job/);
+  });
+
+  test("below level 6 stops the worker, even if the job catches that", async () => {
+    const fresh = await freshBoard(await startNode("old", [], "--max-feature-level=5"));
+    await assert.rejects(
+      run((job) => job.sleep("s", 1).catch(() => "caught"), {}, fresh),
+      /need feature level 6/,
+    );
+    assert.equal((await fresh.board.request("POST", "claims", { body: { key: PARENT } })).attempt, 1);
+  });
+
+  test("works under raftboard work", async (t) => {
+    const fresh = await freshBoard(node);
+    const stop = new AbortController();
+    const children = fresh.board.work("claims/part/*", double, { signal: stop.signal, handleSignals: false });
+    t.after(() => Promise.all([stop.abort(), children]));
+    const code = `const key = await board.postTo("claims/part", 21, { child: true });
+      const results = await board.waitFor("w", key);
+      await board.sleep("rest", 200);
+      console.log(results[key]);`;
+    const { result, stderr } = await runInherited(fresh, code, ["--max-attempts=1"]);
+    assert.equal(result, 42);
+    assert.doesNotMatch(stderr, /Suspended/);
+  });
+
+  test("under raftboard work parks its item if it fails or would lose work", async () => {
+    const reasonOf = async (code: string, flags = ["--max-attempts=100"], cwd?: string) =>
+      (await runInherited(await freshBoard(node), code, flags, cwd)).reason;
+    const sleep = 'await board.sleep("s", 1)';
+    assert.match(await reasonOf('await board.waitFor("w", "claims/typo")'), /WaitFailed/);
+    assert.match(await reasonOf(`fs.writeFileSync(process.env.RAFTBOARD_OUT + "/a", ""); ${sleep}`), /after the last wait/);
+    assert.match(await reasonOf(sleep, ["--batch=2", "--max-attempts=1"]), /without --batch/);
+    const cwd = mkdtempSync("repo-");
+    const init = "git init && git config user.name ann && git config user.email ann@example.com && git commit --allow-empty -m first";
+    await execute("sh", ["-c", init], { cwd });
+    assert.match(await reasonOf(`fs.writeFileSync("new.txt", ""); ${sleep}`, ["--git=agents"], cwd), /such as new.txt/);
+  });
+});
