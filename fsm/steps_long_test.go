@@ -71,7 +71,7 @@ func TestFollowUpsAllowForOtherWriters(t *testing.T) {
 		}
 		r.settle()
 	}
-	if len(met) != len(boardpb.FollowUp_Kind_name)-2 { // the walk of pipelines has those of triggers and feeders
+	if len(met) != len(boardpb.FollowUp_Kind_name)-5 { // other walks have those of triggers, feeders and waits
 		t.Errorf("the walks met only the follow-ups %v", met)
 	}
 }

@@ -26,7 +26,7 @@ func BusyWithItems(board string) *boardpb.Result {
 func changesManyItems(c *boardpb.Command) bool {
 	switch o := c.Op.(type) {
 	case *boardpb.Command_CancelItems, *boardpb.Command_RetryItems, *boardpb.Command_EditItems, *boardpb.Command_Purge,
-		*boardpb.Command_Reopen, *boardpb.Command_Unpark:
+		*boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_WaitFor:
 		return true
 	case *boardpb.Command_QueueSet:
 		return o.QueueSet != nil && o.QueueSet.Open != nil
@@ -37,7 +37,7 @@ func changesManyItems(c *boardpb.Command) bool {
 }
 
 // ReadsStatuses tells whether the answer to the Txn's command depends on which items are blocked or needed.
-// What a holder does with its item never does.
+// What a holder does with its item never does, unless it waits.
 func ReadsStatuses(x *state.Txn) (reads bool) {
 	c := x.Command()
 	eachOperation(c, func(_ *descriptor, o any) {

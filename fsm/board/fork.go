@@ -54,6 +54,7 @@ func buildFork(s *state.State, c *boardpb.Command, o *boardpb.BoardFork) *boardp
 	x := s.BeginTxn(o.Name, c)
 	x.RecountNeeds()
 	x.RecountAfter()
+	x.WakeInterrupted()
 	held, _, _ := x.Unfinished()
 	for _, key := range held {
 		endLease(x, x.Lease(key), free, boardpb.EndedBy_ENDED_BY_FORKED, "")

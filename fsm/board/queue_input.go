@@ -76,7 +76,8 @@ func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
 		return nil
 	}
 	x.AnyHeader(key, func(e *boardpb.Entry) bool {
-		if l := x.Lease(e.ForClaim.GetKey()); l.GetDependents() > 0 && l.ResultRef == refOf(key, e.Version) {
+		l := x.Lease(e.ForClaim.GetKey())
+		if isNeeded := l.GetDependents() > 0 || keptFor(x, l) != ""; isNeeded && l.ResultRef == refOf(key, e.Version) {
 			r = checkNotNeeded(x, l.Key)
 			r.Key, r.Field = key, fieldNeededResult
 		}

@@ -21,6 +21,7 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 	usesLevel5: func(o *boardpb.Enqueue) bool {
 		return o.GetAcceptIdentical() || slices.ContainsFunc(o.GetItems(), attachesProgram)
 	},
+	usesLevel6: (*boardpb.Enqueue).GetChildren,
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
@@ -47,9 +48,17 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	for i, item := range o.Items {
 		r := mayPost(x, item.Key)
 		exists, row := itemExists(x, item.Key), o.Backlog.GetOffset()+uint64(i)
-		taken := progress.took(x, row, item.Key)
+		taken := progress.took(x, row, item.Key) && !o.Children // another job may have posted the same list
 		switch l := x.Lease(item.Key); {
 		case r != nil:
+		case isPostedAgain(x, o, item), o.Children && exists && mayAdopt(x, o, item):
+			out.Key, out.Version = item.Key, l.GetPostedVersion()
+			tally.Existing++
+			progress.mark(row, true)
+			continue
+		case o.Children && exists:
+			r = existsAlready(x, item.Key)
+			r.Field = fieldNotOwnChild
 		case lostInput(x, l):
 			if r = restoreInput(x, item); r.Outcome == boardpb.Outcome_OUTCOME_OK {
 				tally.Restored++
@@ -85,6 +94,11 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	}
 	if r := refusePostedCycle(x, o, waiting); r != nil {
 		return r
+	}
+	if o.Children {
+		if r := markChildren(x, o); r != nil {
+			return r
+		}
 	}
 	progress.save(x, len(o.Items))
 	return out
@@ -186,6 +200,9 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 	}
 	if o.SkipExisting && o.AcceptIdentical {
 		return bad("accept_identical", "skip_existing accepts every item that exists, so give only one of the two")
+	}
+	if o.Children && o.Fence == nil {
+		return bad("children", "only a job can post children, and it must name its lease")
 	}
 	if b := o.Backlog; b != nil {
 		if b.Id == "" || b.Total < n || b.Offset > b.Total-n {
@@ -299,6 +316,9 @@ const (
 
 // explainQueue words those refusals. The message is empty for any other answer.
 func explainQueue(r *boardpb.Result) (message, hint string) {
+	if message, hint = explainSuspension(r); message != "" {
+		return message, hint
+	}
 	switch {
 	case r.Field == fieldPosted && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT:
 		return fmt.Sprintf("the item %s exists already", r.Key), "choose another key, or look at the item: {why $key}; with accept_identical, posting the very same item again is no conflict"
@@ -326,7 +346,7 @@ func explainQueue(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("%s cannot be deleted while unfinished items need it: %s", r.Key, SomeOf(r.Missing, r.Got)),
 			"finish or delete those items first"
 	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED && r.Got == 0:
-		return fmt.Sprintf("%s is blocked until these have ended: %s", r.Key, cmp.Or(strings.Join(r.Missing, ", "), "the items that it comes after")),
+		return fmt.Sprintf("%s is blocked until these have ended: %s", r.Key, cmp.Or(strings.Join(r.Missing, ", "), "the items that it waits for")),
 			"take other work, or see how they stand: {why $key}"
 	case r.Field == fieldBlocked && r.Code == boardpb.Code_CODE_UNSPECIFIED:
 		return fmt.Sprintf("%s is blocked until its prerequisites are done: %s", r.Key, SomeOf(r.Missing, r.Got)),

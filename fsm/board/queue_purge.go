@@ -93,7 +93,8 @@ func (p purger) oldEnough(wallMs int64, o *boardpb.Purge) bool {
 }
 
 func (p purger) isNeeded(l *boardpb.Lease) bool {
-	return l.Dependents > 0 || l.ExpectedDependents > 0 && backlogUnderWay(p.x)
+	willBeNeeded := l.ExpectedDependents > 0 && backlogUnderWay(p.x)
+	return l.Dependents > 0 || willBeNeeded || keptFor(p.x, l) != ""
 }
 
 func (p purger) considerItem(key string, o *boardpb.Purge) {

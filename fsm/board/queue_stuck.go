@@ -96,6 +96,14 @@ func (f stuckFinder) expand(o obstruction) (cause *boardpb.Lease, rest []obstruc
 	for _, entry := range l.After {
 		rest = append(rest, obstruction{entry, true})
 	}
+	if l.Wait != "" && l.FreeTMs == 0 { // a wait with a timeout ends by itself
+		f.board.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
+			if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && f.board.Lease(a.Item).Pending() {
+				rest = append(rest, obstruction{name: a.Item})
+			}
+			return true
+		})
+	}
 	if feeder := f.board.Lease(l.Lineage.GetFeeder()); feeder != nil {
 		rest = append(rest, obstruction{name: feeder.Key})
 	}

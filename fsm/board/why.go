@@ -121,7 +121,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 			Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		rows = append(rows, whyCancelled(l))
-	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+	case status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED, l.Sleeping:
 		rows = whyBlocked(b, l)
 	case status == boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		rows = append(rows, WhyRow{What: "delayed", Since: l.EndedWallMs, EndsIn: FreeIn(b, l), About: "may be claimed again then"})
@@ -149,6 +149,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		}
 	}
 	rows = append(rows, whyWaitedFor(b, l)...)
+	rows = append(rows, whyFamily(b, l)...)
 	rows = append(rows, whyRounds(b, l)...)
 	if lost := lostNeed(b, l); lost != "" {
 		rows = append(rows, WhyRow{What: "needs", About: lost + " was removed before it was done, so a retry is refused", Wording: hint.New(lostNeedHint, key)})

@@ -17,6 +17,9 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	if l.Unmet == 0 {
 		rows[0].About = "it comes after items that have not ended"
 	}
+	if l.Wait != "" {
+		rows = whySuspended(b, l)
+	}
 	for _, key := range unmetNeeds(b, l, whyWaiting) {
 		need := b.Lease(key)
 		rows = append(rows, WhyRow{What: "needs", Who: need.Owner, About: key + " is " + need.Status().Word(), Wording: hint.New("{why $key}", key)})

@@ -14604,7 +14604,8 @@ type RemovedGroup struct {
 	// Feature level 4. When the newest item ended that retention removed, for as long as it counts as a match for after.
 	DoneWallMs      int64  `protobuf:"varint,5,opt,name=done_wall_ms,json=doneWallMs,proto3" json:"done_wall_ms,omitempty"`
 	CancelledWallMs int64  `protobuf:"varint,6,opt,name=cancelled_wall_ms,json=cancelledWallMs,proto3" json:"cancelled_wall_ms,omitempty"`
-	Unfinished      uint64 `protobuf:"varint,7,opt,name=unfinished,proto3" json:"unfinished,omitempty"` // those of count that were parked or cancelled (feature level 5)
+	Unfinished      uint64 `protobuf:"varint,7,opt,name=unfinished,proto3" json:"unfinished,omitempty"`                   // those of count that were parked or cancelled (feature level 5)
+	RemovedPos      uint64 `protobuf:"varint,8,opt,name=removed_pos,json=removedPos,proto3" json:"removed_pos,omitempty"` // the next place in the order of posting when the newest was removed (feature level 6)
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -14684,6 +14685,13 @@ func (x *RemovedGroup) GetCancelledWallMs() int64 {
 func (x *RemovedGroup) GetUnfinished() uint64 {
 	if x != nil {
 		return x.Unfinished
+	}
+	return 0
+}
+
+func (x *RemovedGroup) GetRemovedPos() uint64 {
+	if x != nil {
+		return x.RemovedPos
 	}
 	return 0
 }
@@ -19343,7 +19351,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04runs\x18\x03 \x03(\v2\x1c.raftboard.board.v1.EndedRunR\x04runs\"6\n" +
 	"\bEndedRun\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x10\n" +
-	"\x03rev\x18\x02 \x01(\x04R\x03rev\"\xdc\x01\n" +
+	"\x03rev\x18\x02 \x01(\x04R\x03rev\"\xfd\x01\n" +
 	"\fRemovedGroup\x12\x1a\n" +
 	"\bsegments\x18\x01 \x01(\rR\bsegments\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
@@ -19354,7 +19362,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x11cancelled_wall_ms\x18\x06 \x01(\x03R\x0fcancelledWallMs\x12\x1e\n" +
 	"\n" +
 	"unfinished\x18\a \x01(\x04R\n" +
-	"unfinished\"\xcb\x05\n" +
+	"unfinished\x12\x1f\n" +
+	"\vremoved_pos\x18\b \x01(\x04R\n" +
+	"removedPos\"\xcb\x05\n" +
 	"\bFollowUp\x125\n" +
 	"\x04kind\x18\x01 \x01(\x0e2!.raftboard.board.v1.FollowUp.KindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +

@@ -247,7 +247,7 @@ type JobWait struct {
 	Patterns   []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
 	OfChildren uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
 	Sleep      bool                   `protobuf:"varint,9,opt,name=sleep,proto3" json:"sleep,omitempty"`
-	Partial    bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`
+	Partial    bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has gone on although results are missing
 	UntilTMs   int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // 0: it has no timeout
 	State      JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`
 	Round      uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`     // how often the board has looked for its items; the counts are of this round

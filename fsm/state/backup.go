@@ -123,6 +123,12 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if r.GetTrigger().GetSchedule() != nil {
 		return nil, fmt.Errorf("board %s has the schedule %s", r.Board, r.GetTrigger().Name)
 	}
+	if key := cmp.Or(r.GetJobWait().GetKey(), r.GetAwaited().GetKey()); key != "" {
+		return nil, fmt.Errorf("board %s has a job with waits or children (%s)", r.Board, key)
+	}
+	if r.GetFollowUp().GetKind() > stepsLeft { // without waits it has nothing left to do
+		return nil, nil
+	}
 	if r = without(b.level6, r); b.level >= Level5 {
 		return r, nil
 	}

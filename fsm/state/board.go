@@ -91,6 +91,7 @@ type board struct {
 	store         storeIndex // only the cluster's board has one
 	after         afterIndex
 	lineage       lineageIndex
+	suspend       suspendIndex
 	neededBy      links
 	onceNeededBy  links // the same for dependents that are done or cancelled
 	doneFollowers links // from the entries of after to the done items that have them

@@ -112,6 +112,7 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 	}
 	e.refField(4, o.Fence)
 	e.flagField(5, o.AcceptIdentical)
+	e.flagField(6, o.Children)
 }
 
 func (e *encoder) txn(o *boardpb.Txn) {

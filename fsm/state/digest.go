@@ -102,6 +102,7 @@ func (e *encoder) writeLeaseTail(v *boardpb.Lease) {
 	e.writeRetries(v.Retries)
 	e.writeFinished(v)
 	e.added(62, uint64(v.DiskLimits))
+	e.writeSuspension(v)
 }
 
 // Fields of nested messages have no number in a Lease, so they borrow those of fields that are written without one.

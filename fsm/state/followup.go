@@ -13,7 +13,7 @@ import (
 
 // While a change of many items lasts, other boards go on between its entries. On its own board:
 //   - Renewals, completions, failures, plain posts and writes outside the queue go on.
-//   - Claims of items, steering, queue open and finish, purges, deletions of items and results, and posts with --needs or --after
+//   - Claims of items, waits of jobs, steering, queue open and finish, purges, deletions of items and results, and posts with --needs or --after
 //     wait. So do forking, closing and changing settings. A call whose time is up first answers unavailable, and has done nothing.
 //   - Claims that already wait keep their places, and are served when the change has ended. During steering, so are requests for locks.
 //   - A claim that follows a completion in one command or batch gets nothing, and the worker claims again. A batch says so
@@ -39,6 +39,9 @@ const (
 	outdatedLeft  = boardpb.FollowUp_KIND_OUTDATED
 	feederLeft    = boardpb.FollowUp_KIND_FEEDER
 	stepsLeft     = boardpb.FollowUp_KIND_JOB_STEPS
+	awaitedLeft   = boardpb.FollowUp_KIND_AWAITED
+	gatherLeft    = boardpb.FollowUp_KIND_GATHER
+	waitsLeft     = boardpb.FollowUp_KIND_JOB_WAITS
 )
 
 // A commit advances many follow-ups by a few items each. They often share those items, which it then stores once.
@@ -152,6 +155,15 @@ func (x *Txn) AdvanceFollowUps() {
 		return
 	case stepsLeft:
 		x.dropSteps(turn[0])
+		return
+	case awaitedLeft:
+		x.tellWaitsFrom(turn[0].Key, turn[0].From)
+		return
+	case gatherLeft:
+		x.advanceGathering(turn[0])
+		return
+	case waitsLeft:
+		x.dropWaits(turn[0])
 		return
 	case feederLeft:
 		x.advanceFeeder(turn[0])
@@ -268,7 +280,10 @@ func (s *soundness) followUps() {
 	followUpTable.on(s.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
 		f := r.newest()
 		_, why := ParsePattern(f.Key)
-		valid := f.Kind > steeringLeft && f.Kind <= stepsLeft && f.Kind != triggersLeft && (why == "" || f.Kind > triggersLeft) && slices.IsSorted(f.Edges) && len(f.Needs) <= MaxNeeds
+		isOfItems := f.Kind > steeringLeft && f.Kind <= waitsLeft && f.Kind != triggersLeft
+		hasSoundKey := why == "" || f.Kind > triggersLeft
+		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
+		valid := isOfItems && hasSoundKey && hasSoundLists
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
 		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
 	})

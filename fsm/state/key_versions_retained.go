@@ -110,9 +110,10 @@ func changedNames(key string, k *Key, old, l *boardpb.Lease, each func(key strin
 	}
 }
 
-// IsNamed tells whether the board has to keep a version because an item names it.
+// IsNamed tells whether the board has to keep a version because an item or a wait names it.
 func (x *Txn) IsNamed(e *boardpb.Entry) bool {
-	return x.AtLevel(Level3) && isNamed(x.Key(e.Key), e.Key, e.Version, e.ForClaim.GetKey, x.Lease)
+	k := x.Key(e.Key)
+	return x.AtLevel(Level3) && isNamed(k, e.Key, e.Version, e.ForClaim.GetKey, x.Lease) || x.isPinned(k, e.Key, e.Version)
 }
 
 // dropOldest takes the oldest version out of a key's history, and spares it if an item names it.
@@ -121,7 +122,7 @@ func (x *Txn) dropOldest(key string, k *Key) {
 	if x.AtLevel(Level3) {
 		x.recordPostedVersion(key, k)
 	}
-	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease) {
+	if x.AtLevel(Level3) && isNamed(k, key, oldest.Version, oldest.writtenFor, x.Lease) || x.isPinned(k, key, oldest.Version) {
 		sparedTable.put(x, sparedKey(key, oldest.Version), oldest, false)
 	} else {
 		x.head.removeVersion(oldest)
@@ -170,6 +171,7 @@ func (x *Txn) releaseSpared() {
 	for _, ch := range leaseTable.staged(x).list {
 		changedNames(ch.key, x.Key(ch.key), x.b.lease(ch.key), ch.v, release)
 	}
+	x.eachLoosenedPin(release)
 	for _, ch := range entryTable.staged(x).list {
 		if ch.drop || ch.v.deleted() > x.Before(ch.key).NewestVersion() {
 			x.eachSpared(ch.key, func(p *packed) bool { release(ch.key, p.Version); return true })

@@ -211,12 +211,19 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Schedule":         1,
 	"ScheduleProgress": 1,
 	"ScheduleDue":      1,
+
+	"SnapshotRecord": 90,
+	"Enqueue":        6,
+	"RemovedGroup":   8,
+	"WaitFor":        1,
+	"JobWait":        1,
+	"Awaited":        1,
 }
 
 // RecordLevel is the feature level that a cluster needs in order to store a record.
 func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	switch {
-	case hasField(r.ProtoReflect(), isLevel6Field):
+	case r.GetFollowUp().GetKind() > stepsLeft, hasField(r.ProtoReflect(), isLevel6Field):
 		return Level6
 	case r.GetFollowUp().GetKind() > triggersLeft, hasField(r.ProtoReflect(), isLevel5Field):
 		return Level5

@@ -89,6 +89,10 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 	if !x.AtLevel(Level5) {
 		return l
 	}
+	if !isEmpty(x, jobWaitTable) { // the waits for it are told as soon as it is staged
+		l = x.CloneLease(l)
+		l.ResultRef = resultRef
+	}
 	x.beginRuns(l)
 	lostInputs := false
 	if len(l.After) > 0 {

@@ -192,6 +192,7 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 		return l.GetState() == boardpb.LeaseState_LEASE_STATE_PARKED && !o.viaFeeder
 	}
 	s.spend(budget.Read * (1 + len(l.Needs) + len(l.After)))
+	inVain = l.Wait != "" && s.x.Awaited(l.Key, l.Wait, s.step.Key) != nil
 	feeder := l.Lineage.GetFeeder()
 	Patterns(l.After, func(entry string, bit uint32) {
 		p, _ := ParsePattern(entry)

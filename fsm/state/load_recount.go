@@ -19,6 +19,7 @@ func (b *board) recount() {
 	b.indexTriggers(true)
 	b.countFirings()
 	b.indexLogs()
+	b.indexSuspensions()
 	b.day = daySize{}
 	usageTable.on(b).index.Scan(func(_ string, r *Record[*boardpb.Usage]) bool { b.day.add(r.newest(), +1); return true })
 	b.recountReferences()

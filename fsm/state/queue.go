@@ -96,8 +96,13 @@ func (b *board) followItem(space *Space, l *boardpb.Lease, sign int) {
 			w.items.Add(l, sign)
 		}
 	}
+	b.followExpiry(space, l, sign)
+}
+
+// followExpiry enters an item into the orders of retention, or with sign -1 takes it out.
+func (b *board) followExpiry(space *Space, l *boardpb.Lease, sign int) {
 	switch {
-	case !space.expires(l):
+	case !space.expires(l), b.isAwaited(l.Key):
 	case l.Lineage.GetSparedFor() != "":
 		b.followSparedItem(l, sign)
 	case sign > 0:

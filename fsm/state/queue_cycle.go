@@ -24,12 +24,13 @@ type CycleSearch struct {
 // Cycle returns the keys of a cycle through l, each of which waits for the next, or nil. l need not be staged.
 // It searches from l to the items that wait for it, which are few for a new item.
 func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
-	if l.Dependents == 0 && x.b.after.groups.empty() || x.AtLevel(Level4) && !x.waitsForWaiters(l) {
+	hasNoWaiters := l.Dependents == 0 && x.hasOnlyNeeds()
+	if hasNoWaiters || x.AtLevel(Level4) && !x.waitsForWaiters(l) {
 		return nil
 	}
 	needs, after := map[string]bool{}, patternMap[Pattern]{}
 	for _, key := range l.Needs {
-		if need := x.Lease(key); IsPrerequisite(need, l) && len(activeNeeds(need))+len(activeAfter(need)) > 0 {
+		if need := x.Lease(key); IsPrerequisite(need, l) && waitsForItems(need) {
 			needs[key] = true
 		}
 	}
@@ -65,7 +66,7 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	return cycle
 }
 
-// waitersOf calls each for the dependents of an item, and for its followers unless it has ended.
+// waitersOf calls each for the dependents of an item, and unless it has ended, for its followers and the jobs that wait for it.
 func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 	more := true
 	visit := func(w *boardpb.Lease) bool { more = each(w); return more }
@@ -78,13 +79,23 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 			x.followersOf(g.pattern.text, visit)
 		}
 	}
+	if more && l.Pending() {
+		x.suspendedFor(l.Key, visit)
+	}
+}
+
+// hasOnlyNeeds tells that no item comes after others, and that no job waits.
+func (x *Txn) hasOnlyNeeds() bool { return x.b.after.groups.empty() && isEmpty(x, jobWaitTable) }
+
+// waitsForItems tells whether an item, which may be nil, can be a part of a cycle.
+func waitsForItems(l *boardpb.Lease) bool {
+	return len(activeNeeds(l))+len(activeAfter(l)) > 0 || l.GetWait() != "" && !l.Sleeping
 }
 
 // waitsForWaiters tells whether an item may wait for one that waits in its turn, as each item of a cycle does.
 func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
 	waits := func(entry string) bool {
-		other := x.Lease(entry)
-		return strings.Contains(entry, "*") || len(activeNeeds(other))+len(activeAfter(other)) > 0
+		return strings.Contains(entry, "*") || waitsForItems(x.Lease(entry))
 	}
 	return slices.ContainsFunc(l.Needs, waits) || slices.ContainsFunc(l.After, waits)
 }
@@ -98,7 +109,7 @@ type waitNode struct {
 // CycleAmong returns the keys of a cycle, each of which waits for the next, if the items that this Txn has posted
 // made one. It looks once at each item that waits for them, however many they are.
 func (x *Txn) CycleAmong(posted []string) []string {
-	if x.b.after.groups.empty() { // needs alone lead only to items that were posted earlier
+	if x.hasOnlyNeeds() { // needs alone lead only to items that were posted earlier
 		return nil
 	}
 	type visit struct {
@@ -164,5 +175,6 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 			waiters = append(waiters, waitNode{g.pattern.text, true})
 		}
 	}
+	x.suspendedFor(n.name, func(parent *boardpb.Lease) bool { return add("", parent.Key) })
 	return waiters
 }

@@ -43,6 +43,9 @@ func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
 	for i, g := range v.Groups {
 		e.added(uint64(MaxKeySegments+2+i), g.Unfinished)
 	}
+	for i, g := range v.Groups {
+		e.added(uint64(MaxKeySegments+2+maxRemovedGroups+i), g.RemovedPos)
+	}
 	return e.sum()
 }
 
@@ -66,12 +69,16 @@ func removedKeyGroup(key string) *boardpb.RemovedGroup {
 func absorb(g, other *boardpb.RemovedGroup) {
 	g.Count += other.Count
 	g.Unfinished += other.Unfinished
+	g.RemovedPos = max(g.RemovedPos, other.RemovedPos)
 	g.DoneWallMs, g.CancelledWallMs = max(g.DoneWallMs, other.DoneWallMs), max(g.CancelledWallMs, other.CancelledWallMs)
 }
 
 func (x *Txn) countRemoved(one *boardpb.RemovedGroup) {
 	if !x.AtLevel(Level3) {
 		return
+	}
+	if x.AtLevel(Level6) {
+		one.RemovedPos = x.NextQueuePos()
 	}
 	old, _ := lookup(x, removedTable, removedKey)
 	removedTable.put(x, removedKey, &boardpb.Removed{Groups: withRemoved(old.GetGroups(), one), Incomplete: old == nil || old.Incomplete, Runs: old.GetRuns()}, false)

@@ -178,6 +178,7 @@ func (r *reader) lease(l *boardpb.Lease) {
 	l.Retries = r.retries()
 	r.finished(l)
 	l.DiskLimits = uint32(r.added(62))
+	r.suspension(l)
 }
 
 func (r *reader) replacedInputs(l *boardpb.Lease) {

@@ -49,6 +49,9 @@ func (c timeShift) apply(r *boardpb.SnapshotRecord) {
 				}
 			}
 		}
+	case *boardpb.SnapshotRecord_JobWait:
+		v.JobWait = proto.CloneOf(v.JobWait)
+		v.JobWait.UntilTMs = c.deadline(v.JobWait.UntilTMs, MaxDelayMs)
 	case *boardpb.SnapshotRecord_Kept:
 		v.Kept.KeptTMs = c.past(v.Kept.KeptTMs)
 	case *boardpb.SnapshotRecord_QueueRule:

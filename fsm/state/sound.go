@@ -53,6 +53,7 @@ func (b *board) sound() error {
 	s.counts()
 	s.reviews()
 	s.jobSteps()
+	s.jobWaits()
 	s.files()
 	s.must(uploadTable.on(b).len()+storedFileTable.on(b).len() == 0, "it has records of the store of attachments, which belong to a cluster")
 	for _, log := range []*eventLog{&b.changes, &b.notes} {
@@ -143,6 +144,7 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		s.must(isSoundRetries(l.Retries), "the retries of %q are not valid", key)
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
 		s.must(isSoundFinished(l), "the host with the finished work of %q is not valid", key)
+		s.suspension(l)
 		s.must(l.DiskLimits <= leaseinfo.AllDiskLimits, "the disk limits of %q are not valid", key)
 		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
 		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)

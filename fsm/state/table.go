@@ -13,7 +13,7 @@ import (
 type tableSet uint64
 
 // maxTables may rise to 64. Each publication of a board copies that many indexes.
-const maxTables = 45
+const maxTables = 47
 
 // each visits the tables of the set in the order of the list.
 func (s tableSet) each(visit func(anyTable)) {

@@ -50,4 +50,6 @@ var tables, tableByArm = listTables(
 	plain(ancestryTable, "ancestry", (*boardpb.Ancestry).GetRef, (*encoder).ancestry, descriptor{commit: (*Txn).commitAncestry, fork: (*forking).ancestry}),
 	plain(turnTable, "group_turn", (*boardpb.GroupTurn).GetId, (*encoder).groupTurn, descriptor{fork: (*forking).turns}), // written by storeTurn
 	withValues(jobStepTable, "job_step", storedStep.whole, (*encoder).jobStep, descriptor{commit: (*Txn).commitJobSteps, load: loadJobStep, fork: (*forking).jobSteps}),
+	plain(jobWaitTable, "job_wait", idOfJobWait, (*encoder).jobWait, descriptor{commit: (*Txn).commitJobWaits, fork: (*forking).jobWaits}),
+	plain(awaitedTable, "awaited", idOfAwaited, (*encoder).awaited, descriptor{commit: (*Txn).commitAwaited, fork: (*forking).awaited}),
 )

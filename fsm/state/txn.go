@@ -228,6 +228,8 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.notePosting(old, l)
 	x.endSpending(old, l)
 	x.forgetAttempts(old, l)
+	x.followOwnWait(old, l)
+	x.noteFirstAssignee(old, l)
 	x.countReplacedLists(old, l)
 	x.updateLineage(old, l)
 	x.linkNeeds(old, l)
@@ -251,6 +253,7 @@ func (x *Txn) PutLease(l *boardpb.Lease) {
 	x.updateDependents(old, l)
 	x.updateFollowers(flipped)
 	x.tellDescendants(old, l)
+	x.tellWaits(old, l)
 }
 
 func holder(l *boardpb.Lease) string {

@@ -45,6 +45,9 @@ func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 // mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included.
 // A shared commit would hide from a trigger on stalls that its pattern had no work until then. The board must be settled.
 func (x *Txn) mayUnblock(key string, ending int) bool {
+	if x.b.isAwaited(key) {
+		return true
+	}
 	return x.Lease(key).GetDependents() > 0 || x.b.after.followed > 0 &&
 		slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= ending })
 }

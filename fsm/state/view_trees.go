@@ -20,6 +20,8 @@ type publishedTrees struct {
 	storedBytes *numberMap
 	owed        *numberMap
 	naming      *stringSet
+	awaited     *stringSet
+	asked       *stringSet
 }
 
 func treesOf(b *Board) *publishedTrees { return b.trees.(*publishedTrees) }

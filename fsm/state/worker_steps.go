@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -92,6 +93,9 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 
 // PutStep stages a step of a held item, or drops it if it has no value.
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
+	if x.JobWait(l.Key, "") != nil {
+		x.noteLatestWait(l, "")
+	}
 	id := jobStepID(l.Key, step.Name)
 	if x.dropStep(id); len(step.Value) > 0 {
 		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,
@@ -131,8 +135,8 @@ func (x *Txn) firstStep(key string) (step *boardpb.JobStep) {
 	return step
 }
 
-// HasSteps tells whether ForgetSteps would drop any.
-func (x *Txn) HasSteps(key string) bool { return x.firstStep(key) != nil }
+// HasSteps tells whether ForgetSteps would drop any steps or waits.
+func (x *Txn) HasSteps(key string) bool { return x.firstStep(key) != nil || x.JobWait(key, "") != nil }
 
 // LacksSteps tells that an item has no step, not even one that a follow-up has yet to drop.
 func (x *Txn) LacksSteps(key string) bool {
@@ -147,8 +151,9 @@ func (x *Txn) LacksSteps(key string) bool {
 	return !found
 }
 
-// ForgetSteps makes the next attempt at an item start afresh.
+// ForgetSteps makes the next attempt at an item start afresh. If the item is suspended, the caller must then put it.
 func (x *Txn) ForgetSteps(l *boardpb.Lease) {
+	x.forgetWaits(l)
 	if !isEmpty(x, jobStepTable) {
 		x.dropSteps(&boardpb.FollowUp{Kind: stepsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}})
 	}
@@ -174,7 +179,7 @@ func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 
 // forgetSpentSteps runs when the record of an item changes from old to l, which is nil if the record goes.
 func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
-	if old == nil || isEmpty(x, jobStepTable) {
+	if old == nil || isEmpty(x, jobStepTable) && isEmpty(x, jobWaitTable) {
 		return
 	}
 	var spent bool
@@ -199,18 +204,18 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 // hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. Every grant
 // asks this, so all of those steps rest on the same results.
 func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
-	step := x.firstStep(l.Key)
-	if step == nil {
+	inputsRev := cmp.Or(x.firstStep(l.Key).GetInputsRev(), x.JobWait(l.Key, "").GetInputsRev())
+	if !x.HasSteps(l.Key) {
 		return false
 	}
 	for _, entry := range slices.Concat(l.Needs, l.After) {
 		p, _ := ParsePattern(entry)
 		leaseTable.on(x.b).index.Ascend(p.Prefix(), func(key string, r *Record[storedLease]) bool {
 			x.s.budget.Spend(budget.Key)
-			if (r.newest().now.Rev > step.InputsRev || !x.leaseUnchanged(key)) && p.Match(key) && key != l.Key {
+			if (r.newest().now.Rev > inputsRev || !x.leaseUnchanged(key)) && p.Match(key) && key != l.Key {
 				source := x.Lease(key)
 				newer = source.GetPosted() && (p.Literal() || Covers(p, source)) &&
-					(isDone(source) && lineage.StatusRev(source) > step.InputsRev || source.Retried.GetRev() > step.InputsRev)
+					(isDone(source) && lineage.StatusRev(source) > inputsRev || source.Retried.GetRev() > inputsRev)
 			}
 			return !newer && !p.Literal() && strings.HasPrefix(key, p.Prefix())
 		})

@@ -85,7 +85,7 @@ func (e editor) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {
 	if op.Priority != nil {
 		next.Priority = op.Priority
 	}
-	if op.DelayMs != nil && next.Pending() {
+	if op.DelayMs != nil && next.Pending() && !e.keepsTimeOf(l) {
 		board.DelayItem(x, next, *op.DelayMs)
 	}
 	if op.Needs != nil {

@@ -56,7 +56,7 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	if r.onlyForgets(l) {
 		if r.tally.Changed++; !r.items.DryRun {
 			r.changes += weight(len(l.Needs) + len(l.After))
-			if r.x.ForgetSteps(l); r.note != "" || l.Status() == delayed {
+			if r.x.ForgetSteps(l); r.note != "" || l.Status() == delayed || l.Wait != "" {
 				board.Requeue(r.x, l, r.note)
 			}
 		}

@@ -91,6 +91,9 @@ func (s *step) names(key string) bool {
 
 // selects tells whether an item, which may be nil, belongs to the selection.
 func (s *step) selects(l *boardpb.Lease) bool {
+	if s.keepsTimeOf(l) && s.x.Command().GetRetryItems() != nil {
+		return false
+	}
 	return l.GetPosted() && slices.Contains(s.statuses, l.Status()) && (s.upToRev == 0 || l.Rev <= s.upToRev) && s.names(l.Key)
 }
 
@@ -195,3 +198,6 @@ func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
 		}
 	}
 }
+
+// keepsTimeOf spares the sleeps and timeouts of jobs when somebody ends the delays of many items, as after an outage.
+func (s *step) keepsTimeOf(l *boardpb.Lease) bool { return l.GetWait() != "" && !s.single() }

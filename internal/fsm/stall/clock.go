@@ -4,6 +4,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 const (
@@ -25,13 +26,16 @@ type Items struct {
 	Parked            int
 	Blocking          int // parked ones that other items need
 	Cancelled         int // that other items need, which may be cancelled too
-	Blocked, Later    int // by their needs; posted with a delay
+	Blocked, Later    int // by their needs; posted with a delay, or asleep
 }
 
 // Add counts an item, or with sign -1 takes it away.
 func (c *Items) Add(l *boardpb.Lease, sign int) {
 	switch status := l.Status(); {
 	case !l.Posted:
+		return
+	case l.Sleeping:
+		c.Later += sign
 		return
 	case status == boardpb.ItemStatus_ITEM_STATUS_READY:
 		c.Ready += sign
@@ -56,9 +60,11 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	default:
 		return
 	}
-	if len(l.Previous) > 0 && l.Previous[0].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED {
+	switch {
+	case len(l.Previous) == 0, leaseinfo.Suspension(l.Previous[0]) != "":
+	case l.Previous[0].EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED:
 		c.Postponed += sign
-	} else if len(l.Previous) > 0 {
+	default:
 		c.Failed += sign
 	}
 }

@@ -74,6 +74,8 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 		return want, refusal.BadField("consistency", "the list of boards has no rev to wait for", "use linearizable or stale")
 	case (request.GetReview() != nil || request.GetSteps() != nil) && want.Kind == node.AtLeast:
 		return want, refusal.BadField("consistency", "steps, reviews and pointers have no rev to wait for", "use linearizable or stale")
+	case request.GetWaits() != nil && want.Kind == node.AtLeast:
+		return want, refusal.BadField("consistency", "waits have no rev to wait for", "use linearizable or stale")
 	case !cluster && request.Board == "":
 		return want, refusal.BadField("board", "the query names no board", `name one; "default" exists by itself`)
 	}
@@ -145,6 +147,8 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 		return readReview(b, actor, q.Review, answer)
 	case *wirepb.ReadRequest_Steps:
 		return readSteps(b, q.Steps, answer)
+	case *wirepb.ReadRequest_Waits:
+		return readWaits(b, q.Waits, answer)
 	case *wirepb.ReadRequest_Logs:
 		return readLogs(b, actor, q.Logs, answer)
 	case *wirepb.ReadRequest_Search:
@@ -436,7 +440,8 @@ func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 		return boardpb.Surface_SURFACE_KV
 	case *wirepb.ReadRequest_Leases, *wirepb.ReadRequest_Queue, *wirepb.ReadRequest_Rules, *wirepb.ReadRequest_Results,
 		*wirepb.ReadRequest_Failures, *wirepb.ReadRequest_Graph, *wirepb.ReadRequest_Workers, *wirepb.ReadRequest_Activity, *wirepb.ReadRequest_Forecast,
-		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review, *wirepb.ReadRequest_Steps:
+		*wirepb.ReadRequest_Locks, *wirepb.ReadRequest_Logs, *wirepb.ReadRequest_Runs, *wirepb.ReadRequest_Review, *wirepb.ReadRequest_Steps,
+		*wirepb.ReadRequest_Waits:
 		return boardpb.Surface_SURFACE_LEASE
 	case *wirepb.ReadRequest_Phase, *wirepb.ReadRequest_Phases, *wirepb.ReadRequest_Conflicts, *wirepb.ReadRequest_Detect, *wirepb.ReadRequest_Audit:
 		return boardpb.Surface_SURFACE_PHASE

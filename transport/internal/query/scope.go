@@ -39,6 +39,11 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 		return keys(keyOfFiles(q.Attachments))
 	case *wirepb.ReadRequest_Steps:
 		return keys(q.Steps.GetKey())
+	case *wirepb.ReadRequest_Waits:
+		if q.Waits.GetList() == wirepb.WaitsQuery_LIST_ASKED { // it leaves out what the caller may not see
+			return keys()
+		}
+		return keys(q.Waits.GetKey())
 	case *wirepb.ReadRequest_Logs:
 		return keys(q.Logs.GetKey())
 	case *wirepb.ReadRequest_Review:

@@ -1,0 +1,144 @@
+package board
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/testing/planted"
+)
+
+// constant: the operation wait_for. Like a heartbeat, it takes no rev unless it suspends the job.
+var waitForOp = keyOp(operation[*boardpb.WaitFor]{level: state.Level6, role: writers, surface: leaseSurface, flags: needsLoop,
+	check: checkWaitFor, apply: waitFor,
+	reach: func(o *boardpb.WaitFor) Reach { return Reach{Keys: append([]string{o.GetKey()}, o.GetItems()...)} }})
+
+// The cases of refusals about waits and children, in Result.Field.
+const (
+	fieldCircle      = "circle"      // bad_request: the job would wait for itself
+	fieldOtherWait   = "other_wait"  // wrong_state: an earlier attempt waited for something else under this name
+	fieldNotAnItem   = "not_an_item" // wrong_state: the key was claimed by name, and nobody posted it
+	fieldMoreToCome  = "more_coming" // wrong_state: a trigger or an open queue feeds the pattern
+	fieldNotOwnChild = "not_child"   // conflict: the key of a child belongs to other work
+)
+
+func checkWaitFor(o *boardpb.WaitFor) *boardpb.Result {
+	if r := firstBad(checkKey(o.Key), checkStepName("name", o.Name)); r != nil {
+		return r
+	}
+	if ms := o.GetTimeoutMs(); ms < 0 || ms > state.MaxDelayMs {
+		return bad("timeout_ms", "%d ms; a job can wait or sleep for 0 to %d (366 days)", ms, int64(state.MaxDelayMs))
+	}
+	if o.Sleep && (o.TimeoutMs == nil || len(o.Items) > 0) {
+		return bad("sleep", "a sleep needs a time, and takes no items")
+	}
+	size, patterns := 0, 0
+	for i, item := range o.Items {
+		p, why := state.ParsePattern(item)
+		switch size += len(item); {
+		case why != "":
+			return bad("items", "%+q is neither a key nor a pattern: %s", clip(item), why)
+		case i > 0 && item <= o.Items[i-1]:
+			return bad("items", "they must ascend, without repeats")
+		case item == o.Key:
+			return bad("items", "%s would wait for itself", item)
+		case i == leaseinfo.MaxWaitItems || size > leaseinfo.MaxWaitBytes:
+			return bad("items", "a wait takes at most %d keys of 1 MiB together; a pattern can stand for any number", leaseinfo.MaxWaitItems)
+		case !p.Literal():
+			patterns++
+		}
+	}
+	if patterns > leaseinfo.MaxWaitPatterns {
+		return bad("items", "%d patterns, at most %d", patterns, leaseinfo.MaxWaitPatterns)
+	}
+	return nil
+}
+
+func waitFor(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
+	if r := OtherFence(x, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation}); r != nil {
+		if !planted.Bug("M72") || x.Lease(o.Key).GetState() != held { // the bug: an earlier holder suspends the item too
+			return r
+		}
+	}
+	w, r := findOrBeginWait(x, o)
+	if r != nil {
+		return r
+	}
+	if len(w.Circle) > 0 {
+		r = RefuseCycle(w.Circle)
+		r.Field = fieldCircle
+		return r
+	}
+	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation, Field: leaseinfo.FieldOver}
+	if w.State != boardpb.JobWait_STATE_OVER {
+		suspend(x, w)
+		r.Field = leaseinfo.FieldSuspended
+		return r
+	}
+	if o.Partial {
+		x.AcceptPartial(w)
+	}
+	renew(x, x.Lease(o.Key), nil)
+	return r
+}
+
+func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *boardpb.Result) {
+	w, sum := x.JobWait(o.Key, o.Name), sumOfTexts(o.Items...)
+	switch {
+	case !x.Lease(o.Key).Posted:
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldNotAnItem}
+	case w != nil && (w.Sleep != o.Sleep || !bytes.Equal(w.ItemsSum, sum)):
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldOtherWait}
+	case w.GetState() == boardpb.JobWait_STATE_OVER:
+		return w, nil
+	}
+	// Only the end of its wait lets a job finish and make room, so a wait that has begun is not cut short for room.
+	if r := RoomFor(x, o.Key, state.LeaseBytes); r != nil {
+		return nil, r
+	}
+	w = x.BeginWait(x.Lease(o.Key), o, sum)
+	if pattern := x.UnfinishedPattern(w); pattern != "" {
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Field: fieldMoreToCome}
+	}
+	return w, nil
+}
+
+// suspend ends the attempt without counting it, and keeps the item out of the queue until its wait is over.
+func suspend(x *state.Txn, w *boardpb.JobWait) {
+	next := x.CloneLease(endLease(x, refunded(x, x.Lease(w.Key)), free, boardpb.EndedBy_ENDED_BY_RELEASED, leaseinfo.SuspendedAt+w.Name))
+	next.Wait, next.Sleeping = w.Name, w.Sleep
+	if next.State == free { // a limit on attempts that was lowered meanwhile may have parked it, which interrupts the wait
+		next.Reason, next.FreeTMs = "", w.UntilTMs
+	}
+	x.PutLease(next)
+	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
+}
+
+func sumOfTexts(texts ...string) []byte {
+	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
+	return bytes.Clone(sum[:16])
+}
+
+// explainSuspension words the refusals above. The message is empty for any other answer.
+func explainSuspension(r *boardpb.Result) (message, hint string) {
+	switch r.Field {
+	case fieldCircle:
+		return r.Key + " would wait for itself" + cycleText(r), "leave that item out of the wait, or narrow the pattern"
+	case fieldOtherWait:
+		return fmt.Sprintf("the job of %s has waited for something else under this name", r.Key),
+			"give each wait its own name, and make keys that vary inside a step, so that every attempt has the same; see {waits $key}"
+	case fieldNotAnItem:
+		return r.Key + " is only claimed by name, so no worker would run its job again after a wait", "post it as an item first: {post $key}"
+	case fieldMoreToCome:
+		return fmt.Sprintf("a job cannot wait for %s, because a trigger or an open queue may still add items to it", r.Key),
+			"wait for keys or for the job's children, or post an item that comes after this pattern and wait for that"
+	case fieldNotOwnChild:
+		return fmt.Sprintf("%s cannot be a child of this job, because an older or different item has that key", r.Key),
+			"post the child without a key, or make the job's own key a part of the child's; {why $key} shows the other item"
+	}
+	return "", ""
+}

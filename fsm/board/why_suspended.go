@@ -1,0 +1,80 @@
+package board
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+)
+
+// whySuspended says what the job of an item waits for.
+func whySuspended(b *state.Board, l *boardpb.Lease) []WhyRow {
+	w := b.JobWait(l.Key, l.Wait)
+	row := WhyRow{What: "waiting", Since: w.GetWallMs(), EndsIn: FreeIn(b, l), Wording: hint.New("{waits $key}", l.Key),
+		About: fmt.Sprintf("its job waits at %q for %d of %d items", l.Wait, w.GetPending(), w.GetPending()+w.GetDone()+w.GetFailed())}
+	if l.Sleeping {
+		row.What, row.About, row.Wording = "sleeping", fmt.Sprintf("its job sleeps at %q", l.Wait), nil
+	}
+	if l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED {
+		row.Wording = hint.New("{retry-delayed $key}", l.Key)
+	}
+	rows := []WhyRow{row}
+	b.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
+		if a.Status != boardpb.Awaited_STATUS_DONE && b.Scope().Reaches(a.Item) {
+			rows = append(rows, whyAwaited(b, a))
+		}
+		return len(rows) <= whyWaiting
+	})
+	return rows
+}
+
+func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
+	l := b.Lease(a.Item)
+	switch {
+	case !l.GetPosted():
+		return WhyRow{What: "awaits", About: a.Item + " is not on the board"}
+	case l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY:
+		return WhyRow{What: "awaits", Who: l.Assignee, About: a.Item + " has no answer yet", Wording: hint.New("{why $key}", a.Item)}
+	}
+	return WhyRow{What: "awaits", Who: l.Owner, About: a.Item + " is " + l.Status().Word(), Wording: hint.New("{why $key}", a.Item)}
+}
+
+// whyFamily leads from an item to its children, and to the jobs that have it as a child or in a wait.
+func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	children, unfinished := 0, 0
+	b.AwaitedItems(l.Key, "", "", func(mark *boardpb.Awaited) bool {
+		if children++; b.Lease(mark.Item).Pending() {
+			unfinished++
+		}
+		return true
+	})
+	if children > 0 {
+		rows = append(rows, WhyRow{What: "children", About: fmt.Sprintf("%d of %d have not ended", unfinished, children), Wording: hint.New("{waits $key}", l.Key)})
+	}
+	parents := Parents(b, l.Key)
+	if len(parents) == 0 {
+		return rows
+	}
+	rows = append(rows, WhyRow{What: "parent", About: "its result is kept for the job of " + strings.Join(parents, ", "), Wording: hint.New("{why $key}", parents[0])})
+	if l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY {
+		rows = append(rows, WhyRow{What: "asked", Who: l.Assignee, About: "the job takes an answer only from the name that it has asked",
+			Wording: hint.New("{answer $key}", l.Key)})
+	}
+	return rows
+}
+
+const parentsShown = 10
+
+// Parents lists the first few items that have a key as a child or in a wait, as far as the reader may see them.
+func Parents(b *state.Board, key string) (parents []string) {
+	b.AllAwaited(key, func(a *boardpb.Awaited) bool {
+		if a.Item == key && b.Scope().Reaches(a.Key) && !slices.Contains(parents, a.Key) {
+			parents = append(parents, a.Key)
+		}
+		return a.Item == key && len(parents) < parentsShown
+	})
+	return parents
+}

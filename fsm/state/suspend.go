@@ -1,0 +1,232 @@
+package state
+
+import (
+	"cmp"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/lineage"
+)
+
+// A wait is active exactly while it keeps its item from being claimed. Whatever else happens to that item, such as a
+// cancel or a fork, only interrupts the wait. That is always safe: the job runs from the top, asks again, and the
+// board then looks at all items of the wait anew.
+
+const (
+	waitInterrupted = boardpb.JobWait_STATE_UNSPECIFIED
+	waitGathering   = boardpb.JobWait_STATE_GATHERING
+	waitWaiting     = boardpb.JobWait_STATE_WAITING
+	waitOver        = boardpb.JobWait_STATE_OVER
+)
+
+func isActiveWait(w *boardpb.JobWait) bool {
+	return w.GetState() == waitGathering || w.GetState() == waitWaiting
+}
+
+// BeginWait begins a wait of a held item, or goes on with one that was interrupted. Unless the wait that it
+// returns is over, the caller must suspend the item or discard the Txn.
+func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *boardpb.JobWait {
+	w := proto.CloneOf(x.JobWait(l.Key, o.Name))
+	if w == nil {
+		w = &boardpb.JobWait{Key: strings.Clone(l.Key), Name: o.Name, Generation: l.Generation, Rev: x.Head(), WallMs: x.Wall(),
+			ItemsSum: itemsSum, Sleep: o.Sleep}
+	}
+	if w.UntilTMs == 0 && o.TimeoutMs != nil {
+		w.UntilTMs = max(1, x.T()+*o.TimeoutMs)
+	}
+	w.State, w.Round = waitGathering, w.Round+1
+	w.Pending, w.Done, w.Failed = 0, 0, 0
+	w.Patterns, w.OfChildren, w.Circle = nil, 0, nil
+	var keys []string
+	for _, item := range o.Items {
+		if !strings.Contains(item, "*") {
+			keys = append(keys, item)
+			continue
+		}
+		if x.hasChildMatching(l.Key, item) {
+			w.OfChildren |= 1 << len(w.Patterns)
+		}
+		w.Patterns = append(w.Patterns, item)
+	}
+	x.noteLatestWait(l, o.Name)
+	x.gather(w, &boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Needs: keys})
+	return w
+}
+
+// AcceptPartial notes that a job goes on with a wait that lacks results, so that no retry changes the answer.
+func (x *Txn) AcceptPartial(w *boardpb.JobWait) {
+	if !w.Partial && lacksResults(w) {
+		w = proto.CloneOf(w)
+		w.Partial = true
+		x.putJobWait(w)
+	}
+}
+
+func lacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
+
+// MarkChild makes an item a child of a held one.
+func (x *Txn) MarkChild(parent *boardpb.Lease, item *boardpb.Item, inputSum []byte) {
+	x.noteLatestWait(parent, "")
+	x.putAwaited(&boardpb.Awaited{Key: x.JobWait(parent.Key, "").Key, Item: item.Key, Generation: parent.Generation, Rev: x.PendingRev(),
+		Assignee: item.Assignee, InputSum: inputSum})
+}
+
+// noteLatestWait keeps the record without a name. name is "" if the job has gone on to something else.
+func (x *Txn) noteLatestWait(l *boardpb.Lease, name string) {
+	old := x.JobWait(l.Key, "")
+	if old != nil && old.Latest == name {
+		return
+	}
+	w := proto.CloneOf(old)
+	if w == nil {
+		w = &boardpb.JobWait{Key: strings.Clone(l.Key), Generation: l.Generation, Rev: x.Head(), InputsRev: lineage.StatusRev(l)}
+	}
+	w.Latest = name
+	x.putJobWait(w)
+}
+
+// settleWait stores a changed copy of a wait. If nothing is left to wait for, it ends the wait and wakes the item.
+func (x *Txn) settleWait(w *boardpb.JobWait) {
+	timeIsUp := w.UntilTMs > 0 && w.UntilTMs <= x.T()
+	allEnded := w.Pending == 0 && !w.Sleep
+	hasAnswer := timeIsUp || allEnded || len(w.Circle) > 0
+	if w.State != waitWaiting || !hasAnswer {
+		x.putJobWait(w)
+		return
+	}
+	l := x.Lease(w.Key)
+	w.State, w.OverRev = waitOver, x.Rev()
+	if isHeld(l) { // its job goes on without a grant that would take this rev
+		w.OverRev = x.Head()
+	}
+	if x.putJobWait(w); !isHeld(l) {
+		x.s.budget.Spend(2 * changePrice(l))
+		x.PutLease(CloneLease(l))
+	}
+}
+
+// followOwnWait keeps an item that is about to be staged in step with its wait.
+func (x *Txn) followOwnWait(old, l *boardpb.Lease) {
+	if l.Wait == "" {
+		if !isEmpty(x, jobWaitTable) && cameBack(old, l) {
+			x.reopenFailedWait(l.Key)
+		}
+		return
+	}
+	w := x.JobWait(l.Key, l.Wait)
+	leavesQueue := !l.Posted || l.State != boardpb.LeaseState_LEASE_STATE_FREE
+	timeHasMoved := old.GetWait() != "" && old.FreeTMs != l.FreeTMs
+	if isActiveWait(w) && (leavesQueue || timeHasMoved) {
+		w = proto.CloneOf(w)
+		if leavesQueue {
+			w.State = waitInterrupted
+		} else {
+			x.moveTimeout(w, l.FreeTMs)
+		}
+		x.putJobWait(w)
+	}
+	if isActiveWait(w) {
+		return
+	}
+	l.Wait, l.Sleeping = "", false
+	if !timeHasMoved {
+		l.FreeTMs = 0
+	}
+}
+
+// moveTimeout follows the delay of a wait's item, which has been edited, or has ended if it is 0.
+func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
+	w.UntilTMs = cmp.Or(freeTMs, x.T(), 1)
+	if freeTMs == 0 && w.State == waitWaiting {
+		w.State, w.OverRev = waitOver, x.Rev()
+	}
+}
+
+// reopenFailedWait lets a retried job wait anew, if the last thing that it did was a wait that failed. Nothing
+// that the job has stored rests on that answer.
+func (x *Txn) reopenFailedWait(key string) {
+	w := x.JobWait(key, x.JobWait(key, "").GetLatest())
+	if w.GetState() == waitOver && lacksResults(w) && !w.Partial {
+		w = proto.CloneOf(w)
+		w.State, w.UntilTMs, w.OverRev = waitInterrupted, 0, 0
+		x.putJobWait(w)
+	}
+}
+
+// noteFirstAssignee lets a wait that begins later tell who was asked.
+func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
+	if !l.Posted {
+		l.FirstAssignee = ""
+	} else if old.GetAssignee() != l.Assignee && x.AtLevel(Level6) {
+		l.FirstAssignee = cmp.Or(l.FirstAssignee, old.GetAssignee())
+	}
+}
+
+// forgetWaits drops the waits of an item, and the marks of its children.
+func (x *Txn) forgetWaits(l *boardpb.Lease) {
+	if x.JobWait(l.Key, "") != nil {
+		x.dropWaits(&boardpb.FollowUp{Kind: waitsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}})
+	}
+}
+
+// dropsWaitsOf tells whether a follow-up has yet to drop the records of a generation, which no longer count.
+func (x *Txn) dropsWaitsOf(key string, generation uint64) bool {
+	return generation <= x.followUp(waitsLeft, key).GetMade().GetGeneration()
+}
+
+// dropWaits drops the records of the generations up to that of f, and leaves a follow-up for those that do not fit.
+func (x *Txn) dropWaits(f *boardpb.FollowUp) {
+	room := x.newAllowance()
+	isSpent := func(generation uint64) bool { return generation <= f.Made.GetGeneration() }
+	for _, ch := range awaitedTable.staged(x).list {
+		if ch.v.GetKey() == f.Key && isSpent(ch.v.Generation) {
+			x.storeAwaited(ch.key, nil)
+		}
+	}
+	awaitedTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.Awaited]) bool {
+		a := r.newest()
+		if a.Key == f.Key && isSpent(a.Generation) && room.take() {
+			x.storeAwaited(id, nil)
+		}
+		return a.Key == f.Key && !room.isUsedUp
+	})
+	jobWaitTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.JobWait]) bool {
+		w := r.newest()
+		if w.Key == f.Key && isSpent(w.Generation) && room.take() {
+			x.storeJobWait(id, nil)
+		}
+		return w.Key == f.Key && !room.isUsedUp
+	})
+	x.keepFollowUp(&boardpb.FollowUp{Kind: waitsLeft, Key: f.Key, Made: f.Made}, room.isUsedUp)
+}
+
+// allowance says how many records a walk may take. It gets a few even if the entry's budget is spent, because a
+// follow-up holds up all claims.
+type allowance struct {
+	x        *Txn
+	free     int
+	isUsedUp bool // it has refused one
+}
+
+const recordsAtOnce = 4
+
+func (x *Txn) newAllowance() *allowance {
+	return &allowance{x: x, free: cmp.Or(x.s.budget.StepItems, recordsAtOnce)}
+}
+
+func (a *allowance) take() bool {
+	a.free--
+	a.isUsedUp = a.free < 0 && a.x.s.budget.Spent()
+	return !a.isUsedUp
+}
+
+// keepFollowUp stores a follow-up that has work left, or else ends it if it was stored.
+func (x *Txn) keepFollowUp(f *boardpb.FollowUp, hasWorkLeft bool) {
+	if hasWorkLeft {
+		x.putFollowUp(f)
+	} else if x.followUp(f.Kind, f.Key) != nil {
+		x.endFollowUp(f)
+	}
+}

@@ -1,0 +1,179 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/testing/planted"
+)
+
+// This file passes each change of an item on to the active waits for it.
+
+const (
+	awaitedPending = boardpb.Awaited_STATUS_UNSPECIFIED
+	awaitedDone    = boardpb.Awaited_STATUS_DONE
+)
+
+// endingOf is how an item, which may be nil, stands for a wait.
+func endingOf(l *boardpb.Lease) boardpb.Awaited_Status {
+	switch {
+	case !l.GetPosted():
+		return boardpb.Awaited_STATUS_MISSING
+	case l.Pending():
+		return awaitedPending
+	case isDone(l):
+		return awaitedDone
+	case l.Cancelled:
+		return boardpb.Awaited_STATUS_CANCELLED
+	}
+	return boardpb.Awaited_STATUS_PARKED
+}
+
+// tellWaits runs when a change of an item has been staged.
+func (x *Txn) tellWaits(old, l *boardpb.Lease) {
+	if x.b.suspend.waits.pairs.Len() == 0 {
+		return
+	}
+	if planted.Bug("M70") && endingOf(l) == boardpb.Awaited_STATUS_PARKED { // the bug: a parked child wakes nobody
+		return
+	}
+	if endingOf(old) != endingOf(l) || old.GetAssignee() != l.Assignee {
+		x.tellWaitsFrom(l.Key, "")
+	}
+}
+
+// tellWaitsFrom goes on at a pair of the index. To tell a wait twice does no harm, so each change begins at the first.
+func (x *Txn) tellWaitsFrom(key, from string) {
+	room, next := x.newAllowance(), ""
+	x.eachWaitFor(key, from, func(pair string, w *boardpb.JobWait) bool {
+		if !room.take() {
+			next = pair
+			return false
+		}
+		if isActiveWait(w) || planted.Bug("M73") && w.GetState() == waitOver { // the bug: an answer changes afterwards
+			x.tellWait(proto.CloneOf(w), key)
+		}
+		return true
+	})
+	x.keepFollowUp(&boardpb.FollowUp{Kind: awaitedLeft, Key: key, From: next}, next != "")
+}
+
+func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
+	if !x.noteAwaited(w, key) {
+		return
+	}
+	// An item that has just been posted may be on its way to this wait. That follow-up has its turn first.
+	mayGetMore := len(openPatterns(w)) > 0 && x.Unsettled()
+	if w.State == waitWaiting && w.Pending == 0 && mayGetMore {
+		w.State = waitGathering
+		x.putFollowUp(&boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Pass: passesOf(w)})
+	}
+	x.settleWait(w)
+}
+
+// eachWaitFor visits the waits of other items that had a key, or an open pattern of it, before this Txn.
+// A wait may come twice, and is nil if it has been dropped.
+func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.JobWait) bool) {
+	heads := []string{key}
+	x.b.suspend.patterns.matching(key, func(pattern string) { heads = append(heads, pattern) })
+	slices.Sort(heads)
+	for i, more := 0, true; i < len(heads) && more; i++ {
+		prefix := heads[i] + "\x00"
+		x.b.suspend.waits.pairs.Ascend(max(prefix, from), func(pair string) bool {
+			id, found := strings.CutPrefix(pair, prefix)
+			if parent, name, _ := strings.Cut(id, "\x00"); found && parent != key {
+				x.s.budget.Spend(2 * budget.Read)
+				more = each(pair, x.JobWait(parent, name))
+			}
+			return found && more
+		})
+	}
+}
+
+// suspendedFor calls each for the items whose jobs wait for a key now.
+func (x *Txn) suspendedFor(key string, each func(*boardpb.Lease) bool) {
+	if !isEmpty(x, jobWaitTable) {
+		x.eachWaitFor(key, "", func(_ string, w *boardpb.JobWait) bool { return !isActiveWait(w) || each(x.Lease(w.Key)) })
+	}
+}
+
+// noteAwaited records how an item stands, counts it in a copy of a wait, and tells whether that was news.
+func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
+	l, old := x.Lease(key), x.Awaited(w.Key, w.Name, key)
+	a := x.newAwaited(w, key, endingOf(l))
+	a.Assignee = cmp.Or(old.GetAssignee(), x.Awaited(w.Key, "", key).GetAssignee(), l.GetFirstAssignee(), l.GetAssignee())
+	switch a.Status {
+	case awaitedDone:
+		a.By = l.Owner
+		if a.Assignee != "" && a.By != a.Assignee {
+			a.Status = boardpb.Awaited_STATUS_WRONG_PERSON
+			break
+		}
+		a.ResultRef = l.ResultRef
+		a.InputRef = strings.Clone(cmp.Or(leaseinfo.ReplacedInput(l), pinOf(key, PostedVersion(l, x.Key(key)))))
+	case boardpb.Awaited_STATUS_PARKED, boardpb.Awaited_STATUS_CANCELLED:
+		a.Reason = l.Reason
+	}
+	if old != nil {
+		a.Rev = old.Rev
+	}
+	if proto.Equal(old, a) {
+		return false
+	}
+	if old.GetRound() == w.Round {
+		*countOf(w, old.Status)--
+	}
+	*countOf(w, a.Status)++
+	x.putAwaited(a)
+	return true
+}
+
+func (x *Txn) newAwaited(w *boardpb.JobWait, item string, status boardpb.Awaited_Status) *boardpb.Awaited {
+	return &boardpb.Awaited{Key: w.Key, Name: w.Name, Item: item, Generation: w.Generation, Rev: x.Rev(), Round: w.Round, Status: status}
+}
+
+func countOf(w *boardpb.JobWait, status boardpb.Awaited_Status) *uint64 {
+	switch status {
+	case awaitedPending:
+		return &w.Pending
+	case awaitedDone:
+		return &w.Done
+	}
+	return &w.Failed
+}
+
+func pinOf(key string, version uint64) string { return key + "@" + strconv.FormatUint(version, 10) }
+
+// isPinned tells whether a wait keeps a version of k. One that this Txn pins is still named by its item.
+func (x *Txn) isPinned(k *Key, key string, version uint64) (pinned bool) {
+	if x.b.suspend.pins.pairs.Len() == 0 || k == nil || version < k.deleted() {
+		return false
+	}
+	eachPair(&x.b.suspend.pins.pairs, pinOf(key, version)+"\x00", func(ref, id string) bool {
+		a, _ := lookup(x, awaitedTable, id)
+		pinned = slices.Contains(pinnedRefs(a), ref)
+		return !pinned
+	})
+	return pinned
+}
+
+// eachLoosenedPin calls each for the versions that this Txn may have stopped pinning.
+func (x *Txn) eachLoosenedPin(each func(key string, version uint64)) {
+	seen := map[string]bool{}
+	for _, ch := range awaitedTable.staged(x).list {
+		old, _ := awaitedTable.on(x.b).get(ch.key)
+		for _, ref := range pinnedRefs(old) {
+			if !seen[ref] {
+				seen[ref] = true
+				each(splitRef(ref))
+			}
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// This file takes waits into a fork, and checks those of a restored board.
+
+func (f *forking) isOfThePast() bool { return f.then.Rev() < f.then.Today().Rev() }
+
+// waitThen is a wait as the fork gets it, or nil. The board has no history of a wait, so a fork of the past
+// interrupts each one that was not over by then.
+func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
+	switch {
+	case w == nil, w.Rev > f.then.Rev(), f.b.packedLease(w.Key) == nil:
+		return nil
+	case !f.isOfThePast(), w.State == waitOver && w.OverRev <= f.then.Rev():
+		return w
+	}
+	w = proto.CloneOf(w)
+	w.State, w.OverRev, w.Partial = waitInterrupted, 0, false
+	return w
+}
+
+func (f *forking) jobWaits() {
+	jobWaitTable.walk(f.then, func(w *boardpb.JobWait) bool {
+		w = f.waitThen(w)
+		return w == nil || f.carry("job_wait", w, jobWaitBytes(w))
+	})
+}
+
+func (f *forking) awaited() {
+	awaitedTable.walk(f.then, func(a *boardpb.Awaited) bool {
+		w, _ := jobWaitTable.on(f.b).get(jobWaitID(a.Key, a.Name))
+		cameLater := f.isOfThePast() && w.GetState() != waitOver && a.Rev > f.then.Rev()
+		if w == nil || cameLater {
+			return true
+		}
+		for _, ref := range pinnedRefs(a) {
+			f.pinned(splitRef(ref))
+		}
+		return f.carry("awaited", a, awaitedBytes(a))
+	})
+}
+
+// pinned carries a spared version that only waits keep.
+func (f *forking) pinned(key string, version uint64) {
+	p := f.then.sparedVersion(key, version)
+	if p != nil && f.b.key(key) != nil && !f.b.spares(key, version) {
+		f.b.sum = f.b.sum.plus(f.s.loadPackedSpared(f.b, p))
+		f.b.head.liveBytes += p.entryBytes()
+	}
+}
+
+// WakeInterrupted puts the items of a fork into the queue whose waits it has interrupted or left behind.
+func (x *Txn) WakeInterrupted() {
+	if !x.AtLevel(Level6) {
+		return
+	}
+	x.ItemKeys("", func(key string, status boardpb.ItemStatus) bool {
+		if x.s.meter.spend(1); status != boardpb.ItemStatus_ITEM_STATUS_BLOCKED && status != boardpb.ItemStatus_ITEM_STATUS_DELAYED {
+			return true
+		}
+		if l := x.Lease(key); l.Wait != "" && !isActiveWait(x.JobWait(key, l.Wait)) {
+			x.PutLease(CloneLease(l))
+		}
+		return true
+	})
+}
+
+func (s *soundness) isDropping(key string, generation uint64) bool {
+	f, _ := followUpTable.on(s.b).get(followUpID(waitsLeft, key))
+	return generation <= f.GetMade().GetGeneration()
+}
+
+func (s *soundness) jobWaits() {
+	counted := map[string]*boardpb.JobWait{}
+	awaitedTable.on(s.b).scan(func(_ string, r *Record[*boardpb.Awaited]) bool {
+		a := r.newest()
+		id := jobWaitID(a.Key, a.Name)
+		s.bytes += awaitedBytes(a)
+		w, _ := jobWaitTable.on(s.b).get(id)
+		if isActiveWait(w) && a.Round == w.Round {
+			if counted[id] == nil {
+				counted[id] = new(boardpb.JobWait)
+			}
+			*countOf(counted[id], a.Status)++
+		}
+		hasWait := w != nil || s.isDropping(a.Key, a.Generation)
+		namesItem := a.Item != "" && isPatternOrEmpty(a.Item)
+		return s.must(hasWait && namesItem && a.Generation > 0, "an item that %q waits for is not valid", a.Key)
+	})
+	jobWaitTable.on(s.b).scan(func(id string, r *Record[*boardpb.JobWait]) bool {
+		w := r.newest()
+		s.bytes += jobWaitBytes(w)
+		fitsItem := s.isDropping(w.Key, w.Generation) || s.fitsItem(w, counted[id])
+		return s.must(isWellFormed(w) && fitsItem, "a wait of %q is not valid", w.Key)
+	})
+}
+
+func (s *soundness) fitsItem(w, counted *boardpb.JobWait) bool {
+	l := s.b.lease(w.Key)
+	if !isActiveWait(w) {
+		return w.Generation <= l.GetGeneration()
+	}
+	_, isGathered := followUpTable.on(s.b).get(followUpID(gatherLeft, w.Key))
+	suspendsItem := w.Name != "" && l.GetWait() == w.Name
+	canEnd := w.State == waitWaiting || isGathered
+	return suspendsItem && canEnd && w.Pending == counted.GetPending()
+}
+
+func isWellFormed(w *boardpb.JobWait) bool {
+	isNoPattern := func(text string) bool { return !strings.Contains(text, "*") || !isPatternOrEmpty(text) }
+	areDistinct := len(slices.Compact(slices.Sorted(slices.Values(w.Patterns)))) == len(w.Patterns)
+	hasPatterns := areDistinct && len(w.Patterns) <= leaseinfo.MaxWaitPatterns && !slices.ContainsFunc(w.Patterns, isNoPattern)
+	hasIdentity := len(w.Name) <= boardpb.MaxStepNameBytes && !strings.Contains(w.Name, "\x00") && w.Generation > 0
+	hasTimes := within(w.UntilTMs) && w.WallMs >= 0 && w.WallMs <= lastWallMs
+	return hasPatterns && hasIdentity && hasTimes
+}
+
+// suspension checks that something will wake an item.
+func (s *soundness) suspension(l *boardpb.Lease) {
+	if l.Wait != "" {
+		w, _ := jobWaitTable.on(s.b).get(jobWaitID(l.Key, l.Wait))
+		s.must(isActiveWait(w) && l.State == boardpb.LeaseState_LEASE_STATE_FREE, "the wait of %q is missing", l.Key)
+	}
+}

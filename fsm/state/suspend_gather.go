@@ -1,0 +1,209 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// A wait that begins has to find its items, which may take several log entries. It does so in these passes.
+const (
+	passOfKeys = iota
+	passOfEarlierRound
+	passOfFirstPattern // and one more for each further pattern
+)
+
+func passesOf(w *boardpb.JobWait) uint32 { return passOfFirstPattern + uint32(len(w.Patterns)) }
+
+// maxCircleKeys bounds what a wait stores of a circle.
+const maxCircleKeys = 16
+
+// gatherer is the part of that work which one commit does. It changes its wait and its follow-up.
+type gatherer struct {
+	x    *Txn
+	wait *boardpb.JobWait
+	at   *boardpb.FollowUp
+	room *allowance
+
+	waitsFor map[string]string // by each item that waits for the job, directly or not: the next one on the way there
+}
+
+func (x *Txn) advanceGathering(f *boardpb.FollowUp) {
+	w := x.JobWait(f.Key, x.Lease(f.Key).GetWait())
+	if w.GetState() != waitGathering {
+		x.endFollowUp(f)
+		return
+	}
+	x.gather(proto.CloneOf(w), &boardpb.FollowUp{Kind: f.Kind, Key: f.Key, Needs: f.Needs, Pass: f.Pass, From: f.From, Matched: f.Matched})
+}
+
+func (x *Txn) gather(w *boardpb.JobWait, at *boardpb.FollowUp) {
+	g := gatherer{x: x, wait: w, at: at, room: x.newAllowance()}
+	for at.Pass < passesOf(w) && g.goesOn() {
+		switch at.Pass {
+		case passOfKeys:
+			g.takeKeys()
+		case passOfEarlierRound:
+			g.takeEarlierRound()
+		default:
+			g.takePattern(int(at.Pass - passOfFirstPattern))
+		}
+		if g.goesOn() {
+			at.Pass, at.From, at.Matched = at.Pass+1, "", false
+		}
+	}
+	x.s.budget.Spend(budget.Key * len(at.Needs))
+	if x.keepFollowUp(at, g.room.isUsedUp); !g.room.isUsedUp {
+		w.State = waitWaiting
+	}
+	x.settleWait(w)
+}
+
+func (g *gatherer) goesOn() bool { return !g.room.isUsedUp && g.wait.Circle == nil }
+
+// reaches tells whether this commit gets to a key. If not, the next one begins there.
+func (g *gatherer) reaches(key string) bool {
+	g.x.s.budget.Spend(budget.Key)
+	g.at.From = key
+	return g.goesOn() && g.room.take()
+}
+
+func (g *gatherer) takeKeys() {
+	for len(g.at.Needs) > 0 && g.reaches("") {
+		g.take(g.at.Needs[0])
+		g.at.Needs = g.at.Needs[1:]
+	}
+}
+
+// takeEarlierRound keeps an item in the wait even if it has been deleted since, so that the job hears of that.
+func (g *gatherer) takeEarlierRound() {
+	if g.wait.Round == 1 {
+		return
+	}
+	g.x.eachAwaited(g.wait.Key, g.wait.Name, "", g.at.From, func(a *boardpb.Awaited) bool {
+		switch {
+		case !g.reaches(a.Item):
+			return false
+		case awaitedKey(a) == "":
+			g.x.storeAwaited(idOfAwaited(a), nil)
+		default:
+			g.take(a.Item)
+		}
+		return true
+	})
+}
+
+func (g *gatherer) takePattern(i int) {
+	x, w := g.x, g.wait
+	p, _ := ParsePattern(w.Patterns[i])
+	visit := func(key string) bool {
+		if !strings.HasPrefix(key, p.Prefix()) || !g.reaches(key) {
+			return false
+		}
+		if key == w.Key || !p.Match(key) {
+			return true
+		}
+		if x.s.budget.Spend(budget.Read); standsForChildren(w, i) || x.Lease(key).GetPosted() {
+			g.at.Matched = true
+			g.take(key)
+		}
+		return true
+	}
+	if standsForChildren(w, i) {
+		x.eachAwaited(w.Key, "", p.Prefix(), g.at.From, func(mark *boardpb.Awaited) bool { return visit(mark.Item) })
+		return
+	}
+	switch x.LeaseKeys(max(p.Prefix(), g.at.From), visit); {
+	case !g.goesOn():
+	case x.mayHaveRemoved(p, x.Lease(w.Key)):
+		g.failPattern(p, boardpb.Awaited_STATUS_REMOVED)
+	case !g.at.Matched:
+		g.failPattern(p, boardpb.Awaited_STATUS_MISSING)
+	}
+}
+
+func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
+	g.wait.Failed++
+	g.x.putAwaited(g.x.newAwaited(g.wait, p.text, status))
+}
+
+func (g *gatherer) take(key string) {
+	g.x.s.budget.Spend(3 * budget.Read)
+	g.x.noteAwaited(g.wait, key)
+	if l := g.x.Lease(key); l.Pending() && waitsForItems(l) {
+		g.wait.Circle = g.circleThrough(key)
+	}
+}
+
+// circleThrough returns the beginning of a circle from the job through one of its items, or nil.
+func (g *gatherer) circleThrough(key string) []string {
+	if g.waitsFor == nil {
+		g.findWaiters()
+	}
+	if g.waitsFor[key] == "" {
+		return nil
+	}
+	circle := []string{g.wait.Key}
+	for ; key != g.wait.Key && len(circle) < maxCircleKeys; key = g.waitsFor[key] {
+		circle = append(circle, strings.Clone(key))
+	}
+	return circle
+}
+
+func (g *gatherer) findWaiters() {
+	g.waitsFor = map[string]string{}
+	search := CycleSearch{entered: map[string]bool{}}
+	for todo := []*boardpb.Lease{g.x.Lease(g.wait.Key)}; len(todo) > 0; todo = todo[1:] {
+		search.waitersOf(g.x, todo[0], func(l *boardpb.Lease) bool {
+			if l.Pending() && l.Key != g.wait.Key && g.waitsFor[l.Key] == "" {
+				g.waitsFor[l.Key], todo = todo[0].Key, append(todo, l)
+			}
+			return true
+		})
+	}
+	g.room.free += len(g.waitsFor) / 32 // each commit searches again, so it must get on by more than a few items
+}
+
+// eachAwaited visits the committed records of a wait whose items begin with a prefix, from one item on.
+func (x *Txn) eachAwaited(key, name, prefix, from string, each func(*boardpb.Awaited) bool) {
+	within := awaitedID(key, name, prefix)
+	awaitedTable.on(x.b).index.Ascend(awaitedID(key, name, max(prefix, from)), func(id string, r *Record[*boardpb.Awaited]) bool {
+		return strings.HasPrefix(id, within) && each(r.newest())
+	})
+}
+
+func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
+	p, _ := ParsePattern(pattern)
+	x.eachAwaited(key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
+		x.s.budget.Spend(budget.Key)
+		found = p.Match(mark.Item)
+		return !found
+	})
+	return found
+}
+
+// mayHaveRemoved tells whether a job may expect items of a pattern that are gone. Those are the ones that retention has
+// taken from a run which nobody has purged, and any that went after the job was posted. The board counts removed items
+// only by groups of keys, and errs towards yes.
+func (x *Txn) mayHaveRemoved(p Pattern, job *boardpb.Lease) bool {
+	removed, _ := lookup(x, removedTable, removedKey)
+	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {
+		keys := groupPattern(g)
+		return g.DoneWallMs != 0 && p.Covers(keys) || g.RemovedPos > job.PostedPos && p.Overlaps(keys)
+	})
+}
+
+// UnfinishedPattern is a pattern of a wait to which a trigger or an open queue has promised more items, or "".
+func (x *Txn) UnfinishedPattern(w *boardpb.JobWait) string {
+	for i, text := range w.Patterns {
+		p, _ := ParsePattern(text)
+		if !standsForChildren(w, i) && (x.IsOpen(p) || x.IsFed(&boardpb.Lease{After: []string{text}})) {
+			return text
+		}
+	}
+	return ""
+}

@@ -1,0 +1,66 @@
+package state
+
+import (
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+)
+
+// keepsWaitsOf is false for the records of a generation that a follow-up has yet to drop.
+func (b *Board) keepsWaitsOf(key string, generation uint64) bool {
+	f, _ := followUpTable.in(b.published).get(followUpID(waitsLeft, key), b.at)
+	return generation > f.GetMade().GetGeneration()
+}
+
+// JobWait returns a wait of an item, or nil.
+func (b *Board) JobWait(key, name string) *boardpb.JobWait {
+	if w, _ := jobWaitTable.in(b.published).get(jobWaitID(key, name), b.at); b.keepsWaitsOf(key, w.GetGeneration()) {
+		return w
+	}
+	return nil
+}
+
+// Awaited returns what a wait knows of an item, or nil. Without a name, it is the mark of a child.
+func (b *Board) Awaited(key, name, item string) *boardpb.Awaited {
+	if a, _ := awaitedTable.in(b.published).get(awaitedID(key, name, item), b.at); b.keepsWaitsOf(key, a.GetGeneration()) {
+		return a
+	}
+	return nil
+}
+
+// JobWaits visits the waits of an item whose names come after one, until each returns false.
+func (b *Board) JobWaits(key, after string, each func(*boardpb.JobWait) bool) {
+	jobWaitTable.in(b.published).ascend(jobWaitID(key, after+"\x00"), b.at, func(_ string, w *boardpb.JobWait) bool {
+		return w.Key == key && (!b.keepsWaitsOf(key, w.Generation) || each(w))
+	})
+}
+
+// AwaitedItems visits the items of a wait whose keys come after one. Without a name, it visits the children.
+func (b *Board) AwaitedItems(key, name, after string, each func(*boardpb.Awaited) bool) {
+	awaitedTable.in(b.published).ascend(awaitedID(key, name, after+"\x00"), b.at, func(_ string, a *boardpb.Awaited) bool {
+		isOfWait := a.Key == key && a.Name == name
+		return isOfWait && (!b.keepsWaitsOf(key, a.Generation) || each(a))
+	})
+}
+
+// AllAwaited visits the marks and the awaited items of all jobs, by the key of the item, from one key on.
+func (b *Board) AllAwaited(from string, each func(*boardpb.Awaited) bool) {
+	b.awaitedIn(treesOf(b).awaited, from, each)
+}
+
+// Asked is AllAwaited for the items with an assignee that a job is waiting for now.
+func (b *Board) Asked(from string, each func(*boardpb.Awaited) bool) {
+	b.awaitedIn(treesOf(b).asked, from, func(a *boardpb.Awaited) bool { return !isActiveWait(b.JobWait(a.Key, a.Name)) || each(a) })
+}
+
+func (b *Board) awaitedIn(pairs *stringSet, from string, each func(*boardpb.Awaited) bool) {
+	if pairs == nil {
+		return
+	}
+	pairs.Ascend(from, func(pair string) bool {
+		item, id, _ := strings.Cut(pair, "\x00")
+		key, name, _ := strings.Cut(id, "\x00")
+		a := b.Awaited(key, name, item)
+		return awaitedKey(a) == "" || each(a)
+	})
+}

@@ -1,0 +1,251 @@
+package state
+
+import (
+	"strings"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+)
+
+// A job may wait for other items or for the clock. Its wait is one JobWait, and one Awaited for each item. This file
+// stores and indexes those records, and suspend.go has their rules.
+
+var (
+	jobWaitTable = new(plainTable[*boardpb.JobWait]) // constant: by the waiting item and the name
+	awaitedTable = new(plainTable[*boardpb.Awaited]) // constant: by those two and the awaited item
+)
+
+// These cover a record and its indexes, so the memory budget needs no further price.
+const jobWaitOverhead, awaitedOverhead, awaitedPatternOverhead = 512, 512, 384
+
+func jobWaitID(key, name string) string       { return key + "\x00" + name }
+func awaitedID(key, name, item string) string { return key + "\x00" + name + "\x00" + item }
+func idOfJobWait(w *boardpb.JobWait) string   { return jobWaitID(w.Key, w.Name) }
+func idOfAwaited(a *boardpb.Awaited) string   { return awaitedID(a.Key, a.Name, a.Item) }
+
+func (e *encoder) jobWait(board string, w *boardpb.JobWait) Sum {
+	e.start('0', board)
+	e.message(w, nil)
+	return e.sum()
+}
+
+func (e *encoder) awaited(board string, a *boardpb.Awaited) Sum {
+	e.start('1', board)
+	e.message(a, nil)
+	return e.sum()
+}
+
+// jobWaitBytes is what a wait, which may be nil, counts for against the board's cap.
+func jobWaitBytes(w *boardpb.JobWait) uint64 {
+	if w == nil {
+		return 0
+	}
+	id := len(w.Key) + len(w.Name)
+	patterns := len(w.Patterns)*(awaitedPatternOverhead+id) + 2*textBytes(w.Patterns)
+	return uint64(jobWaitOverhead + 3*id + patterns + len(w.Latest) + textBytes(w.Circle))
+}
+
+// awaitedBytes is the same for what a wait knows of an item.
+func awaitedBytes(a *boardpb.Awaited) uint64 {
+	if a == nil {
+		return 0
+	}
+	id := len(a.Key) + len(a.Name) + len(a.Item)
+	bytes := awaitedOverhead + 3*id + len(a.Assignee) + len(a.By) + len(a.Reason)
+	for _, ref := range pinnedRefs(a) {
+		bytes += linkMemory + id + 2*len(ref)
+	}
+	return uint64(bytes)
+}
+
+func pinnedRefs(a *boardpb.Awaited) []string {
+	return withRef(withRef(nil, a.GetResultRef()), a.GetInputRef())
+}
+
+// suspendIndex is what a board derives from those records.
+type suspendIndex struct {
+	waits    links              // from an item or an open pattern to the ids of its waits; a child's mark counts as one
+	patterns patternMap[string] // the open patterns
+	pins     links              // from a version to the ids of the Awaited that keep it
+	asked    links              // as waits, for the items with an assignee that have not ended
+}
+
+// openPatterns are those that take in the items which are posted now. The wait may be nil.
+func openPatterns(w *boardpb.JobWait) (open []string) {
+	if !isActiveWait(w) {
+		return nil
+	}
+	for i, pattern := range w.Patterns {
+		if !standsForChildren(w, i) {
+			open = append(open, pattern)
+		}
+	}
+	return open
+}
+
+func standsForChildren(w *boardpb.JobWait, pattern int) bool { return w.OfChildren&(1<<pattern) != 0 }
+
+func (s *suspendIndex) followWait(id string, old, w *boardpb.JobWait) {
+	if isActiveWait(old) == isActiveWait(w) {
+		return
+	}
+	for _, text := range openPatterns(old) {
+		if s.waits.remove(text, id); !s.waits.has(text) {
+			p, _ := ParsePattern(text)
+			s.patterns.remove(p)
+		}
+	}
+	for _, text := range openPatterns(w) {
+		if p, why := ParsePattern(text); why == "" && !s.waits.has(text) { // only a forged file has a bad one
+			s.patterns.add(p, text)
+		}
+		s.waits.add(text, id)
+	}
+}
+
+func (s *suspendIndex) followAwaited(id string, old, a *boardpb.Awaited) {
+	wait := id[:strings.LastIndexByte(id, 0)]
+	s.waits.move(wait, awaitedKey(old), awaitedKey(a))
+	s.asked.move(wait, askedKey(old), askedKey(a))
+	for _, ref := range pinnedRefs(old) {
+		s.pins.remove(ref, id)
+	}
+	for _, ref := range pinnedRefs(a) {
+		s.pins.add(ref, id)
+	}
+}
+
+// awaitedKey is "" for a record that is nil or speaks of a pattern.
+func awaitedKey(a *boardpb.Awaited) string {
+	if strings.Contains(a.GetItem(), "*") {
+		return ""
+	}
+	return a.GetItem()
+}
+
+func askedKey(a *boardpb.Awaited) string {
+	if a.GetAssignee() == "" || a.Name == "" || a.Status != awaitedPending {
+		return ""
+	}
+	return a.Item
+}
+
+// indexSuspensions must run before the items are indexed, because retention leaves out the awaited ones.
+func (b *board) indexSuspensions() {
+	b.suspend = suspendIndex{}
+	jobWaitTable.on(b).scan(func(id string, r *Record[*boardpb.JobWait]) bool {
+		b.suspend.followWait(id, nil, r.newest())
+		return true
+	})
+	awaitedTable.on(b).scan(func(id string, r *Record[*boardpb.Awaited]) bool {
+		b.suspend.followAwaited(id, nil, r.newest())
+		return true
+	})
+}
+
+func (x *Txn) commitJobWaits(at uint64) {
+	for _, ch := range jobWaitTable.staged(x).list {
+		old, _ := jobWaitTable.on(x.b).get(ch.key)
+		x.b.suspend.followWait(ch.key, old, ch.v)
+	}
+	commitPlain(x, at, jobWaitTable, (*encoder).jobWait)
+}
+
+// commitAwaited also takes an item from retention with its first record, and gives it back with its last.
+func (x *Txn) commitAwaited(at uint64) {
+	b := x.b
+	for _, ch := range awaitedTable.staged(x).list {
+		old, _ := awaitedTable.on(b).get(ch.key)
+		var item *boardpb.Lease
+		if comesOrGoes := old == nil || ch.drop; comesOrGoes && b.schema.Retains() {
+			item = b.lease(ch.key[strings.LastIndexByte(ch.key, 0)+1:])
+		}
+		if item == nil || b.space(item.Key) == nil {
+			b.suspend.followAwaited(ch.key, old, ch.v)
+			continue
+		}
+		b.followExpiry(b.space(item.Key), item, -1)
+		b.suspend.followAwaited(ch.key, old, ch.v)
+		b.followExpiry(b.space(item.Key), item, +1)
+	}
+	commitPlain(x, at, awaitedTable, (*encoder).awaited)
+}
+
+func (b *board) isAwaited(key string) bool {
+	return b.suspend.waits.pairs.Len() > 0 && b.suspend.waits.has(key)
+}
+
+// AwaitedBy is an item that has a key as a child or in a wait, or "". What this Txn staged does not show.
+func (x *Txn) AwaitedBy(key string) (parent string) {
+	eachPair(&x.b.suspend.waits.pairs, key+"\x00", func(_, id string) bool {
+		parent, _, _ = strings.Cut(id, "\x00")
+		return false
+	})
+	return parent
+}
+
+// JobWait returns a wait of an item, or nil. Change only a copy of it.
+func (x *Txn) JobWait(key, name string) *boardpb.JobWait {
+	if isEmpty(x, jobWaitTable) {
+		return nil
+	}
+	w, _ := lookup(x, jobWaitTable, jobWaitID(key, name))
+	if w == nil || x.dropsWaitsOf(key, w.Generation) {
+		return nil
+	}
+	return w
+}
+
+// Awaited returns what a wait knows of an item, or nil. Without a name, it is the mark of a child.
+func (x *Txn) Awaited(key, name, item string) *boardpb.Awaited {
+	a, _ := lookup(x, awaitedTable, awaitedID(key, name, item))
+	if a == nil || x.dropsWaitsOf(key, a.Generation) {
+		return nil
+	}
+	return a
+}
+
+// storeJobWait stages a record, or drops it if w is nil.
+func (x *Txn) storeJobWait(id string, w *boardpb.JobWait) {
+	x.s.budget.Spend(budget.Change)
+	old, _ := lookup(x, jobWaitTable, id)
+	x.head.liveBytes += jobWaitBytes(w) - jobWaitBytes(old)
+	jobWaitTable.put(x, id, w, w == nil)
+}
+
+func (x *Txn) putJobWait(w *boardpb.JobWait) { x.storeJobWait(idOfJobWait(w), w) }
+
+// storeAwaited stages a record, or drops it if a is nil.
+func (x *Txn) storeAwaited(id string, a *boardpb.Awaited) {
+	x.s.budget.Spend(2 * budget.Change)
+	old, _ := lookup(x, awaitedTable, id)
+	x.head.liveBytes += awaitedBytes(a) - awaitedBytes(old)
+	awaitedTable.put(x, id, a, a == nil)
+}
+
+func (x *Txn) putAwaited(a *boardpb.Awaited) {
+	for _, text := range [...]*string{&a.Item, &a.Assignee, &a.By, &a.ResultRef, &a.Reason} {
+		*text = strings.Clone(*text) // it must not keep the lease that it was read from
+	}
+	x.storeAwaited(idOfAwaited(a), a)
+}
+
+// The fields of a Lease that belong to waits, in its packed form.
+const waitTag, sleepingTag, firstAssigneeTag = 63, 64, 65
+
+func (e *encoder) writeSuspension(l *boardpb.Lease) {
+	e.textField(waitTag, l.Wait)
+	e.flagField(sleepingTag, l.Sleeping)
+	e.textField(firstAssigneeTag, l.FirstAssignee)
+}
+
+func (r *reader) suspension(l *boardpb.Lease) {
+	l.Wait, l.FirstAssignee = "", ""
+	if r.has(waitTag) {
+		l.Wait = r.str()
+	}
+	l.Sleeping = r.added(sleepingTag) != 0
+	if r.has(firstAssigneeTag) {
+		l.FirstAssignee = r.str()
+	}
+}

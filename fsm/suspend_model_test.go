@@ -1,0 +1,247 @@
+package fsm
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+var waitWalks = flag.Uint64("wait-walks", 8, "seeds of the random model of waiting jobs")
+
+// waitWalk lets jobs post children and wait, on a small board with retention, a short history, rules, triggers,
+// prerequisites and an operator who interferes. suspend_oracle_test.go says what must hold.
+type waitWalk struct {
+	*queueRig
+	dice    *rand.Rand
+	loops   map[string]string // by principal
+	counter int
+	inSteps bool // a log entry takes only about two records
+	seen    map[string]int
+
+	jobs    map[string]*modelJob
+	results map[string][]string // by key: each result that has stood since the board was last settled
+	asked   map[string]string   // by key: the first assignee of the item
+}
+
+func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
+	t.Parallel()
+	seen := map[string]int{}
+	for _, seed := range walkSeeds(t, *waitWalks) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkWaits(t, seed, seen) })
+	}
+	for _, what := range []string{"suspended", "over", "circle", "fenced", "replaced result", "reopened", "STATUS_DONE", "STATUS_PARKED",
+		"STATUS_CANCELLED", "STATUS_MISSING", "STATUS_REMOVED", "STATUS_UNSPECIFIED", "STATUS_WRONG_PERSON", "KIND_AWAITED", "KIND_GATHER", "KIND_JOB_WAITS"} {
+		if seen[what] == 0 {
+			t.Errorf("the walks never met the case %q", what)
+		}
+	}
+	t.Log(seen)
+}
+
+func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
+	w := &waitWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 85)), inSteps: seed%2 == 1, seen: seen,
+		loops: map[string]string{}, jobs: map[string]*modelJob{}, results: map[string][]string{}, asked: map[string]string{}}
+	w.do(levelOf(MaxLevel))
+	w.changeSettings()
+	for _, who := range []string{"w1", "ann"} {
+		w.loops[who] = w.do(on(who, "", 0, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: &boardpb.LoopOpen{TtlMs: 24 * 3600_000}}})).Loop
+	}
+	w.must(`op trigger_add {name: "log" on: "claims/a1" post: "notes/" event: TRIGGER_EVENT_DONE}`)
+	w.must(`op trigger_add {name: "stall" on: "claims/*" post: "notes/s-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 20000}`)
+	w.must(`op queue_set {pattern: "claims/*" max_running: 6 fair: true budgets {name: "usd" limit: 100}}`)
+	w.paced(w.fsm)
+	for step := range 1000 {
+		if step%40 == 0 || w.board().Unsettled() && step%5 == 0 {
+			w.copyBoard()
+		}
+		w.step()
+	}
+}
+
+func (w *waitWalk) paced(f *FSM) *FSM {
+	if w.inSteps {
+		return inSmallSteps(f)
+	}
+	return f
+}
+
+// copyBoard checks a snapshot and a fork.
+func (w *waitWalk) copyBoard() {
+	w.twin = w.paced(w.restored())
+	if w.twin.View().MemoryUsed() != w.fsm.View().MemoryUsed() {
+		w.t.Fatal("a snapshot counts other memory")
+	}
+	_ = w.board().Export(func(r *boardpb.SnapshotRecord) error { w.seen[r.GetFollowUp().GetKind().String()]++; return nil })
+	w.send("w1", "board.fork default copy at=%d", max(w.board().Rev(), 6)-w.dice.Uint64N(6))
+	everyBoardReplays(w.t, w.fsm.View())
+	w.send("w1", "board.delete copy")
+}
+
+func (w *waitWalk) oneOf(options ...string) string { return options[w.dice.IntN(len(options))] }
+
+func (w *waitWalk) key(statuses ...string) (key string) {
+	for range 20 {
+		key = fmt.Sprintf("claims/%c%d", 'a'+w.dice.IntN(4), w.dice.IntN(4))
+		if slices.Contains(statuses, w.board().Lease(key).Status().Word()) {
+			break
+		}
+	}
+	return key
+}
+
+func (w *waitWalk) pattern() string { return w.oneOf("claims/a*", "claims/b*", "claims/c*", "claims/*1") }
+
+func (w *waitWalk) value() int {
+	w.counter++
+	return w.counter
+}
+
+func (w *waitWalk) send(who, format string, args ...any) *boardpb.Result {
+	return w.sendCommand(who, w.command(format, args...))
+}
+
+func (w *waitWalk) sendCommand(who string, c *boardpb.Command) *boardpb.Result {
+	if !isCluster(c) {
+		c.Board, c.Loop, c.Actor = "default", w.loops[who], everyRole()
+		c.Actor.Principal, c.IdempotencyKey = who, fmt.Sprint("k", w.value())
+	}
+	before := w.board()
+	got := w.applyToBoth(c)
+	if *showWalks {
+		w.t.Log(w.now, who, c.Op, "→", got.Outcome, got.Code, got.Field, got.Key, w.board().Unsettled())
+	}
+	if got.Code == boardpb.Code_CODE_INTERNAL {
+		w.t.Fatalf("%v: %v", c, got)
+	}
+	w.check(before, c, got)
+	return got
+}
+
+func (w *waitWalk) changeSettings() {
+	w.send("w1", "board.set default max_board=%s history=2 claims/* leased attempts:3 keep:%d ; notes/* leased ; results/*/** owned",
+		w.oneOf("60000", "9000000", "9000000"), 1+w.dice.IntN(3))
+}
+
+func (w *waitWalk) step() {
+	who := w.oneOf("w1", "w1", "ann")
+	switch n := w.dice.IntN(20); {
+	case w.board().Unsettled() && w.dice.IntN(3) > 0:
+		w.sendCommand("", tickCommand())
+	case n < 2:
+		w.send(who, "op enqueue {%s}", w.newItem())
+	case n < 5:
+		w.send(who, "claim %s 9s", w.key("ready"))
+	case n < 6:
+		w.send(who, "claim_next claims/* 9s wait=2s")
+	case n < 16:
+		w.work()
+	case n < 19:
+		w.interfere()
+	default:
+		w.now += 1000
+		w.sendCommand("", tickCommand())
+	}
+}
+
+func (w *waitWalk) newItem() string {
+	other := w.key("held", "blocked")
+	option := w.oneOf("", "", "", "", `assignee: "ann"`, `assignee: "ann"`, fmt.Sprintf("needs: %q", other), fmt.Sprintf("after: %q", other))
+	return fmt.Sprintf(`items {key: %q value: "%d" %s}`, w.key("unposted"), w.value(), option)
+}
+
+// work is what the job of an item does.
+func (w *waitWalk) work() {
+	l := w.board().Lease(w.key("held"))
+	if l.Status().Word() != "held" {
+		w.send(w.oneOf("w1", "ann"), "claim %s 9s", w.key("ready"))
+		return
+	}
+	lease := fmt.Sprintf("key: %q generation: %d", l.Key, l.Generation)
+	switch n := w.dice.IntN(18); {
+	case n < 6:
+		w.wait(l, l.Generation)
+	case n < 7:
+		w.wait(l, l.Generation-1)
+	case n < 9:
+		w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", w.newItem(), lease)
+	case n < 12:
+		w.send(l.Owner, "complete %s gen=%d result=%d "+w.oneOf("", "to=results/"+l.Owner+"/all"), l.Key, l.Generation, w.value())
+	case n < 15:
+		w.send(l.Owner, `op work_batch {steps {complete {%s result: "%d"}} steps {claim_next {pattern: "claims/*" duration_ms: 9000}}}`, lease, w.value())
+	case n < 17:
+		w.send(l.Owner, "fail %s gen=%d %s", l.Key, l.Generation, w.oneOf("park", "park", "retry=2s"))
+	default:
+		w.send(l.Owner, `op store_steps {%s steps {name: "s" value: "1"}}`, lease)
+	}
+}
+
+func (w *waitWalk) wait(l *boardpb.Lease, generation uint64) {
+	o := &boardpb.WaitFor{Key: l.Key, Generation: generation, Name: w.oneOf("x", "y"), Partial: w.dice.IntN(3) == 0, Sleep: w.dice.IntN(8) == 0}
+	if o.Sleep || w.dice.IntN(4) == 0 {
+		o.TimeoutMs = new(w.dice.Int64N(3) * 1000)
+	}
+	for i := 0; !o.Sleep && i <= w.dice.IntN(3); i++ {
+		o.Items = append(o.Items, w.oneOf(w.pattern(), w.key("ready", "held"), w.key("ready", "done", "blocked")))
+	}
+	o.Items = slices.Compact(slices.Sorted(slices.Values(o.Items)))
+	if earlier := w.job(l.Key).waits[o.Name]; earlier != nil {
+		o.Items, o.Sleep, o.TimeoutMs = earlier.op.Items, earlier.op.Sleep, earlier.op.TimeoutMs
+	}
+	got := w.sendCommand(l.Owner, &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: o}})
+	w.seen[got.Field]++
+	now := w.board().Lease(l.Key)
+	if generation != l.Generation {
+		if w.seen["fenced"]++; got.Outcome == boardpb.Outcome_OUTCOME_OK || now.GetWait() != "" {
+			w.t.Fatalf("a fenced worker has suspended %v", now)
+		}
+	}
+	if got.Field == leaseinfo.FieldSuspended && now.Generation == l.Generation && now.Attempts != l.Attempts-1 {
+		w.t.Fatalf("a wait has used an attempt: %v", now)
+	}
+}
+
+// interfere is what an operator or the cluster does.
+func (w *waitWalk) interfere() {
+	const ended = "statuses: [ITEM_STATUS_DONE, ITEM_STATUS_PARKED, ITEM_STATUS_CANCELLED]"
+	switch n := w.dice.IntN(20); n {
+	case 0, 1:
+		w.send("w1", `op cancel_items {items {pattern: %q}}`, w.oneOf(w.pattern(), w.key("blocked"), w.key("ready")))
+	case 2:
+		w.send("w1", `op retry_items {items {pattern: %q} forget_steps: true}`, w.key("blocked", "delayed"))
+	case 3:
+		w.send("w1", `op edit_items {items {pattern: %q} %s}`, w.key("blocked", "done"), w.oneOf(`value: "0"`, "priority: 1", "delay_ms: 0", "delay_ms: 2000"))
+	case 4, 5, 6:
+		w.send("w1", `op edit_items {items {pattern: %q} assignee: ""}`, w.pattern())
+	case 7:
+		w.send("w1", `op edit_items {items {pattern: %q} needs {keys: %q}}`, w.key("ready"), w.key("blocked"))
+	case 8:
+		w.send("w1", "delete %s", w.key(w.oneOf("ready", "blocked", "done")))
+	case 9, 10:
+		w.send("w1", "purge %s %s", w.oneOf("claims/*", "results/**"), w.oneOf("done", "parked"))
+	case 11:
+		w.send("w1", "board.compact default %d", w.board().Rev())
+	case 12:
+		w.changeSettings()
+	case 13:
+		w.sendCommand("", &boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
+	default:
+		w.send("w1", `op retry_items {items {pattern: %q %s}}`, w.oneOf(w.pattern(), w.key("parked", "cancelled"), w.key("done")), ended)
+	}
+}
+
+func postedItems(b *state.Board) map[string]*boardpb.Lease {
+	items := map[string]*boardpb.Lease{}
+	b.Leases("", func(key string, l *boardpb.Lease) bool {
+		if l.Posted {
+			items[key] = l
+		}
+		return true
+	})
+	return items
+}

@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+)
+
+// modelJob is what the walk has seen the job of one item do.
+type modelJob struct {
+	children []string
+	waits    map[string]*modelWait
+}
+
+// modelWait works out the items of a wait from the commands and the leases alone.
+type modelWait struct {
+	op      *boardpb.WaitFor
+	items   map[string]bool
+	open    []string          // the patterns that do not stand for children
+	answer  map[string]string // by key, once it is over
+	results map[string]string // the values in that answer, unless an operator has deleted the item since
+	isUsed  bool              // the job has gone on from the answer
+}
+
+func (w *waitWalk) job(key string) *modelJob {
+	if w.jobs[key] == nil {
+		w.jobs[key] = &modelJob{waits: map[string]*modelWait{}}
+	}
+	return w.jobs[key]
+}
+
+// check runs after each log entry.
+func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.Result) {
+	b, items := w.board(), postedItems(w.board())
+	if got.Outcome == boardpb.Outcome_OUTCOME_OK {
+		w.learn(c, postedItems(before))
+	}
+	for key, l := range items {
+		if before.Lease(key).GetPostedPos() != l.PostedPos {
+			w.asked[key] = l.Assignee
+		}
+		w.results[key] = append(w.results[key], string(b.EntryByRef(l.ResultRef).GetValue()))
+	}
+	for key, job := range w.jobs {
+		if b.JobWait(key, "") == nil {
+			w.checkForgotten(before.Lease(key), items[key], job, c)
+			delete(w.jobs, key)
+			continue
+		}
+		for _, child := range job.children {
+			if before.Lease(child).Status().Word() == "done" && items[child] == nil {
+				w.t.Fatalf("the done child %s of %s was removed", child, key)
+			}
+		}
+		for _, m := range job.waits {
+			w.checkWait(m, before, items)
+		}
+	}
+	if !b.Unsettled() {
+		for key, values := range w.results {
+			w.results[key] = values[len(values)-1:]
+		}
+		w.checkNoCircle(items)
+	}
+}
+
+func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
+	if o := c.GetEnqueue(); o.GetChildren() {
+		job := w.job(o.Fence.Key)
+		job.children = append(job.children, o.Items[0].Key)
+	}
+	if o := c.GetStoreSteps(); o != nil {
+		for _, m := range w.job(o.Key).waits {
+			m.isUsed = m.answer != nil
+		}
+	}
+	o := c.GetWaitFor()
+	if o == nil {
+		return
+	}
+	job := w.job(o.Key)
+	m := cmp.Or(job.waits[o.Name], &modelWait{op: o, items: map[string]bool{}})
+	if job.waits[o.Name] = m; m.answer != nil {
+		m.isUsed = m.isUsed || o.Partial
+		return
+	}
+	m.open = nil
+	for _, entry := range o.Items {
+		named := []string{entry}
+		if strings.Contains(entry, "*") {
+			named = slices.DeleteFunc(slices.Clone(job.children), func(child string) bool { return !patternMatches(entry, child) })
+		}
+		if len(named) == 0 {
+			m.open = append(m.open, entry)
+		}
+		for _, key := range named {
+			m.items[key] = true
+		}
+	}
+	m.takeIn(items)
+}
+
+func (m *modelWait) takeIn(items map[string]*boardpb.Lease) {
+	for key := range items {
+		if key != m.op.Key && slices.ContainsFunc(m.open, func(pattern string) bool { return patternMatches(pattern, key) }) {
+			m.items[key] = true
+		}
+	}
+}
+
+// checkForgotten allows a job to lose its waits only when it would lose its steps.
+func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *boardpb.Command) {
+	isOver := l == nil || l.Status().Word() == "done"
+	if isOver || len(job.waits)+len(job.children) == 0 {
+		return
+	}
+	isEdited := old.PostedVersion != l.PostedVersion || !slices.Equal(old.Needs, l.Needs)
+	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && old.Generation != l.Generation
+	if !isEdited && !mayHaveNewInputs && !c.GetRetryItems().GetForgetSteps() {
+		w.t.Fatalf("%s has lost its waits", l.Key)
+	}
+}
+
+func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string]*boardpb.Lease) {
+	b, l := w.board(), items[m.op.Key]
+	stored := b.JobWait(m.op.Key, m.op.Name)
+	if stored.State == boardpb.JobWait_STATE_OVER {
+		w.checkAnswer(m, stored, before)
+		return
+	}
+	if m.answer != nil {
+		if w.seen["reopened"]++; m.isUsed || before.Lease(l.Key).Pending() {
+			w.t.Fatalf("the answer of %v was withdrawn", stored)
+		}
+		m.answer = nil
+	}
+	if l.Wait != m.op.Name {
+		return
+	}
+	m.takeIn(items)
+	hasPending := slices.ContainsFunc(slices.Collect(maps.Keys(m.items)), func(key string) bool { return items[key].Pending() })
+	hasTimer := l.FreeTMs > 0
+	isLost := !m.op.Sleep && !hasPending || m.op.TimeoutMs != nil && !hasTimer
+	if isLost && !b.Unsettled() {
+		w.t.Fatalf("nothing will wake %v from %v", l, stored)
+	}
+}
+
+func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait, before *state.Board) {
+	b, answer, results := w.board(), map[string]string{}, map[string]string{}
+	b.AwaitedItems(stored.Key, stored.Name, "", func(a *boardpb.Awaited) bool {
+		answer[a.Item] = fmt.Sprint(a.Status, a.By, a.ResultRef)
+		results[a.Item] = string(b.EntryByRef(a.ResultRef).GetValue())
+		if m.answer == nil && len(stored.Circle) == 0 {
+			w.checkNewRow(a, stored, results[a.Item])
+		}
+		if a.ResultRef != "" && a.ResultRef != b.Lease(a.Item).GetResultRef() {
+			w.seen["replaced result"]++
+		}
+		return true
+	})
+	if m.answer == nil {
+		m.answer, m.results = answer, results
+		isComplete := stored.Pending == 0 && len(stored.Circle) == 0
+		for key := range m.items {
+			if answer[key] == "" && isComplete {
+				w.t.Fatalf("%v has left out %s", stored, key)
+			}
+		}
+		if stored.Sleep && stored.UntilTMs > b.T() {
+			w.t.Fatalf("%v has ended early", stored)
+		}
+	}
+	maps.DeleteFunc(m.results, func(key, _ string) bool { return results[key] == "" && before.Lease(key).Status().Word() != "done" && w.isDeleted(stored, key) })
+	for key, value := range m.results {
+		if results[key] != value {
+			w.t.Fatalf("the result of %s in %v was %s, and is %q", key, stored, value, results[key])
+		}
+	}
+	if !maps.Equal(m.answer, answer) {
+		w.t.Fatalf("the answer of %v was %v, and is %v", stored, m.answer, answer)
+	}
+}
+
+// isDeleted tells that the key of a result is gone, which a read of the wait reports.
+func (w *waitWalk) isDeleted(stored *boardpb.JobWait, item string) bool {
+	key, _, _ := strings.Cut(w.board().Awaited(stored.Key, stored.Name, item).ResultRef, "@")
+	return !w.board().Key(key).Live()
+}
+
+func (w *waitWalk) checkNewRow(a *boardpb.Awaited, stored *boardpb.JobWait, result string) {
+	w.seen[a.Status.String()]++
+	isDone, timeIsUp := a.Status == boardpb.Awaited_STATUS_DONE, stored.UntilTMs > 0 && stored.UntilTMs <= w.board().T()
+	switch {
+	case !isDone && stored.Pending+stored.Failed == 0:
+		w.t.Fatalf("%v is silent about %v", stored, a)
+	case a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && !timeIsUp:
+		w.t.Fatalf("%v has not waited for %v", stored, a)
+	case isDone && (a.ResultRef == "" || !slices.Contains(w.results[a.Item], result)):
+		w.t.Fatalf("%v has the result %q, and its item had %q", a, result, w.results[a.Item])
+	case isDone && a.By != cmp.Or(w.asked[a.Item], a.By):
+		w.t.Fatalf("%s was asked, and %v counts", w.asked[a.Item], a)
+	}
+}
+
+// checkNoCircle ends the items that wait for nothing, over and over, and expects that none is left.
+func (w *waitWalk) checkNoCircle(items map[string]*boardpb.Lease) {
+	left := maps.Clone(items)
+	maps.DeleteFunc(left, func(_ string, l *boardpb.Lease) bool { return !l.Pending() })
+	canEnd := func(key string, l *boardpb.Lease) bool {
+		waitsFor := slices.DeleteFunc(slices.Clone(l.Needs), func(need string) bool { return !state.IsPrerequisite(items[need], l) })
+		waitsFor = append(waitsFor, l.After...)
+		if l.Wait != "" {
+			waitsFor = slices.AppendSeq(waitsFor, maps.Keys(w.jobs[key].waits[l.Wait].items))
+		}
+		return !slices.ContainsFunc(waitsFor, func(other string) bool { return left[other] != nil })
+	}
+	for len(left) > 0 {
+		n := len(left)
+		if maps.DeleteFunc(left, canEnd); len(left) == n {
+			w.t.Fatalf("these wait for each other: %v", left)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+	"raftboard/transport/internal/refusal"
+	wirepb "raftboard/transport/pb"
+)
+
+// waitsPage collects one answer to a WaitsQuery.
+type waitsPage struct {
+	board *state.Board
+	query *wirepb.WaitsQuery
+	out   *wirepb.WaitsAnswer
+
+	rows, bytes int
+	last        string
+}
+
+func readWaits(b *state.Board, q *wirepb.WaitsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
+	p := &waitsPage{board: b, query: q, out: &wirepb.WaitsAnswer{}}
+	var refused *boardpb.Result
+	switch q.GetList() {
+	case wirepb.WaitsQuery_LIST_ASKED:
+		p.listAsked()
+	case wirepb.WaitsQuery_LIST_LEFT:
+		refused = p.listLeft()
+	default:
+		refused = p.listOfItem()
+	}
+	if refused == nil {
+		answer.Answer = &wirepb.ReadResponse_Waits{Waits: p.out}
+	}
+	return refused
+}
+
+func (p *waitsPage) listOfItem() *boardpb.Result {
+	b, q := p.board, p.query
+	if refused := board.CheckStepsRead(b, q.GetKey(), q.GetGeneration(), nil); refused != nil {
+		return board.Explain(refused)
+	}
+	switch q.List {
+	case wirepb.WaitsQuery_LIST_ITEMS:
+		w := b.JobWait(q.Key, q.Name)
+		if w.GetName() == "" {
+			list := hint.New("list its waits: {waits $key}", q.Key)
+			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: q.Key, Field: "name",
+				Message: fmt.Sprintf("%s has no wait named %.256q", q.Key, q.Name), Hint: hint.Shell(list), HintWording: list}
+		}
+		p.out.Waits = append(p.out.Waits, presentJobWait(b, w))
+		b.AwaitedItems(q.Key, q.Name, q.After, func(a *boardpb.Awaited) bool { return p.addItem(a, w.State == boardpb.JobWait_STATE_OVER) })
+	case wirepb.WaitsQuery_LIST_CHILDREN:
+		b.AwaitedItems(q.Key, "", q.After, func(mark *boardpb.Awaited) bool { return p.addItem(mark, false) })
+	default:
+		p.out.Parents = board.Parents(b, q.Key)
+		b.JobWaits(q.Key, q.After, func(w *boardpb.JobWait) bool {
+			if row := presentJobWait(b, w); p.fits(w.Name, row) {
+				p.out.Waits = append(p.out.Waits, row)
+			}
+			return p.out.Next == ""
+		})
+	}
+	return nil
+}
+
+func (p *waitsPage) listAsked() {
+	p.board.Asked(p.query.After+"\x01", func(a *boardpb.Awaited) bool {
+		l := p.board.Lease(a.Item)
+		canBeAnswered := l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY && l.Assignee == a.Assignee
+		return !canBeAnswered || a.Item == p.last || p.addItem(a, false)
+	})
+}
+
+func (p *waitsPage) listLeft() *boardpb.Result {
+	parents, why := state.ParsePattern(p.query.Key)
+	if why != "" {
+		return refusal.BadField("key", why, "name the cancelled items by a key or a pattern")
+	}
+	from, _, _ := strings.Cut(p.query.After, " ")
+	p.board.AllAwaited(from, func(a *boardpb.Awaited) bool {
+		isLeft := parents.Match(a.Key) && p.board.Lease(a.Key).GetCancelled() && p.board.Lease(a.Item).Pending()
+		return !isLeft || p.cursorOf(a) <= max(p.last, p.query.After) || p.addItem(a, false)
+	})
+	return nil
+}
+
+// cursorOf is the place of a row. Only the list of what is left has a row for each parent of an item.
+func (p *waitsPage) cursorOf(a *boardpb.Awaited) string {
+	if p.query.List == wirepb.WaitsQuery_LIST_LEFT {
+		return a.Item + " " + a.Key
+	}
+	return a.Item
+}
+
+// fits counts a row, or else ends the page before it.
+func (p *waitsPage) fits(id string, row proto.Message) bool {
+	p.bytes += proto.Size(row)
+	hasAllRows := p.rows == int(min(cmp.Or(p.query.Limit, stepsPerPage), stepsPerPage))
+	if hasAllRows || p.rows > 0 && p.bytes > stepBytesPerPage {
+		p.out.Next = p.last
+		return false
+	}
+	p.rows, p.last = p.rows+1, id
+	return true
+}
+
+// addItem shows an item as a wait that is over has recorded it, or else as it is now. It tells whether the page takes more.
+func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
+	b := p.board
+	if !b.Scope().Reaches(a.Item) { // a job never meets this, because its WaitFor would have been refused
+		return true
+	}
+	row := &wirepb.AwaitedRow{Key: a.Item, Assignee: a.Assignee, Child: b.Awaited(a.Key, "", a.Item) != nil}
+	if b.Scope().Reaches(a.Key) {
+		row.Parent = a.Key
+	}
+	l := b.Lease(a.Item)
+	switch {
+	case asRecorded, a.Status >= boardpb.Awaited_STATUS_MISSING:
+		row.Status, row.By, row.ResultRef, row.Reason = recordedStatus(a), a.By, a.ResultRef, lackOf(a)
+	case !l.GetPosted():
+		row.Status = "missing"
+	case l.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:
+		row.Status, row.By, row.ResultRef = "done", l.Owner, l.ResultRef
+	default:
+		row.Status, row.Reason = l.Status().Word(), board.FailureOf(l)
+	}
+	if p.query.WithoutDone && row.Status == "done" {
+		return true
+	}
+	p.addValues(row, cmp.Or(a.InputRef, versionRef(a.Item, state.PostedVersion(l, b.Key(a.Item)))))
+	if p.fits(p.cursorOf(a), row) {
+		p.out.Items = append(p.out.Items, row)
+	}
+	return p.out.Next == ""
+}
+
+func (p *waitsPage) addValues(row *wirepb.AwaitedRow, inputRef string) {
+	b := p.board
+	version := func(text string) *boardpb.Entry {
+		switch ref, _ := state.ParseRef(text); {
+		case ref.Number == 0:
+			return nil
+		case p.query.WithoutValues:
+			return b.HeaderAt(ref.Key, ref.Number)
+		}
+		return b.EntryByRef(text)
+	}
+	input, result := version(inputRef), version(row.ResultRef)
+	row.Input, row.PostedWallMs = input.GetValue(), input.GetWallMs()
+	switch {
+	case row.ResultRef == "":
+	case result == nil:
+		row.Unreadable = "its result " + row.ResultRef + " has been deleted"
+	case !b.Scope().Reaches(result.Key):
+		row.Unreadable = "its result is under " + result.Key + ", which this token does not cover"
+	default:
+		row.Result, row.Attachments, row.ResultMark = result.Value, result.Attachments, MarkOf(b, result)
+	}
+	if p.query.WithoutValues {
+		row.Input, row.Result = nil, nil
+	}
+}

@@ -1,0 +1,87 @@
+package query
+
+import (
+	"fmt"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	wirepb "raftboard/transport/pb"
+)
+
+func presentJobWait(b *state.Board, w *boardpb.JobWait) *wirepb.JobWaitRow {
+	row := &wirepb.JobWaitRow{Wait: w}
+	if w.State == boardpb.JobWait_STATE_OVER {
+		row.Failure = failureOfWait(b, w)
+	} else if w.UntilTMs > 0 {
+		row.EndsInMs = max(1, w.UntilTMs-b.T())
+	}
+	return row
+}
+
+// failureOfWait is "" if a wait has all its results. The text becomes the reason of a parked item, which has a limit,
+// so it names only the first item that lacks one.
+func failureOfWait(b *state.Board, w *boardpb.JobWait) string {
+	if len(w.Circle) > 0 {
+		return fmt.Sprintf("the wait %q was refused, because the job would wait for itself", w.Name)
+	}
+	lacking := w.Pending + w.Failed
+	if lacking == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("the wait %q lacks %d of %d results", w.Name, lacking, lacking+w.Done)
+	b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool {
+		if a.Status == boardpb.Awaited_STATUS_DONE || !b.Scope().Reaches(a.Item) {
+			return true
+		}
+		text += fmt.Sprintf(": %s is %s (%.160s); %s", a.Item, statusInSentence(a), lackOf(a), remedyFor(a))
+		return false
+	})
+	return text
+}
+
+func recordedStatus(a *boardpb.Awaited) string {
+	if a.Status == boardpb.Awaited_STATUS_UNSPECIFIED {
+		return "timed_out"
+	}
+	return strings.ToLower(strings.TrimPrefix(a.Status.String(), "STATUS_"))
+}
+
+func statusInSentence(a *boardpb.Awaited) string {
+	switch a.Status {
+	case boardpb.Awaited_STATUS_UNSPECIFIED:
+		return "late"
+	case boardpb.Awaited_STATUS_REMOVED:
+		return "incomplete"
+	case boardpb.Awaited_STATUS_WRONG_PERSON:
+		return "unanswered"
+	}
+	return recordedStatus(a)
+}
+
+// lackOf says why a wait that is over has no result of an item, or is "".
+func lackOf(a *boardpb.Awaited) string {
+	switch a.Status {
+	case boardpb.Awaited_STATUS_UNSPECIFIED:
+		return "it had not ended at the timeout"
+	case boardpb.Awaited_STATUS_MISSING:
+		return "no such item was posted, or it has been removed"
+	case boardpb.Awaited_STATUS_REMOVED:
+		return "keep_done or a purge may have removed some of its items before the wait began"
+	case boardpb.Awaited_STATUS_WRONG_PERSON:
+		return fmt.Sprintf("%s was asked, but %s completed it", a.Assignee, a.By)
+	}
+	return a.Reason
+}
+
+func remedyFor(a *boardpb.Awaited) string {
+	switch a.Status {
+	case boardpb.Awaited_STATUS_UNSPECIFIED:
+		return "retry " + a.Key + " to wait again, or let the job ask for partial results"
+	case boardpb.Awaited_STATUS_MISSING, boardpb.Awaited_STATUS_REMOVED:
+		return "check the key, and let the job post its items with the option child, which keeps them"
+	case boardpb.Awaited_STATUS_WRONG_PERSON:
+		return "assign it to " + a.Assignee + " again, and retry it and then " + a.Key
+	}
+	return "retry it and then " + a.Key + ", or let the job ask for partial results"
+}
