@@ -21,6 +21,7 @@ import (
 	"raftboard/cmd/raftboard/internal/manual"
 	"raftboard/cmd/raftboard/internal/server"
 	"raftboard/cmd/raftboard/internal/winshell"
+	"raftboard/cmd/raftboard/internal/work"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/system/release"
 )
@@ -45,7 +46,7 @@ func realMain() int {
 }
 
 // run executes one command line. What went wrong has been said on stderr when it returns.
-func run(ctx context.Context, args []string) error {
+func run(ctx context.Context, args []string) (err error) {
 	ctx, end := context.WithCancel(partway.Track(ctx))
 	defer end()
 	a := newApp()
@@ -61,6 +62,7 @@ func run(ctx context.Context, args []string) error {
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	a.remote.Close()
+	defer func() { work.TellWorker(ctx, a.console, cmd, args, err) }()
 	if err == nil {
 		return nil
 	}

@@ -37,3 +37,13 @@ func isEmpty(fd int) bool {
 	waiting, err := unix.IoctlGetInt(fd, fionread)
 	return err == nil && waiting == 0
 }
+
+// PipeWouldBlock tells, without reading or waiting, whether a pipe or socket is empty and still has a writer.
+func PipeWouldBlock(pipe *os.File) (blocks bool) {
+	raw, err := pipe.SyscallConn()
+	if err != nil {
+		return false
+	}
+	err = raw.Control(func(fd uintptr) { blocks = !isReadable(int(fd)) })
+	return err == nil && blocks
+}

@@ -11,10 +11,12 @@ type app struct {
 	console   *cli.Console
 	remote    *cli.Remote
 	completer cli.Completer
+
+	endPost func() // lets a wait of the job go on; see beginPost
 }
 
 // Commands returns the top-level commands of this package.
 func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra.Command {
-	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
+	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}, endPost: func() {}}
 	return []*cobra.Command{a.postCommand(), a.needsCommand(), remote.NotingNested(a.resultsCommand()), remote.NotingNested(a.purgeCommand())}
 }

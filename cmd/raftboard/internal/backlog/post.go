@@ -58,6 +58,8 @@ items, unless it continues an interrupted --from or repeats a post of its job's 
 
 --result exits with 4 if the item or a prerequisite is parked or cancelled, with 3 if it is removed,
 and with 124 after --wait, or else after --timeout. To wait again, use results KEY --text --wait.
+Inside a job, --result keeps a slot busy. To free it, wait with a step instead:
+  raftboard step NAME --wait-for "$(raftboard post --to QUEUE VALUE --child -o name)"
 
 --from reads CSV, TSV, JSON Lines, a JSON array, .xlsx or plain lines, also gzipped. It checks the
 whole file first, and each row becomes an item's value. After an interruption, run it again to post
@@ -74,7 +76,8 @@ claims/{COLUMN:slug}. Each item is posted as soon as its files have arrived.
 An item with --needs runs only if those items succeed. An item with --after runs however they end,
 and a pattern there also covers items that are posted later.
 
-A job that posts a KEY should give --accept-identical, so that its next attempt can post it again.`,
+A job that posts a KEY should give --child or --accept-identical, so that its next attempt can post
+it again. The board keeps a child and its result until the parent is done, whatever keep_done says.`,
 		Example: `raftboard post --to claims/emails '{"name":"Ann"}'
 raftboard post claims/build '{"pr":17}' --priority 2
 raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer
@@ -86,6 +89,10 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			if err := order.Check(); err != nil {
 				return err
 			}
+			if err := checkParent(); err != nil && from.post.Child {
+				return err
+			}
+			defer func() { a.endPost() }()
 			files, err := transfer.Find(attach)
 			if err != nil {
 				return err
@@ -138,10 +145,14 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 				return err
 			}
 			applyFlags(order, item)
-			if to != nil {
-				return a.postTo(ctx, from.queue, item, files, result)
+			if err := a.beginPost(ctx); err != nil {
+				return err
 			}
-			return a.post(ctx, item, files, identical, result)
+			mode := postMode{identical: identical, child: from.post.Child, result: result}
+			if to != nil {
+				return a.postTo(ctx, from.queue, item, files, mode)
+			}
+			return a.post(ctx, item, files, mode)
 		}})
 	c.Flags().Func("to", "post to this `queue`, such as emails, under a generated key", func(text string) error {
 		to = &text
@@ -157,6 +168,7 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 		Assignee: "let only the worker with this `name` claim the item (default: anybody)"})
 	transfer.AttachFlag(c.Flags(), &attach)
 	c.Flags().BoolVar(&identical, "accept-identical", false, "succeed without a change if the item exists with the same value, files and options")
+	c.Flags().BoolVar(&from.post.Child, "child", false, "in a job, mark the items as its children, which it may post again and wait for")
 	c.Flags().BoolVar(&wantsResult, "result", false, "wait until a worker has done the item, and print only its result")
 	backlog.Lookup("wait").Usage = "wait this long for --result (default: forever), or with --from for room on a full board (default: stop)"
 	c.Flags().AddFlagSet(single)
@@ -179,7 +191,8 @@ func givenFlag(fs *pflag.FlagSet, except ...string) (name string) {
 // post offers one item. A plain item is sent as a set, which works at every feature level. The board
 // would accept that set in other namespaces too, where it offers no work, so the mode is checked first.
 // A key without a namespace is sent as an enqueue, from which a node with --any-key learns that it belongs to a queue.
-func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, identical bool, result *resultFlags) error {
+func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.File, mode postMode) error {
+	identical, result := mode.identical || mode.child, mode.result
 	answer, err := a.remote.Describe(ctx)
 	if err != nil {
 		return err
@@ -199,17 +212,17 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 	isOrdered := item.Priority != nil || item.DelayMs > 0 || len(item.Needs) > 0
 	isPlain := !isOrdered && !isSteered(item) && !identical
 	if !isPlain || at < 0 {
-		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: identical}}
+		cmd.Op = &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}, AcceptIdentical: mode.identical, Children: mode.child}}
 	} else {
 		cmd.UnderItem = cli.Getenv("RAFTBOARD_KEY") // the client names the job only in an enqueue
 	}
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, item.Key) })
 	defer rules()
-	r, err := a.remote.Apply(ctx, cmd)
+	r, err := a.sendPost(ctx, cmd)
 	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE && isPlain {
 		r, err = a.remote.Apply(ctx, &boardpb.Command{Op: set}) // the job's name needs feature level 4, and an enqueue level 2
 	}
-	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
+	if e, is := errors.AsType[*exitcode.Refused](err); is && e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE && !mode.child {
 		// The item exists. If it has lost its input, an enqueue restores that; otherwise the first refusal stands.
 		again := &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: &boardpb.Enqueue{Items: []*boardpb.Item{item}}}}
 		restored, failed := a.remote.Apply(ctx, again)
@@ -234,7 +247,7 @@ func (a *app) post(ctx context.Context, item *boardpb.Item, files []transfer.Fil
 		return a.console.PrintWrite("posted", cmd, r)
 	}
 	if e, is := errors.AsType[*exitcode.Refused](err); is {
-		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE {
+		if e.Result.GetField() == "posted" || e.Result.GetCode() == boardpb.Code_CODE_NO_LEASE && !mode.child {
 			return a.postedAlready(item.Key, identical)
 		}
 		if queue, ok := itemname.Queue(item.Key); ok && queue != item.Key {
@@ -250,7 +263,8 @@ func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File
 	if err != nil {
 		return nil, err
 	}
-	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !identical { // Upload reports a failure
+	mayRepeat := identical || cli.Getenv("RAFTBOARD_KEY") != ""                                       // a job that has waited may
+	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !mayRepeat { // Upload reports a failure
 		return nil, a.postedAlready(key, false)
 	}
 	return transfer.Write{Key: key, Files: files}.Upload(ctx, a.remote, a.console)

@@ -130,6 +130,9 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 		return err
 	}
 	defer file.Close()
+	if err := a.beginPost(ctx); err != nil {
+		return err
+	}
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
@@ -154,6 +157,7 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	} else if err == nil {
 		posted, err = a.postBacklog(ctx, check, list, f.post)
 	}
+	a.endPost()
 	if posted.Restored > 0 {
 		a.console.Warn("note: %s on the board had lost the input, and got it back", cli.CountOf(posted.Restored, "item"))
 	}

@@ -37,7 +37,7 @@ func queueOf(key string) string {
 }
 
 // postTo posts one item under a generated name.
-func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, files []transfer.File, result *resultFlags) error {
+func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, files []transfer.File, mode postMode) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
 		return err
@@ -49,12 +49,12 @@ func (a *app) postTo(ctx context.Context, queue string, item *boardpb.Item, file
 	rules := concurrent.Start(func() *wirepb.RulesAnswer { return a.rulesForNote(ctx, queue+"/*") })
 	defer rules()
 	items := []*boardpb.Item{item}
-	_, r, err := b.PostTo(ctx, queue, items, client.PostToOptions{RepostRemoved: result != nil})
+	_, r, err := b.PostTo(ctx, queue, items, client.PostToOptions{RepostRemoved: mode.result != nil, Child: mode.child})
 	if err != nil {
 		return cli.Refused(err)
 	}
-	if result != nil {
-		return a.printResultOf(ctx, r.Key, r.Rev, *result)
+	if mode.result != nil {
+		return a.printResultOf(ctx, r.Key, r.Rev, *mode.result)
 	}
 	item.Key = r.Key
 	if r.GetTally().GetExisting() > 0 {

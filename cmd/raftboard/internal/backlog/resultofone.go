@@ -27,6 +27,7 @@ func (a *app) resultAsText(ctx context.Context, _ *client.Board, key string, f r
 
 // printResultOf waits for the item that a key had at the revision since, and prints nothing but its result.
 func (a *app) printResultOf(ctx context.Context, key string, since uint64, f resultFlags) error {
+	a.endPost()
 	item, err := a.awaitResultOf(ctx, key, since, f.wait)
 	if err != nil {
 		return err

@@ -64,7 +64,7 @@ func (a *app) followResults(ctx context.Context, b *client.Board, pattern string
 		}
 	}}
 	var last *wirepb.QueueAnswer
-	explain := a.waitExplainer()
+	explain := a.waitExplainer(ctx, b, pattern)
 	opts.Counted = func(queue *wirepb.QueueAnswer) {
 		notDone, _ := jsonform.Unfinished(queue.GetCounts())
 		if notDone+queue.GetCounts().GetDone() == 0 && !f.untilEmpty { // without it, there is only one count

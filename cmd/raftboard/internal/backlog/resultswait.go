@@ -31,7 +31,7 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 		}
 		waiting, cancel := context.WithTimeout(ctx, f.wait)
 		defer cancel()
-		last, err := b.WaitForQueueFunc(waiting, pattern, a.waitExplainer())
+		last, err := b.WaitForQueueFunc(waiting, pattern, a.waitExplainer(waiting, b, pattern))
 		if queue = cmp.Or(last, queue); err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			a.console.NoteStillToPost(queue)
 			return &exitcode.Error{Status: exitcode.Timeout,
@@ -55,10 +55,17 @@ func (a *app) awaitResults(ctx context.Context, b *client.Board, pattern string,
 	return nil
 }
 
-// waitExplainer returns a function that says once for each reason why triggers or disks keep a wait from ending.
-func (a *app) waitExplainer() func(*wirepb.QueueAnswer) {
+// waitExplainer returns a function that says once for each reason why triggers, disks or people keep a wait from ending.
+func (a *app) waitExplainer(ctx context.Context, b *client.Board, pattern string) func(*wirepb.QueueAnswer) {
 	var saidOwed, saidFeeders, saidStranded bool
+	var saidQuestion string
 	return func(queue *wirepb.QueueAnswer) {
+		if n := queue.GetCounts(); n.GetBlocked() > 0 && n.GetHeld() == 0 {
+			if question := a.console.AskedText(ctx, b, pattern); question != "" && question != saidQuestion {
+				saidQuestion = question
+				a.console.Warn("%s", question)
+			}
+		}
 		if queue.GetStranded() != nil && !saidStranded {
 			saidStranded = true
 			a.console.Warn("waiting: %s", diskname.StrandedText(queue.Stranded))

@@ -116,7 +116,11 @@ func (p *Process) Wait(ctx context.Context) error {
 	ended, stopped := make(chan struct{}), make(chan struct{})
 	unhook := context.AfterFunc(ctx, func() {
 		defer close(stopped)
-		p.stop(ended)
+		if wait, is := errors.AsType[*EndedByWait](context.Cause(ctx)); is {
+			p.stopAtWait(wait.dir)
+		} else {
+			p.stop(ended)
+		}
 	})
 	err := AsExitError(p.running.Wait())
 	close(ended)
@@ -141,6 +145,10 @@ func (p *Process) stop(ended <-chan struct{}) {
 		await(deadline, func() bool { return p.tree.ended(p.census) && p.group.Empty() })
 	case <-time.After(killAfter):
 	}
+	p.kill()
+}
+
+func (p *Process) kill() {
 	p.tree.find(p.census.take())
 	p.group.Kill()
 	killTrees(p.census, &p.tree)

@@ -32,6 +32,7 @@ type Runner struct {
 	Dir   string // "": the worker's own
 	Text  bool   // the output is text even if it looks like JSON
 	Guard *Guard
+	Steps StepDir // where a wait may ask to end the command; "": it cannot
 
 	RequireFinish bool   // the command completes its item itself, so its output is only logged
 	Prompt        bool   // the input is text that is passed on as it is, and not an item's value
@@ -161,7 +162,7 @@ func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout
 		outPipe.copyRest()
 		errPipe.copyRest()
 	}
-	err = process.Wait(ctx)
+	err = r.Steps.Await(ctx, process, process.Wait)
 	if r.Ended != nil {
 		r.Ended(ctx, err)
 	}

@@ -74,8 +74,10 @@ func (d StepDir) busy() bool {
 }
 
 // runs tells whether a call is under way. On a system without locks, one that was killed seems to run on.
-func (d StepDir) runs(call string) bool {
-	file, err := os.Open(d.path(runningSteps, call))
+func (d StepDir) runs(call string) bool { return isLocked(d.path(runningSteps, call)) }
+
+func isLocked(path string) bool {
+	file, err := os.Open(path)
 	if err != nil {
 		return false
 	}

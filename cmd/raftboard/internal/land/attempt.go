@@ -39,6 +39,7 @@ type Task struct {
 // Place is where a command runs.
 type Place struct {
 	Dir   string
+	Tree  string // the top of the work tree
 	Env   []string
 	Rules string // for an agent's prompt
 }
@@ -365,7 +366,7 @@ func (a *attempt) putOff(ctx context.Context, problem error) error {
 func (a *attempt) place() Place {
 	dir := filepath.Join(a.tree.Dir, a.clone.subdir)
 	_ = os.MkdirAll(dir, 0o777) // if that fails, so does the start of the command
-	return Place{Dir: dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir, "RAFTBOARD_WORK_TREE=" + a.tree.Dir})}
+	return Place{Dir: dir, Tree: a.tree.Dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir, "RAFTBOARD_WORK_TREE=" + a.tree.Dir})}
 }
 
 func (b *Branch) limited(ctx context.Context) (context.Context, context.CancelFunc) {

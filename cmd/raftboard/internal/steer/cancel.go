@@ -17,6 +17,7 @@ func (a *app) cancelCommand() *cobra.Command {
 		Long: `A worker that holds a cancelled item loses its lease at once, and can hand in no result. Items that
 need a cancelled one are stuck until you retry it, or cancel them too with --dependents.
 "raftboard retry PATTERN --status cancelled" brings cancelled items back.
+The children that its job has posted with --child go on, unless you cancel them with --children.
 
 ` + whoMay + "\nYou may also cancel the items that the jobs of your items have posted.",
 		Example: `raftboard post claims/old-1 1 && raftboard post claims/old-2 2
@@ -34,12 +35,14 @@ raftboard cancel 'claims/old-*' --reason "wrong model" --dependents`},
 				return a.console.Hint("it is too late to cancel it; an orchestrator can remove it with its result: {purge-done $key}", key)
 			},
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+				a.noteChildren(ctx, b, s, total, opts.Children)
 				if !opts.Dependents {
 					a.noteStuck(ctx, b, s, total)
 				}
 			}}, nil)
 	c.Flags().StringVar(&opts.Reason, "reason", "", "record this reason on the items, and tell it to their workers")
 	c.Flags().BoolVar(&opts.Dependents, "dependents", false, "also cancel the items that need them, directly or through others")
+	c.Flags().BoolVar(&opts.Children, "children", false, "also cancel the items that their jobs have posted as children, and the children of those")
 	return c
 }
 

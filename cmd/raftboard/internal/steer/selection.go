@@ -120,7 +120,7 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	total, err := act.apply(ctx, b, items)
 	a.console.ShowProgress("")
 	if err != nil {
-		if total.Changed+total.Dependents+total.Withdrawn > 0 && !s.DryRun {
+		if total.Changed+total.Children+total.Dependents+total.Withdrawn > 0 && !s.DryRun {
 			a.console.WarnOfLoss("%s before it stopped; the board usually finishes by itself, and if not, run the command again to %s the rest", act.summary(s, total), act.verb)
 			if act.verb == "retry" && slices.Contains(s.Statuses, done) {
 				a.console.WarnOfLoss("a second run also retries the items that workers have completed again by then")
@@ -176,6 +176,11 @@ func (act action) summary(s selection, total client.Steered) string {
 	what := cli.CountOf(total.Changed, "item")
 	if s.isKey() && total.Changed > 0 {
 		what = s.Pattern
+	}
+	if total.Children > 0 && total.Changed == 0 {
+		what = countOfChildren(total.Children)
+	} else if total.Children > 0 {
+		what += " and " + countOfChildren(total.Children)
 	}
 	if total.Dependents > 0 {
 		what += " and " + cli.CountOf(total.Dependents, "dependent")

@@ -32,8 +32,9 @@ func (a *app) childEnv(held *client.Lease, dirs *job.Dirs, requireFinish, releas
 		fmt.Sprintf("RAFTBOARD_GENERATION=%d", held.Generation()), fmt.Sprintf("RAFTBOARD_ATTEMPT=%d", held.Attempt()),
 		fmt.Sprintf("RAFTBOARD_DEPTH=%d", held.Depth()), "RAFTBOARD_NEEDS_FILE="+needs, fmt.Sprint("RAFTBOARD_REQUIRE_FINISH=", requireFinish),
 		"RAFTBOARD_TAKES_COMPLETION=true", // see job.LeaveCompletion; a job's Python client may be newer than its worker
+		endsJobVariable+"="+handle.String(),
 		// These are set even when empty, because inherited ones would belong to the item of an outer worker.
-		"RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
+		"RAFTBOARD_BATCH_ITEM=", "RAFTBOARD_NOTE="+strings.ReplaceAll(held.Retried().GetNote(), "\x00", ""), "RAFTBOARD_EARLIER_RESULT="+held.Retried().GetResultRef(),
 		"RAFTBOARD_EARLIER_INPUT="+held.Retried().GetInputRef(), warningsEnv(held), fmt.Sprint(cli.ReleaseParksVariable, "=", releaseParks))
 	return append(env, dirs.Env()...), cleanUp, nil
 }
@@ -50,9 +51,9 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 }
 
 // jobEnv keeps Python from holding back output, which a stopped job would lose. The user's own value comes later, and wins.
-// An inherited step would belong to the job of an outer worker.
+// An inherited step or work tree would belong to the job of an outer worker.
 func (a *app) jobEnv(ctx context.Context) []string {
-	return append([]string{"PYTHONUNBUFFERED=1", posts.StepVariable + "="}, a.remote.ConnectionEnv(ctx)...)
+	return append([]string{"PYTHONUNBUFFERED=1", posts.StepVariable + "=", treeCheckVariable + "="}, a.remote.ConnectionEnv(ctx)...)
 }
 
 const slotVariable = "RAFTBOARD_SLOT"

@@ -310,6 +310,9 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	}
 	if wait := waitNote(row, now); wait != "" {
 		word, left = render.Cell{Text: l.Status().Word()}, render.Cell{}
+		if l.GetWait() != "" { // the reason would say the same
+			note = ""
+		}
 		note = strings.TrimSuffix(wait+"; "+note, "; ")
 	}
 	if p := state.Priority(l); p != state.DefaultPriority && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE {
@@ -327,10 +330,20 @@ func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 
 // waitNote says what keeps an item that nobody holds from being claimed, or "".
 func waitNote(row *wirepb.LeaseRow, now int64) string {
-	switch l := row.GetLease(); l.Status() {
-	case boardpb.ItemStatus_ITEM_STATUS_DELAYED: // older nodes do not send the time
-		return "free in " + render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now)))
+	l := row.GetLease()
+	left := render.Duration(cmp.Or(row.GetFreeInMs(), max(1, l.GetFreeTMs()-now))) // older nodes do not send the time
+	switch l.Status() {
+	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		if l.GetSleeping() {
+			return attempttext.Suspended(l) + " for another " + left
+		}
+		return "free in " + left
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
+		if l.GetWait() != "" && l.FreeTMs > now {
+			return attempttext.Suspended(l) + " for at most another " + left
+		} else if l.GetWait() != "" {
+			return attempttext.Suspended(l)
+		}
 		return blockedNote(row)
 	}
 	return ""

@@ -75,6 +75,9 @@ func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 func commandFailed(ending error) bool {
 	_, exited := errors.AsType[*job.ExitError](ending)
 	_, unfinished := errors.AsType[*job.UnfinishedError](ending)
+	if wait, is := errors.AsType[*job.EndedByWait](ending); is {
+		return wait.Verdict == job.Fail || wait.Verdict == job.Park
+	}
 	return exited || unfinished || errors.Is(ending, client.ErrTimeLimit)
 }
 

@@ -16,7 +16,7 @@ func (a *app) logOf(held *client.Lease, show func(lines []byte)) job.Log {
 
 // stillToLog is what the log lacks about a command that has ended its own attempt, or nil.
 func stillToLog(ended client.Attempt, ending error) error {
-	if _, exitedWell := errors.AsType[*job.UnfinishedError](ending); exitedWell {
+	if _, exitedWell := errors.AsType[*job.UnfinishedError](ending); exitedWell || ended.Outcome == client.AttemptWaiting {
 		return nil
 	}
 	if exit, is := errors.AsType[*job.ExitError](ending); is {

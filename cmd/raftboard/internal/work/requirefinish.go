@@ -49,6 +49,9 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 			stop(cause)
 			return
 		}
+		if ended, _ := held.EndedElsewhere(ctx); waitThatEnded(ended) != nil {
+			defer time.AfterFunc(lingerTime, func() { stop(waitThatEnded(ended)) }).Stop()
+		}
 		var overdue <-chan time.Time
 		if timeLimit > 0 {
 			overdue = time.After(timeLimit - time.Since(began))
@@ -110,6 +113,8 @@ func (a *app) requireFinish(ctx context.Context, f *runFlags, held *client.Lease
 			a.console.WarnOfLoss("%s stays done, but %v", held.Key(), afterCompletion(exit))
 		}
 		return nil
+	case ended.Outcome == client.AttemptWaiting:
+		return a.notDoneYet(held.Key())
 	case exit != nil:
 		return &exitcode.Silent{Status: exit.Status}
 	}

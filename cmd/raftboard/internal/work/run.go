@@ -48,7 +48,7 @@ there is nothing to claim. So --claim works as a lock only once: to take turns a
 
 If run is interrupted or killed, it stops CMD and releases the item. If the item is cancelled, the
 time limit is over, the lease is lost or the token is revoked, run sends SIGTERM to CMD and all that
-it has started, SIGKILL 10s later, and exits with 4.
+it has started, SIGKILL 10s later, and exits with 4. It also exits with 4 if CMD has to wait at a step.
 
 Unlike work, run neither puts the item on stdin nor stores stdout. CMD gets its item with -I {} or
 "raftboard get $RAFTBOARD_KEY", and writes its result to the FILE of --result. What it sets or
@@ -189,7 +189,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	}
 	var exit *job.ExitError
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
-	err = cli.AwaitChild(ctx, running, process)
+	err = job.StepDirOf(files.in).Await(running, process, func(running context.Context) error { return cli.AwaitChild(ctx, running, process) })
 	job.StepDirOf(files.in).Finish(moving, err, files.show)
 	stopCounts()
 	defer a.confirmCounts(ctx, lease, job.CountFileOf(files.in, lease.For()).Read().Unsent())
@@ -213,6 +213,8 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		}
 	}
 	switch exited := err == nil || errors.As(err, &exit); {
+	case afterWait(err) != nil: // the wait has said why
+		return cmp.Or[error](a.finish(f, lease, afterWait(err)), &exitcode.Silent{Status: exitcode.State})
 	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
 		return a.requireFinish(ctx, f, lease, exit)
 	case err == nil:
@@ -342,6 +344,8 @@ func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, o
 		if l := item.GetLease(); l.GetCancelled() {
 			text = key + " was " + render.Safe(l.GetReason())
 		}
+	case outcome == client.AttemptWaiting:
+		return a.notDoneYet(key)
 	case outcome == client.AttemptPostponed:
 		text = "the command postponed " + key + ", which used no attempt"
 	case lease.Ended().Cause != boardpb.EndedBy_ENDED_BY_TIME_LIMIT:

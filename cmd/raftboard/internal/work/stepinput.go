@@ -7,6 +7,8 @@ import (
 	"os"
 	"time"
 
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/system/concurrent"
 	"raftboard/internal/system/platform"
 )
 
@@ -52,5 +54,42 @@ func (a *app) discardInput(ctx context.Context, name string) error {
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
+	}
+}
+
+// passGate makes a wait of the job let this step finish. But a step whose pipe is open and empty may stand behind that very
+// wait in a pipeline, and each would wait for the other. So such a step lets the wait go first.
+func (a *app) passGate(ctx context.Context) (leave func(), err error) {
+	dir := job.OwnStepDir()
+	if leave, err = dir.PassGate(ctx); err != nil || !a.lacksInput() {
+		return leave, err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	go func(leave func()) {
+		for concurrent.Sleep(ctx, 50*time.Millisecond) == nil {
+			if dir.Waits() && a.stillLacksInput() {
+				leave()
+				leave, _ = dir.PassGate(ctx) // it fails only when the step has ended
+			}
+		}
+		leave()
+	}(leave)
+	return stop, nil
+}
+
+func (a *app) lacksInput() bool {
+	file, isFile := a.console.Stdin.(*os.File)
+	return isFile && a.hasInputLeft() && platform.PipeWouldBlock(file)
+}
+
+// stillLacksInput is for the time when the command runs. On Windows, a look at a pipe has to wait for a read that is under way.
+func (a *app) stillLacksInput() bool {
+	answer := make(chan bool, 1)
+	go func() { answer <- a.lacksInput() }()
+	select {
+	case lacks := <-answer:
+		return lacks
+	case <-time.After(time.Second):
+		return true
 	}
 }

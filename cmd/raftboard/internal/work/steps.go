@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +25,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/system/lazyregexp"
 	"raftboard/internal/worker/posts"
 	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
@@ -33,7 +33,9 @@ import (
 
 func (a *app) stepCommand() *cobra.Command {
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...]", Short: "Run a part of a job once, however often its item is tried",
+	wait := &stepWait{app: a}
+	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...] | step NAME --wait-for KEY… | step NAME --sleep DURATION",
+		Short: "Run a part of a job only once, or let the job wait without holding a slot",
 		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed.
 A later attempt at the item prints that again, on any machine, and does not run CMD. A step holds
 no files, so one that changes $RAFTBOARD_OUT or the tree of work --git runs in every attempt.
@@ -45,10 +47,25 @@ parks the item, because every attempt would pay for it in vain.
 Give each step its own name. Steps of one name that run side by side are not stored. A later one
 parks the item under work --strict, and otherwise prints the first one's output, with a warning.
 A skipped step reads its standard input to the end if CMD did, and otherwise leaves it alone.
-If the job fails, its steps in the background have a minute to finish.`,
-		Example: `raftboard run --strict --claim claims/report -- raftboard step fetch -- echo fetched`,
-		Args:    cobra.ArbitraryArgs,
+If the job fails, its steps in the background have a minute to finish.
+
+--wait-for prints a line of JSON for each item, with "key", "status", "input", "result" and "by". It
+takes keys and patterns, separated by commas or white space, or - for standard input. If the items have
+not ended, or the time of --sleep is not over, the worker ends the job and frees its slot. Later any
+worker runs the job from the top, which uses no attempt, and the step returns. So put costly work into
+steps, and write output files after the last wait. A batch and the CMD of a step cannot wait.
+
+Beside --wait-for, --timeout limits the wait, as in --timeout 2d. If an item is parked, cancelled,
+missing or late, the job is ended and its item is parked, even without set -e. With --partial the job
+goes on instead, and the line of that item has another status than "done".`,
+		Example: `raftboard run --strict --claim claims/report -- raftboard step fetch -- echo fetched
+raftboard post claims/nap 1
+raftboard work claims/nap --until-empty -- raftboard step rest --sleep 1s`,
+		Args: cobra.ArbitraryArgs,
 		Run: func(ctx context.Context, args []string) error {
+			if wait.isWanted() {
+				return wait.run(ctx, c, args)
+			}
 			if c.ArgsLenAtDash() != 1 || len(args) < 2 {
 				return exitcode.Usagef("write it as: step NAME -- CMD", "step needs a name, and a command after --")
 			}
@@ -60,15 +77,19 @@ If the job fails, its steps in the background have a minute to finish.`,
 			if err := a.dialForJob(); err != nil {
 				return err
 			}
-			ctx = client.WithOnWait(ctx, func(refusal *boardpb.Result) {
-				a.console.Warn("the step %s waits: %s", args[0], refusal.GetMessage())
-				if refusal.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
-					a.console.Suggest("hint: it goes on by itself once there is room; {stats-room $board} shows how to make some", a.g.Board)
-				}
-			})
-			return a.step(ctx, held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
+			return a.step(a.explainingDelays(ctx, args[0]), held.Attach(a.remote.Conn, a.g.Board), held, args[0], args[1:])
 		}})
+	wait.declare(c)
 	return c
+}
+
+func (a *app) explainingDelays(ctx context.Context, step string) context.Context {
+	return client.WithOnWait(ctx, func(refusal *boardpb.Result) {
+		a.console.Warn("the step %s waits: %s", step, refusal.GetMessage())
+		if refusal.GetCode() == boardpb.Code_CODE_LIMIT_BOARD_BYTES {
+			a.console.Suggest("hint: it goes on by itself once there is room; {stats-room $board} shows how to make some", a.g.Board)
+		}
+	})
 }
 
 // dialForJob stands in for Connect, which would fail the job during an outage.
@@ -84,6 +105,10 @@ func (a *app) dialForJob() error {
 }
 
 func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, name string, argv []string) error {
+	leaveGate, err := a.passGate(ctx)
+	if err != nil {
+		return err
+	}
 	var output []byte
 	ran, stopNotice := false, func() bool { return false }
 	dropPending := func() {}
@@ -102,6 +127,7 @@ func (a *app) step(ctx context.Context, loop *client.Loop, held lease.Handle, na
 		}).Stop
 		return output, err
 	})
+	leaveGate()
 	if wasStopped := err != nil && ctx.Err() != nil; !wasStopped {
 		dropPending()
 	}
@@ -137,9 +163,10 @@ var (
 	errChangedFiles = errors.New("is not stored, because the job's files changed while it ran")
 )
 
+var inCache = lazyregexp.New(`(^|/)(__pycache__|\.\w*cache)/`) // constant: tools fill these again by themselves
+
 // filesOfJob lists the files that become a part of the result. An attempt that skipped their step would lack them.
 func filesOfJob() []job.File {
-	inCache := regexp.MustCompile(`(^|/)(__pycache__|\.\w*cache)/`) // tools fill these again by themselves
 	files := append(job.ListFiles(cli.Getenv("RAFTBOARD_OUT")), job.ListFiles(cli.Getenv("RAFTBOARD_WORK_TREE"))...)
 	return slices.DeleteFunc(files, func(f job.File) bool { return inCache.MatchString(f.Name) })
 }

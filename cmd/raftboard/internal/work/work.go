@@ -34,7 +34,8 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 	a := &app{g: g, console: console, remote: remote, completer: cli.Completer{Remote: remote}}
 	return []*cobra.Command{remote.NotingNested(a.workerCommand()), a.claimCommand(), a.heartbeatCommand(), a.releaseCommand(),
 		a.completeCommand(), a.failCommand(), remote.NotingNested(a.claimsCommand()), a.reopenCommand(), a.unparkCommand(),
-		a.loopCommand(), a.runCommand(), a.progressCommand(), a.stepCommand(), a.stepsCommand(), a.landingCommand()}
+		a.loopCommand(), a.runCommand(), a.progressCommand(), a.stepCommand(), a.stepsCommand(), a.landingCommand(),
+		a.waitsCommand(), a.answerCommand(), a.treeChangesCommand()}
 }
 
 // claimFlags are shared by claim and run.

@@ -42,7 +42,7 @@ type workDisplay struct {
 	untilEmpty bool
 	retriesFor bool          // only then is the pause after a failure all that an item waits for
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
-	postponed  *rate.Limiter // of the lines about postponements, which may go on all night
+	postponed  *rate.Limiter // of the lines about postponements and waits, which may go on all night
 
 	folder *repeats.Folder // nil if every attempt is shown; it prints, so it is called without mu
 	jobs   sync.Map        // the folder's jobs by attemptID
@@ -119,9 +119,16 @@ func (d *workDisplay) attempt(at client.Attempt) {
 	if at.Outcome == client.AttemptDone {
 		at.Err = afterCompletion(ending)
 	}
+	if stopped, is := errors.AsType[*job.StoppedError](ending); is && stopped.Complete() && afterWait(ending) != nil {
+		ending = nil // that is how every such job ends
+	}
 	reason := d.reasonOf(at, ending)
 	repeated := d.isRepeat(at, reason)
 	if at.Outcome == client.AttemptDone && at.Err == nil && !d.a.g.Verbose {
+		return
+	}
+	if at.Outcome == client.AttemptWaiting {
+		d.sayWaiting(at, job.Fate(ending))
 		return
 	}
 	_, unfitDisk := errors.AsType[*diskname.Error](at.Err)
@@ -146,6 +153,19 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		d.sayLost(text + job.Fate(ending))
 	} else if !repeated {
 		d.say(text + job.Fate(ending))
+	}
+}
+
+// sayWaiting leaves out most lines if a whole queue of jobs waits.
+func (d *workDisplay) sayWaiting(at client.Attempt, fate string) {
+	text := "waiting " + at.Key
+	if at.Wait != "" {
+		text += "  at " + at.Wait
+	}
+	if fate != "" {
+		d.sayLost(text + fate)
+	} else if d.a.g.Verbose || d.postponed.Allow() {
+		d.say(text)
 	}
 }
 
@@ -267,6 +287,7 @@ func workCounts(p client.WorkProgress) string {
 	add("cancelled", p.Queue.GetCounts().GetCancelled())
 	add("for others", p.Queue.GetForOthers())
 	add("postponed", p.Postponed)
+	add("waited", p.Waiting)
 	add("given back", p.GivenBack)
 	add("lost", p.Lost)
 	return text
@@ -309,6 +330,7 @@ func (d *workDisplay) finish(err error) error {
 		"elapsed_ms", p.Elapsed.Milliseconds(), "per_second", math.Round(donePerSecond(p)*1e4)/1e4)
 	var steering jsonform.Object
 	steering.AddSet("postponed", p.Postponed)
+	steering.AddSet("waited", p.Waiting)
 	steering.AddSet("cancelled_attempts", p.Cancelled)
 	steering.AddSet("cancelled", p.Queue.GetCounts().GetCancelled())
 	steering.AddSet("for_others", p.Queue.GetForOthers())

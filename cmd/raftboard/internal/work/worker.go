@@ -60,6 +60,8 @@ status 127 (command not found) stops a worker that has never succeeded, and uses
 
 The end of what CMD prints goes to the board, where "raftboard logs KEY" shows it. CMD can say how
 far it is with "raftboard progress", and read its prerequisites' results with "raftboard needs".
+With "raftboard step --wait-for" or "--sleep" it gives up its slot until other items have ended or the
+time is over, and then runs again from the top. That uses no attempt, and none of --time-limit.
 
 CMD finds the item's files in $RAFTBOARD_IN, and those of its prerequisites' results below needs/KEY
 there. What it leaves in $RAFTBOARD_OUT is attached to the result. Files that cannot be stored stay
@@ -90,7 +92,7 @@ it is longer.
 
 The first Ctrl-C or SIGTERM lets running commands finish. The second, or --drain-timeout, stops them
 and releases their items. With --until-empty, work exits with 0 when all items are done or cancelled,
-and with 4 when only parked and stuck items remain. It keeps waiting while the queue is open.
+and with 4 when only parked and stuck items remain. It stays while the queue is open or a job waits.
 
 raftboard commands inside CMD use the same nodes, board, name and lease. CMD also gets these
 variables, except that with --batch the facts about an item are in its line:
@@ -407,6 +409,9 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	} else if w.line.command.Placeholder != "" {
 		input = nil // as under xargs; ffmpeg would take it for pressed keys, and an agent would read it twice
 	}
+	if place.Tree != "" {
+		place.Env = append(place.Env, noteTreeState(ctx, place.Tree, job.StepDirOf(files.in)))
+	}
 	defer job.ForwardCounts(files.in, lease)()
 	runner := w.runnerFor(files.in)
 	runner.Argv, runner.Dir = argv, place.Dir
@@ -419,7 +424,8 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 // runnerFor returns a runner for the one command whose $RAFTBOARD_IN is in.
 func (w *workRun) runnerFor(in string) *job.Runner {
 	runner := *w.runner
-	runner.Ended = func(ctx context.Context, ending error) { job.StepDirOf(in).Finish(ctx, ending, w.display.sayLost) }
+	runner.Steps = job.StepDirOf(in)
+	runner.Ended = func(ctx context.Context, ending error) { runner.Steps.Finish(ctx, ending, w.display.sayLost) }
 	return &runner
 }
 
@@ -430,6 +436,9 @@ func (w *workRun) explain(lease *client.Lease, err error) error {
 		return nil
 	}
 	w.display.endings.Store(attemptID{lease.Key(), lease.Attempt()}, err)
+	if verdict := afterWait(err); verdict != nil {
+		return verdict
+	}
 	switch {
 	case errors.Is(err, client.ErrTimeLimit):
 		return overdue(w.timeLimit, err)

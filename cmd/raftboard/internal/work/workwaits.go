@@ -41,6 +41,8 @@ type waitWatcher struct {
 	pattern string
 	counts  string          // at the last read; a queue that stands still is read only once
 	said    map[string]bool // the waits of that read which have had their line
+
+	question, countsAtQuestion string // as above, for the people whom jobs have asked
 }
 
 func (w *waitWatcher) look(ctx context.Context) {
@@ -48,6 +50,9 @@ func (w *waitWatcher) look(ctx context.Context) {
 	p := w.display.latest
 	w.display.mu.Unlock()
 	counts, queue := workCounts(p), p.Queue.GetCounts()
+	if p.Running == 0 && queue.GetBlocked() > 0 {
+		w.lookAtQuestions(ctx, counts)
+	}
 	if p.Running > 0 || counts == w.counts {
 		return
 	}
@@ -65,6 +70,18 @@ func (w *waitWatcher) look(ctx context.Context) {
 		said[id] = w.said[id] || w.explain(wait)
 	}
 	w.counts, w.said = counts, said
+}
+
+// lookAtQuestions says whose answer a worker with --until-empty stays for.
+func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
+	if !w.display.untilEmpty || counts == w.countsAtQuestion {
+		return
+	}
+	question := w.display.a.console.AskedText(ctx, w.board, w.pattern)
+	if question != "" && question != w.question {
+		w.display.sayLost(question) // a quiet worker would seem to hang
+	}
+	w.question, w.countsAtQuestion = question, counts
 }
 
 // explain prints nothing, and returns false, if the items only stand in line.

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"raftboard/client"
+	"raftboard/internal/keys/keyset"
+	wirepb "raftboard/transport/pb"
+)
+
+// AllWaits joins the pages of a query.
+func (rem *Remote) AllWaits(ctx context.Context, b *client.Board, q *wirepb.WaitsQuery) (*wirepb.WaitsAnswer, error) {
+	all, _, err := b.Waits(ctx, q, rem.Reading())
+	for err == nil && all.GetNext() != "" {
+		var page *wirepb.WaitsAnswer
+		q.After = all.Next
+		page, _, err = b.Waits(ctx, q, rem.Reading())
+		all.Items, all.Next = append(all.Items, page.GetItems()...), page.GetNext()
+		if q.List == wirepb.WaitsQuery_LIST_UNSPECIFIED { // the pages of one wait all repeat it
+			all.Waits = append(all.Waits, page.GetWaits()...)
+		}
+	}
+	return all, Refused(err)
+}
+
+// AskedText says whom the jobs of a pattern wait for, or is "". It is only a remark, so it reads one page and ignores an error.
+func (con *Console) AskedText(ctx context.Context, b *client.Board, pattern string) string {
+	page, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED, WithoutValues: true}, client.ReadOptions{})
+	rows := slices.DeleteFunc(page.GetItems(), func(row *wirepb.AwaitedRow) bool { return !keyset.Match(pattern, row.Parent) })
+	if len(rows) == 0 {
+		return ""
+	}
+	text := con.Hint("waiting: $parent needs an answer from $name, who gives it with: {answer $key}", rows[0].Parent, rows[0].Assignee, rows[0].Key)
+	if len(rows) > 1 {
+		text += "; without arguments, that command lists the other questions"
+	}
+	return text
+}

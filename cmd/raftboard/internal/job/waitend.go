@@ -1,0 +1,107 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+	"time"
+
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
+)
+
+// A shell goes on after a command that fails. So a wait that has no results for its job does not exit: it adds a line to
+// this file, and stands still until the worker has ended the whole job.
+const endedFile = "ended-by-wait"
+
+// Verdict says what becomes of an item whose job a wait has ended.
+type Verdict string
+
+// The verdicts.
+const (
+	Suspend    Verdict = "suspend"
+	Fail       Verdict = "fail"
+	Park       Verdict = "park"
+	StopWorker Verdict = "stop"
+)
+
+// EndedByWait is the error of such a job, and a line of the file.
+type EndedByWait struct {
+	Verdict Verdict `json:"verdict"`
+	Reason  string  `json:"reason"`
+	Process int     `json:"process"`
+
+	dir StepDir
+}
+
+func (e *EndedByWait) Error() string { return e.Reason }
+
+// End asks the worker to end the job.
+func (d StepDir) End(verdict Verdict, reason string) error {
+	line, _ := json.Marshal(EndedByWait{Verdict: verdict, Reason: reason, Process: os.Getpid()}) // it has only texts and a number
+	return appendToFile(d.path(endedFile), append(line, '\n'))
+}
+
+// IsEnded tells whether any process has asked for that.
+func (d StepDir) IsEnded() bool { return len(d.endings()) > 0 }
+
+func (d StepDir) endings() (all []*EndedByWait) {
+	if d == "" {
+		return nil
+	}
+	text, _ := os.ReadFile(d.path(endedFile)) // most jobs have none
+	for line := range bytes.Lines(text) {
+		if e := (&EndedByWait{dir: d}); json.Unmarshal(line, e) == nil { // the last one may be half written
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// Await is for the worker. It calls await, which waits for the process, with a context that ends when a wait asks for that.
+func (d StepDir) Await(ctx context.Context, p *Process, await func(context.Context) error) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	go d.watchForEnd(ctx, stop)
+	ending := await(ctx)
+	if _, stopped := errors.AsType[*StoppedError](ending); stopped {
+		return ending
+	}
+	if all := d.endings(); len(all) > 0 { // a wait in the background was just ahead of the command's end
+		p.kill()
+		return all[0]
+	}
+	return ending
+}
+
+// watchForEnd looks less often as the job gets older, so that many long jobs cost little.
+func (d StepDir) watchForEnd(ctx context.Context, stop context.CancelCauseFunc) {
+	const soonest, latest = 10 * time.Millisecond, 500 * time.Millisecond
+	for began := time.Now(); concurrent.Sleep(ctx, min(soonest+time.Since(began)/20, latest)) == nil; {
+		if all := d.endings(); len(all) > 0 {
+			stop(all[0])
+		}
+	}
+}
+
+// cleanUpTime is how long the traps of a job may take when a wait ends it.
+const cleanUpTime = 2 * time.Second
+
+// stopAtWait is stop for a job whose waits outlast SIGTERM, so that a shell which traps it cannot go on to its next line.
+func (p *Process) stopAtWait(dir StepDir) {
+	p.tree.find(p.census.take())
+	if len(p.tree.members) > 0 { // Windows lists none, and its shells would answer Ctrl-Break with a prompt
+		p.group.Terminate()
+		p.tree.terminateOutsiders()
+	}
+	await(time.Now().Add(cleanUpTime), func() bool {
+		waits := dir.endings()
+		return !slices.ContainsFunc(p.tree.members, func(m platform.Process) bool {
+			return m.Runs() && !slices.ContainsFunc(waits, func(e *EndedByWait) bool { return e.Process == m.ID })
+		})
+	})
+	p.kill()
+}

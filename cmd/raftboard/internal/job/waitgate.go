@@ -1,0 +1,158 @@
+package job
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/system/concurrent"
+	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/posts"
+	"raftboard/internal/worker/steps"
+)
+
+// A wait may end its job, so it lets running steps and posts finish, and holds back new ones. Each process locks a file of its
+// own before it looks for those of the other kind. So at least one of any two sees the other, and a killed one holds up nobody.
+const (
+	gate        = "gate"         // has those files, whose names begin with their kind
+	waitTurn    = "wait-turn"    // is locked by the wait that talks to the board
+	failedPosts = "posts-failed" // has a file for each post that has failed, until the same post succeeds
+
+	kindCall, kindWait, kindSleep = "call-", "wait-", "wait-sleep-"
+
+	lookAtGateEvery = 10 * time.Millisecond
+)
+
+// OwnStepDir is the directory of the job to which this process belongs.
+func OwnStepDir() StepDir { return StepDirOf(os.Getenv("RAFTBOARD_IN")) }
+
+// InStep tells whether this process belongs to the command of a step.
+func InStep() bool { return os.Getenv(posts.StepVariable) != "" }
+
+func (d StepDir) announce(kind string) (withdraw func(), _ error) {
+	_ = os.Mkdir(d.path(gate), 0o755) // it may exist, and any other error comes again
+	file, err := os.CreateTemp(d.path(gate), kind)
+	if err != nil {
+		return func() {}, err
+	}
+	for errors.Is(platform.Lock(file), platform.ErrLocked) { // another process is looking at it
+		time.Sleep(time.Millisecond)
+	}
+	return sync.OnceFunc(func() {
+		_ = file.Close()
+		_ = os.Remove(file.Name()) // the worker removes the whole directory
+	}), nil
+}
+
+// announced counts the living processes of a kind.
+func (d StepDir) announced(kind string) int {
+	files, _ := os.ReadDir(d.path(gate)) // only announce makes it
+	return len(slices.DeleteFunc(files, func(f fs.DirEntry) bool {
+		return !strings.HasPrefix(f.Name(), kind) || !isLocked(d.path(gate, f.Name()))
+	}))
+}
+
+func pollUntil(ctx context.Context, done func() bool) error {
+	for !done() {
+		if err := concurrent.Sleep(ctx, lookAtGateEvery); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Waits tells that a wait is under way, or has ended the job.
+func (d StepDir) Waits() bool { return d.announced(kindWait) > 0 || d.IsEnded() }
+
+// PassGate is for a step or a post. It returns once no wait is under way, and none goes to the board until leave is called.
+func (d StepDir) PassGate(ctx context.Context) (leave func(), err error) {
+	if d == NoDir || InStep() { // the step has passed for all that it starts
+		return func() {}, nil
+	}
+	for {
+		leave, unwritable := d.announce(kindCall)
+		if unwritable != nil || !d.Waits() { // a wait warns that it cannot write there
+			return leave, nil
+		}
+		leave()
+		if err := pollUntil(ctx, func() bool { return !d.Waits() }); err != nil {
+			return leave, err
+		}
+	}
+}
+
+// AwaitCalls returns once no step or post is under way.
+func (d StepDir) AwaitCalls(ctx context.Context) error {
+	return pollUntil(ctx, func() bool { return d.announced(kindCall) == 0 })
+}
+
+// CloseGate is for a wait. It returns once no step, post or other wait is under way, and none begins until open is called.
+func (d StepDir) CloseGate(ctx context.Context, lease *boardpb.LeaseRef, name string, sleeps bool) (open func(), err error) {
+	kind := kindWait
+	if sleeps {
+		kind = kindSleep
+	}
+	withdraw, err := d.announce(kind)
+	if err != nil {
+		return withdraw, err
+	}
+	used := d.path("wait-" + fileNameFor(lease.Key, fmt.Sprint(lease.Generation), name))
+	if err := os.Mkdir(used, 0o755); errors.Is(err, fs.ErrExist) {
+		return withdraw, steps.WaitRepeated(name)
+	} else if err != nil {
+		return withdraw, err
+	}
+	turn, err := os.OpenFile(d.path(waitTurn), os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		return withdraw, err
+	}
+	open = func() {
+		withdraw()
+		_ = turn.Close()
+	}
+	err = pollUntil(ctx, func() bool {
+		mayGo := d.announced(kindCall) == 0 && !d.IsEnded()
+		return mayGo && !errors.Is(platform.Lock(turn), platform.ErrLocked)
+	})
+	if err == nil && d.announced(kindSleep) > 0 && d.announced(kindWait) > 1 {
+		err = steps.SleepOverlaps(name)
+	}
+	return open, err
+}
+
+func fileNameFor(words ...string) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(words, "\x00"))))
+}
+
+// NotePost records why the post with these arguments has failed, or with "" that it has succeeded. A shell ignores a failure
+// in --wait-for "$(raftboard post …)" even under set -e, and the wait would then be over without that item.
+func (d StepDir) NotePost(args []string, failure string) error {
+	if d == NoDir {
+		return nil
+	}
+	path := d.path(failedPosts, fileNameFor(args...))
+	if failure == "" {
+		_ = os.Remove(path) // most posts have never failed
+		return nil
+	}
+	_ = os.Mkdir(d.path(failedPosts), 0o755) // it may exist, and any other error comes again
+	return os.WriteFile(path, []byte(failure), 0o644)
+}
+
+// FailedPost returns one of those failures.
+func (d StepDir) FailedPost() (failure string, found bool) {
+	files, _ := os.ReadDir(d.path(failedPosts)) // only a failure makes it
+	if len(files) == 0 {
+		return "", false
+	}
+	text, _ := os.ReadFile(d.path(failedPosts, files[0].Name())) // the log has it too
+	return string(text), true
+}

@@ -1,0 +1,81 @@
+package work
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/userfile"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+func (a *app) answerCommand() *cobra.Command {
+	var value cli.ValueFlags
+	c := cli.Leaf(cli.Verb{Use: "answer [KEY VALUE|-|@FILE]", Short: "Answer what a job has asked you, or list the open questions",
+		Long: `A job asks by posting an item with --for NAME, and waiting for it. Only that name can answer. The answer
+becomes the item's result, and the job learns who gave it. VALUE is JSON, or plain text such as yes.`,
+		Example: `raftboard post claims/approve '"Ship it?"' --for ann
+raftboard answer claims/approve yes --as ann
+raftboard answer`,
+		Args: cobra.ArbitraryArgs,
+		Run: a.remote.OnBoard(func(ctx context.Context, b *client.Board, args []string) error {
+			switch {
+			case len(args) == 0 && value.File == "":
+				return a.listAsked(ctx, b)
+			case len(args) == 0 || len(args) > 2:
+				return exitcode.Usagef(a.console.Hint("{answer KEY}, with quotes around a text of several words"), "answer takes a key and one value")
+			}
+			answer, err := a.readAnswer(value, args[1:])
+			if err != nil {
+				return err
+			}
+			r, err := cli.Settled(b.Answer(ctx, args[0], answer))
+			if err != nil {
+				return err
+			}
+			return a.console.PrintWrite("answered", &boardpb.Command{}, r)
+		})})
+	value.Declare(c.Flags())
+	c.ValidArgsFunction = a.completer.Keys
+	return c
+}
+
+// readAnswer takes words for text. Broken JSON is refused, because an answer cannot be taken back.
+func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
+	raw, literal, err := value.Load(args, a.console.In.Text)
+	if err != nil {
+		return nil, err
+	}
+	if !value.Text {
+		raw = bytes.TrimSpace(raw)
+		if len(raw) == 0 || json.Valid(raw) || bytes.ContainsAny(raw[:1], `{["`) {
+			return raw, userfile.Value{Field: value.Field, Argument: literal, TextFlag: true}.Check(raw)
+		}
+	}
+	return render.AppendString(nil, string(raw)), userfile.CheckText("the answer", string(raw))
+}
+
+func (a *app) listAsked(ctx context.Context, b *client.Board) error {
+	all, err := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ASKED})
+	if err != nil {
+		return err
+	}
+	view := render.View{Table: &render.Table{Empty: "no job waits for an answer", Columns: render.Cols("KEY", "FOR", "FROM", "SINCE", "QUESTION")}}
+	for _, row := range all.Items {
+		view.Table.Row(row.Key, row.Assignee, row.Parent, render.Time(row.PostedWallMs), render.Raw(row.Input).Text())
+		view.Names = append(view.Names, row.Key)
+	}
+	view.SetList(jsonform.Asked(all), "items")
+	if len(all.Items) > 0 && !a.console.Out.Machine() {
+		defer a.console.Suggest("to read one in full: {get KEY}; to answer it: {answer KEY}")
+	}
+	return a.console.Out.Print(view)
+}

@@ -1,0 +1,142 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/exitcode"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/internal/job"
+	"raftboard/internal/gateway/lease"
+	"raftboard/internal/worker/steps"
+)
+
+const (
+	// endsJobVariable has the lease of a job whose worker ends it after a wait, even if only the board tells of that.
+	endsJobVariable = "RAFTBOARD_ENDS_AT_WAIT"
+	// endedAtWait begins the reason with which a wait fails the item of such a job, if it cannot leave a note for the worker.
+	endedAtWait = "a wait has ended the job: "
+	// lingerTime lets a program that a library has suspended run its finally blocks.
+	lingerTime = 5 * time.Second
+)
+
+// waitError is a failure of step --wait-for or --sleep, with what it means for the item.
+type waitError struct {
+	error
+	verdict job.Verdict
+	onBoard bool // the attempt has ended there
+}
+
+func (e *waitError) Unwrap() error { return e.error }
+
+// TellWorker passes on how a command inside a job has ended, once its error has been printed. That includes a mistake in its
+// flags. After a wait that gave no results, it does not return: the shell would go on to its next line.
+func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, args []string, err error) {
+	switch cmd.CommandPath() {
+	case "raftboard post":
+		printsKeys := cmd.Flag("output").Value.String() == "name" || slices.Contains(args, "name")
+		if printsKeys || hasFlag(args, "--child") {
+			if unnoted := job.OwnStepDir().NotePost(args, reasonFor(err)); unnoted != nil {
+				console.WarnOfLoss("warning: a wait of this job will not know that this post has failed: %v", unnoted)
+			}
+		}
+	case "raftboard step":
+		if err != nil && (hasFlag(args, "--wait") || hasFlag(args, "--sleep")) {
+			endJob(ctx, err)
+		}
+	}
+}
+
+func hasFlag(args []string, prefix string) bool {
+	if dash := slices.Index(args, "--"); dash >= 0 {
+		args = args[:dash]
+	}
+	return slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, prefix) })
+}
+
+func reasonFor(err error) string {
+	line, advice := exitcode.Explain(err)
+	return strings.TrimSuffix(strings.TrimPrefix(cli.Plain(line), "error: ")+"; "+advice, "; ")
+}
+
+func inBatch() bool { return cli.Getenv("RAFTBOARD_BATCH_ITEM") != "" }
+
+// workerReadsNotes is false for a lease that was claimed by hand, and in a container that lacks the job's directory.
+func workerReadsNotes() bool {
+	held, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
+	if err != nil {
+		return inBatch() && job.OwnStepDir() != job.NoDir
+	}
+	return countFileOf(held.Ref()).Read().Followed
+}
+
+func workerReadsBoard() bool {
+	handle := cli.Getenv(endsJobVariable)
+	return handle != "" && handle == cli.Getenv("RAFTBOARD_LEASE")
+}
+
+func endJob(ctx context.Context, cause error) {
+	dir := job.OwnStepDir()
+	if ctx.Err() != nil && !dir.IsEnded() { // the worker is stopping the job for a reason of its own
+		return
+	}
+	ending, known := errors.AsType[*waitError](cause)
+	if !known { // the command line is wrong, and will be so in every attempt
+		ending = &waitError{verdict: job.Park}
+	}
+	if !job.InStep() {
+		patient, cancel := context.WithTimeout(ctx, steps.Grace)
+		_ = dir.AwaitCalls(patient) // a step that takes longer runs again
+		cancel()
+	}
+	signal.Ignore(os.Interrupt, syscall.SIGTERM)
+	isNoted := workerReadsNotes() && dir.End(ending.verdict, reasonFor(cause)) == nil
+	isOnBoard := ending.onBoard && workerReadsBoard()
+	for isNoted || isOnBoard { // until the worker or its guard kills this process
+		time.Sleep(time.Second)
+	}
+}
+
+// afterWait turns the ending of a command that a wait has ended into the error of a work function. For any other it returns nil.
+func afterWait(ending error) error {
+	wait, is := errors.AsType[*job.EndedByWait](ending)
+	switch {
+	case !is:
+		return nil
+	case wait.Verdict == job.Suspend:
+		return client.ErrSuspended
+	case wait.Verdict == job.Park:
+		return client.Permanent(wait)
+	case wait.Verdict == job.StopWorker:
+		return fmt.Errorf("%w: %w", client.ErrStopWork, wait)
+	}
+	return wait
+}
+
+// waitThatEnded returns nil unless the board's record of an attempt shows that its job must not go on.
+func waitThatEnded(at client.Attempt) *job.EndedByWait {
+	switch {
+	case at.Outcome == client.AttemptWaiting:
+		return &job.EndedByWait{Verdict: job.Suspend}
+	case at.Err != nil && strings.Contains(at.Err.Error(), endedAtWait):
+		return &job.EndedByWait{Verdict: job.Fail, Reason: at.Err.Error()}
+	}
+	return nil
+}
+
+// notDoneYet is how run ends if its job waits. Status 0 would let "run … && deploy" go on.
+func (a *app) notDoneYet(key string) error {
+	a.console.WarnOfLoss("%s", a.console.Hint("waiting $key, which used no attempt; {waits $key} shows for what. "+
+		"To go on when the wait is over, repeat this command with --wait forever", key))
+	return &exitcode.Silent{Status: exitcode.State}
+}
