@@ -13,7 +13,11 @@ import (
 // feature level 5 on, a MaxDepth or StalledForMs other than 0 replaces that of the same trigger.
 // [Board.TriggerWarning] finds circles.
 //
-// The caller must be an orchestrator or an operator, and the cluster must be at feature level 4, or 5 for the event stalled.
+// With a Schedule in place of On, the board posts one item for each due time. Adding it again replaces its times and
+// its value, and does not resume it. [Board.Triggers] tells its next times.
+//
+// The caller must be an orchestrator or an operator, and the cluster must be at feature level 4, or 5 for the event stalled,
+// or 6 for a schedule.
 func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 }
@@ -28,6 +32,16 @@ func explainUnknownEvent(cmd *boardpb.Command, res *boardpb.Result) *boardpb.Res
 	return res
 }
 
+// PauseSchedule stops a schedule from posting. Its items stay.
+func (w writes) PauseSchedule(ctx context.Context, name string) (*boardpb.Result, error) {
+	return w.AddTrigger(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: new(true)}})
+}
+
+// ResumeSchedule lets a schedule post again, from its next time on. Those of a forked or restored board begin paused.
+func (w writes) ResumeSchedule(ctx context.Context, name string) (*boardpb.Result, error) {
+	return w.AddTrigger(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: new(false)}})
+}
+
 // RemoveTrigger ends a trigger. Its items stay.
 func (w writes) RemoveTrigger(ctx context.Context, name string) (*boardpb.Result, error) {
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerRemove{TriggerRemove: &boardpb.TriggerRemove{Name: name}}})
@@ -40,7 +54,8 @@ func (b *Board) Triggers(ctx context.Context, opts ReadOptions) (*wirepb.Trigger
 }
 
 // TriggerWarning is a sentence if the items of a trigger fire it again, directly or through other triggers, or if a queue rule
-// can hold up its notices of stalls. Otherwise it is "". It cannot know what the jobs of those items will write.
+// can hold up its notices of stalls, or if it is a paused schedule. Otherwise it is "".
+// It cannot know what the jobs of those items will write.
 func (b *Board) TriggerWarning(ctx context.Context, name string) (string, error) {
 	list, _, err := b.Triggers(ctx, ReadOptions{})
 	return triggertext.Warning(list.GetTriggers(), name), err

@@ -9,6 +9,7 @@
 //	           it, hands it to raft and goes on while a few batches wait for their majority
 //	leadLoop   samples board time, opens leaderships (Lead), proposes ticks, notices changes
 //	housekeep  keeps membership, records and feature level (level.go) in step, on the leader
+//	schedules  puts the due times of schedules into the log, on the leader
 //	settleLoop compares digests when two nodes were seen to differ
 //	rounds     one loop asks for all reads that wait: a majority on the leader, the leader on a follower
 //

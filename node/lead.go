@@ -12,7 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Everything a leader does is in this file. It hangs on the term, never on having been told,
+// A leader's work is here and in schedules.go. It hangs on the term, never on having been told,
 // and may run twice (RAFT P8): LeaderCh only wakes the loop, and NotifyCh, which blocks raft
 // while nobody reads it, is not used.
 

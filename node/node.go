@@ -206,6 +206,7 @@ func Open(cfg Config, tr Transport, s Stores) (_ *Node, err error) {
 	n.loops.Go(n.proposer.run)
 	n.loops.Go(n.leadLoop)
 	n.loops.Go(n.housekeep)
+	n.loops.Go(n.runSchedules)
 	n.loops.Go(n.followCapacity)
 	n.loops.Go(n.settleLoop)
 	n.loops.Go(n.succeedLoop)

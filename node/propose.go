@@ -17,6 +17,7 @@ import (
 	"raftboard/fsm"
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/schedule"
 	"raftboard/internal/testing/planted"
 )
 
@@ -43,6 +44,9 @@ func (n *Node) Propose(ctx context.Context, cmd *boardpb.Command) (*boardpb.Resu
 // refuses answers what a command comes to that is not proposed, or nil and nil.
 func (n *Node) refuses(cmd *boardpb.Command) (*boardpb.Result, error) {
 	if r := fsm.Check(cmd); r != nil {
+		return r, nil
+	}
+	if r := schedule.Check(cmd); r != nil {
 		return r, nil
 	}
 	if err := n.mayPropose(); err != nil {

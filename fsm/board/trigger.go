@@ -15,7 +15,14 @@ var (
 	triggerAddOp = newOp(operation[*boardpb.TriggerAdd]{level: state.Level4, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
 		check: checkTriggerAdd, recall: recallTally,
 		usesLevel5: func(o *boardpb.TriggerAdd) bool { return o.GetEvent() == stalledEvent || o.GetStalledForMs() != 0 },
+		usesLevel6: isSchedule,
 		reach: func(o *boardpb.TriggerAdd) Reach {
+			switch {
+			case o.SwitchesSchedule():
+				return noKeys(o) // only the state knows them
+			case isSchedule(o):
+				return triggerReach(scheduleEvent, "", ItemPrefix(o.GetPost()))
+			}
 			return triggerReach(o.GetEvent(), o.GetOn(), ItemPrefix(o.GetPost()))
 		}})
 	triggerRemoveOp = newOp(operation[*boardpb.TriggerRemove]{level: state.Level4, role: queueAdmins, flags: says,
@@ -25,7 +32,7 @@ var (
 
 // The cases of refusals about triggers, in Result.Field.
 const (
-	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state: the key is its name
+	FieldTrigger      = "trigger" // exists, not_found, too_large, forbidden, wrong_state, wrong_mode: the key is its name
 	fieldTriggerPost  = "post"    // wrong_mode: no leased namespace has all its items
 	fieldTriggerAsker = "asker"   // bad_request: a trigger on questions names a key
 	fieldOwed         = "owed"    // timeout: triggers have yet to post items of the pattern
@@ -45,6 +52,9 @@ func ItemPrefix(post string) string {
 }
 
 func triggerReach(event boardpb.TriggerEvent, on, prefix string) Reach {
+	if event == scheduleEvent {
+		return Reach{Keys: []string{prefix + "*"}}
+	}
 	return Reach{Keys: []string{on, prefix + "*"}, Whole: event == questionEvent}
 }
 
@@ -64,16 +74,20 @@ func checkTriggerName(name string) *boardpb.Result {
 
 func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 	switch why := state.CheckItemPrefix(ItemPrefix(o.Post)); {
+	case o.SwitchesSchedule():
+		return checkTriggerName(o.Name)
 	case why != "":
 		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
-	case o.Event < 0 || o.Event > stalledEvent:
-		return bad("event", "%d is none of write, done, parked, invalidated, question and stalled", o.Event)
+	case o.Event < 0 || o.Event > scheduleEvent:
+		return bad("event", "%d is none of write, done, parked, invalidated, question, stalled and schedule", o.Event)
 	case o.StalledForMs != 0 && (o.Event != stalledEvent || o.StalledForMs < stall.GrainMs || o.StalledForMs > state.MaxDelayMs):
 		return bad("stalled_for_ms", "give 1 second to 366 days, and only with the event stalled")
 	case o.Existing && o.Event == stalledEvent:
 		return bad("existing", "leave it out, because a trigger on stalls always covers the items that are there")
 	case o.MaxDepth > boardpb.MaxTriggerDepth:
 		return bad("max_depth", "%d; give at most %d", o.MaxDepth, boardpb.MaxTriggerDepth)
+	case isSchedule(o):
+		return firstBad(checkTriggerName(o.Name), checkSchedule(o))
 	}
 	on, r := parsePattern("on", o.On)
 	if r == nil && o.Event == stalledEvent && on.HasItemsOf(ItemPrefix(o.Post)) {
@@ -85,6 +99,7 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 // CheckTrigger refuses a trigger that could never fire, or whose items the caller may not post.
 func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {
 	switch on, _ := state.ParsePattern(t.On); t.Event {
+	case scheduleEvent:
 	case questionEvent:
 		if r = Has(x.Settings(), transcriptSurface); strings.Contains(t.On, "/") || on.Literal() && x.Space(t.On) != nil {
 			r = &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: fieldTriggerAsker, Key: t.On}
@@ -142,6 +157,8 @@ func explainTrigger(r *boardpb.Result) (message, hint string) {
 		return "the board has no trigger named " + r.Key, "{trigger-list} shows those that it has"
 	case boardpb.Code_CODE_TOO_LARGE:
 		return fmt.Sprintf("the board has %d triggers, which is the limit", r.Limit), "remove one that is no longer needed; {trigger-list} shows them"
+	case boardpb.Code_CODE_WRONG_MODE:
+		return "the trigger " + r.Key + " is no schedule, so it cannot be paused or resumed", "pause the queue of its items, or remove it: {trigger-remove $key}"
 	case boardpb.Code_CODE_FORBIDDEN:
 		return "the trigger " + r.Key + " reads or posts keys that your credential does not reach", "ask an operator to remove it"
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/duetime"
 )
 
 var partTable = new(plainTable[storedPart]) // constant: by number, on the cluster's board only
@@ -247,6 +248,8 @@ func (s *State) rebase(r *boardpb.SnapshotRecord) bool {
 		}
 	case *boardpb.SnapshotRecord_Member:
 		v.Member.IdleTMs = s.T()
+	case *boardpb.SnapshotRecord_Trigger:
+		v.Trigger = pausedBy(duetime.PausedByImport, v.Trigger)
 	}
 	return true
 }

@@ -8,15 +8,17 @@ import (
 
 	"raftboard/fsm/internal/limits"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/duetime"
 )
 
 var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: by name
 
-const lastTriggerEvent = onStalled
+const lastTriggerEvent = onSchedule
 
 // triggerIndex is what a board derives from its triggers.
 type triggerIndex struct {
 	count      int
+	schedules  int                                         // how many of them
 	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
 	catchingUp string                                      // the first that is
 	awaited    []*boardpb.Trigger                          // those that a step may wait for; their counts and depths may be out of date
@@ -34,6 +36,11 @@ func (b *board) indexTriggers(recounting bool) {
 	triggerTable.on(b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
 		t := r.newest()
 		if !isSoundTrigger(t) { // a forged file is refused later
+			return true
+		}
+		if t.Event == onSchedule { // no event on the board fires it
+			index.count++
+			index.schedules++
 			return true
 		}
 		p, _ := ParsePattern(t.On)
@@ -66,9 +73,11 @@ func (x *Txn) commitTriggers(at uint64) {
 	}
 }
 
-// triggers gives a fork the triggers that its rev had, as far as they still exist. Its stalls begin anew.
+// triggers gives a fork the triggers that its rev had, as far as they still exist. Its stalls begin anew, and its schedules are paused.
 func (f *forking) triggers() {
-	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool { return t.Rev > f.then.Rev() || f.carry("trigger", withStall(t, nil), 0) })
+	triggerTable.walk(f.then, func(t *boardpb.Trigger) bool {
+		return t.Rev > f.then.Rev() || f.carry("trigger", pausedBy(duetime.PausedByFork, withStall(t, nil)), 0)
+	})
 }
 
 // CheckItemPrefix says why a number cannot follow a prefix to make a key, or returns "".
@@ -83,8 +92,7 @@ func CheckItemPrefix(prefix string) string {
 }
 
 func isSoundTrigger(t *boardpb.Trigger) bool {
-	_, why := ParsePattern(t.On)
-	return why == "" && CheckName(t.Name) == "" && CheckItemPrefix(t.Post) == "" && t.Event > 0 && t.Event <= lastTriggerEvent &&
+	return hasSoundCause(t) && CheckName(t.Name) == "" && CheckItemPrefix(t.Post) == "" && t.Event > 0 && t.Event <= lastTriggerEvent &&
 		t.Author != "" && len(t.Author) <= MaxPrincipal && hasSoundStall(t)
 }
 

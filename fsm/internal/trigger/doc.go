@@ -6,7 +6,8 @@
 //
 // manage.go adds and removes triggers, cause.go describes an event, fire.go decides when its items are posted,
 // item.go makes one, and existing.go goes through what was there before a trigger. stall.go posts the notices of
-// stalls, which come from time and not from an event.
+// stalls, which come from time and not from an event. schedule.go adds and pauses schedules, and schedule_due.go posts
+// the items of the due times that the leader brings.
 //
 // One commit posts about 1,000 items. Claims and matching writes wait while later commits post the rest.
 package trigger

@@ -13,7 +13,12 @@ import (
 func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	switch o := c.Op.(type) {
 	case *boardpb.Command_TriggerAdd:
+		if o.TriggerAdd.SwitchesSchedule() {
+			return switchSchedule(x, o.TriggerAdd)
+		}
 		return add(x, o.TriggerAdd)
+	case *boardpb.Command_ScheduleDue:
+		return applyDue(x, o.ScheduleDue)
 	case *boardpb.Command_TriggerRemove:
 		return remove(x, o.TriggerRemove.Name)
 	}
@@ -24,6 +29,9 @@ func Apply(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	t := &boardpb.Trigger{Name: o.Name, On: o.On, Post: board.ItemPrefix(o.Post), Event: cmp.Or(o.Event, onWrite),
 		MaxDepth: cmp.Or(o.MaxDepth, boardpb.DefaultTriggerDepth), Author: board.Caller(x), Rev: x.Rev(), WallMs: x.Wall()}
+	if o.Schedule != nil {
+		t.Event = onSchedule
+	}
 	if t.Event == onStalled {
 		t.StalledForMs = cmp.Or(o.StalledForMs, defaultStalledForMs)
 	}
@@ -36,6 +44,8 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		r := refuse(boardpb.Code_CODE_TOO_LARGE, t.Name)
 		r.Got, r.Limit = limits.MaxTriggers, limits.MaxTriggers
 		return r
+	case t.Event == onSchedule:
+		return addSchedule(x, t, o)
 	case old == nil:
 		x.PutTrigger(t)
 	case old.On != t.On || old.Post != t.Post || old.Event != t.Event || old.MaxDepth != t.MaxDepth && !x.AtLevel(state.Level5):

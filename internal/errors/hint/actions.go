@@ -90,7 +90,7 @@ var Actions = map[string]Action{
 	"trigger-add":       {"trigger add", "$1 --on PATTERN --post PREFIX", onBoard, "POST /triggers"},
 	"trigger-list":      {"trigger list", "", readsBoard, "GET /triggers"},
 	"trigger-remove":    {"trigger remove", "$1", onBoard, "DELETE /triggers/$1"},
-	"trigger-resume":    {"trigger resume", "$1", onBoard, "POST /triggers/$1/resume"},
+	"trigger-resume":    {"trigger resume", "[-b $2 ]$1", onBoard, "POST [/v1/boards/$2]/triggers/$1/resume"},
 	"schedule-add":      {"trigger add", "$1 --cron '0 22 * * *' --tz Europe/Oslo --post PREFIX", onBoard, "POST /triggers with cron and tz"},
 	"queue-resume":      {"queue resume", "$1", onBoard, `POST /queues with {"pattern":$1,"paused":false}`},
 	"queue-limit":       {"queue limit", "$1", onBoard, `POST /queues with {"pattern":$1}`},

@@ -53,6 +53,7 @@ func Trigger(row *wirepb.TriggerRow) Object {
 	if s := t.GetStall(); s.GetCause() != "" {
 		o = append(o, Obj("cause", s.Cause, "reason", s.Reason, "stalled_since", Time(s.SinceWallMs))...)
 	}
+	o.addSchedule(row)
 	o.AddSet("warning", row.GetWarning())
 	return o
 }

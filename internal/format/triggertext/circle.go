@@ -10,7 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Warning says that a rule can hold up the notices of a trigger, or names a shortest way on which the items of a trigger fire it again.
+// Warning says that a rule can hold up the notices of a trigger or that a schedule is paused, or names
+// a shortest way on which the items of a trigger fire it again.
 func Warning(rows []*wirepb.TriggerRow, name string) string {
 	rows = slices.DeleteFunc(slices.Clone(rows), (*wirepb.TriggerRow).GetRemoved)
 	first := slices.IndexFunc(rows, func(row *wirepb.TriggerRow) bool { return row.Trigger.GetName() == name })
@@ -19,6 +20,9 @@ func Warning(rows []*wirepb.TriggerRow, name string) string {
 	}
 	if rows[first].Warning != "" {
 		return rows[first].Warning
+	}
+	if paused := Paused(rows[first : first+1]); paused != "" {
+		return paused
 	}
 	ways := map[int]string{first: name}
 	for todo := []int{first}; len(todo) > 0; todo = todo[1:] {

@@ -1,22 +1,30 @@
 package httpapi
 
 import (
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
 )
 
 func triggerRoutes() group {
-	return group{name: "triggers", about: "Posting one item for each matching event.", routes: []route{
+	return group{name: "triggers", about: "Posting one item for each matching event, or for each time of a schedule.", routes: []route{
 		{method: "GET", path: onBoard + "/triggers", id: "listTriggers", summary: "List the triggers",
 			handler: handle(listTriggers), answer: "rev:int triggers:[Trigger]"},
-		{method: "POST", path: onBoard + "/triggers", id: "addTrigger", summary: "Add a trigger",
+		{method: "POST", path: onBoard + "/triggers", id: "addTrigger", summary: "Add a trigger or a schedule",
 			handler: handle(addTrigger), answer: "TriggerChange"},
 		{method: "DELETE", path: onBoard + "/triggers/{name}", id: "removeTrigger", summary: "Remove a trigger, and keep its items",
 			handler: handle(removeTrigger), answer: "TriggerChange"},
+		{method: "POST", path: onBoard + "/triggers/{name}/pause", id: "pauseSchedule", summary: "Stop a schedule from posting",
+			handler: handle(pauseSchedule), answer: "TriggerChange"},
+		{method: "POST", path: onBoard + "/triggers/{name}/resume", id: "resumeSchedule", summary: "Let a schedule post again, from its next time on",
+			handler: handle(resumeSchedule), answer: "TriggerChange"},
 	}, shapes: shapes{
 		"Trigger": "name on event post items max_depth:int author time:time posted:int waiting:int existing?:bool catching_up?:bool removed?:bool " +
-			"stalled_for_ms?:int cause? reason? stalled_since?:time warning?",
-		"TriggerChange": "outcome rev:int name items changed:bool replayed?:bool warning?",
+			"stalled_for_ms?:int cause? reason? stalled_since?:time warning? " +
+			"cron? tz? every_ms?:int value?:any next?:[string] paused?:bool paused_by? last_item? held_up? held_up_since?:time",
+		"TriggerChange": "outcome rev:int name items changed:bool replayed?:bool next?:[string] paused?:bool paused_by? warning?",
 	}}
 }
 
@@ -27,27 +35,51 @@ func listTriggers(q *request, in *reading) (jsonform.Object, error) {
 
 func addTrigger(q *request, in *struct {
 	Name     string `json:"name" required:"true" doc:"Adding the same trigger again changes nothing."`
-	On       string `json:"on" required:"true" doc:"A pattern of keys. For the event question, it matches the name of the agent that asks."`
+	On       string `json:"on" doc:"A pattern of keys, which every trigger but a schedule needs. For the event question, it matches the name of the agent that asks."`
 	Post     string `json:"post" required:"true" doc:"What the keys of the items begin with, such as claims/verify/."`
-	Event    string `json:"event" enum:"write done parked invalidated question stalled" doc:"The default is write."`
+	Event    string `json:"event" enum:"write done parked invalidated question stalled schedule" doc:"The default is write, or schedule with cron or every_ms."`
 	Existing bool   `json:"existing" doc:"Also post an item for what is there already."`
 	MaxDepth uint32 `json:"max_depth" doc:"Park an item that more triggers in a row have led to. The default is 8. Adding a trigger again can change it."`
 	Stalled  int64  `json:"stalled_for_ms" doc:"For the event stalled: how long the pattern may have work but no completion. The default is 15 minutes."`
+
+	Cron    string       `json:"cron" doc:"Makes it a schedule: the minute, hour, day, month and weekday, such as 0 22 * * *. Adding it again can change its times and value."`
+	Tz      string       `json:"tz" doc:"The time zone of cron, such as Europe/Oslo. The default is UTC."`
+	EveryMs int64        `json:"every_ms" doc:"Makes it a schedule that is due at each multiple of this interval, which must be whole seconds."`
+	Value   jsonform.Raw `json:"value" doc:"For a schedule: any JSON value, which each item's input has as value."`
+	Paused  *bool        `json:"paused" doc:"For a schedule: post nothing until it is resumed. Without it, a schedule that exists stays paused or running."`
 }) (jsonform.Object, error) {
-	res, err := q.board.AddTrigger(q.ctx, &boardpb.TriggerAdd{Name: in.Name, On: in.On, Post: in.Post, Event: jsonform.TriggerEvent(in.Event),
-		Existing: in.Existing, MaxDepth: in.MaxDepth, StalledForMs: in.Stalled})
+	op := &boardpb.TriggerAdd{Name: in.Name, On: in.On, Post: in.Post, Event: jsonform.TriggerEvent(in.Event),
+		Existing: in.Existing, MaxDepth: in.MaxDepth, StalledForMs: in.Stalled}
+	if s := (&boardpb.Schedule{Cron: in.Cron, Tz: in.Tz, EveryMs: in.EveryMs, Value: in.Value, Paused: in.Paused}); proto.Size(s) > 0 {
+		op.Schedule = s
+	}
+	res, err := q.board.AddTrigger(q.ctx, op)
+	return q.triggerAdded(in.Name, res, err)
+}
+
+func (q *request) triggerAdded(name string, res *boardpb.Result, err error) (jsonform.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := jsonform.TriggerChanged(in.Name, res)
-	warning, _ := q.board.TriggerWarning(q.ctx, in.Name) // the trigger is added, so an error would mislead
-	o.AddSet("warning", warning)
-	return o, nil
+	list, _, _ := q.board.Triggers(q.ctx, client.ReadOptions{}) // the change is made, so an error would mislead
+	return jsonform.TriggerAdded(name, res, list.GetTriggers()), nil
 }
 
-func removeTrigger(q *request, in *struct {
+type namedTrigger struct {
 	Name string `path:"name"`
-}) (jsonform.Object, error) {
+}
+
+func pauseSchedule(q *request, in *namedTrigger) (jsonform.Object, error) {
+	res, err := q.board.PauseSchedule(q.ctx, in.Name)
+	return q.triggerAdded(in.Name, res, err)
+}
+
+func resumeSchedule(q *request, in *namedTrigger) (jsonform.Object, error) {
+	res, err := q.board.ResumeSchedule(q.ctx, in.Name)
+	return q.triggerAdded(in.Name, res, err)
+}
+
+func removeTrigger(q *request, in *namedTrigger) (jsonform.Object, error) {
 	res, err := q.board.RemoveTrigger(q.ctx, in.Name)
 	return jsonform.TriggerChanged(in.Name, res), err
 }

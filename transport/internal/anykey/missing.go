@@ -107,10 +107,13 @@ func (m *Missing) addTxn(txn *boardpb.Txn) {
 }
 
 func (m *Missing) addTrigger(t *boardpb.TriggerAdd) {
-	if t == nil {
+	if t == nil || t.SwitchesSchedule() {
 		return
 	}
 	m.addQueue(board.ItemPrefix(t.Post) + "*")
+	if t.Schedule != nil {
+		return
+	}
 	switch t.Event {
 	case boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION: // its pattern matches names of agents
 	case boardpb.TriggerEvent_TRIGGER_EVENT_DONE, boardpb.TriggerEvent_TRIGGER_EVENT_PARKED, boardpb.TriggerEvent_TRIGGER_EVENT_STALLED:

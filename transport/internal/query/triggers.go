@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/schedule"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -26,7 +28,8 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 	byRev := map[uint64]*wirepb.TriggerRow{} // a name may have been used again
 	rules := b.RuleStates()
 	b.Triggers(func(t *boardpb.Trigger) bool {
-		byRev[t.Rev] = &wirepb.TriggerRow{Trigger: t}
+		s := schedule.StatusOf(b, t, time.Now().UnixMilli())
+		byRev[t.Rev] = &wirepb.TriggerRow{Trigger: t, Next: s.Next, HeldUp: s.HeldUp, HeldUpSinceMs: s.HeldUpSinceMs}
 		if t.Stall.GetCause() != "" && !t.Stall.Notified {
 			byRev[t.Rev].Waiting = 1
 		}
@@ -52,6 +55,9 @@ func listTriggers(b *state.Board) *wirepb.TriggersAnswer {
 		if items, _ := state.ParsePattern(row.Trigger.Post + "*"); b.Scope().Overlaps(on) || b.Scope().Overlaps(items) {
 			row.Trigger = proto.CloneOf(row.Trigger)
 			row.Trigger.FromKey, row.Trigger.FromNumber = "", 0 // that key may be beyond the scope
+			if s := row.Trigger.Schedule; s != nil && !b.Scope().Reaches(cmp.Or(row.Trigger.Progress.LastItem, row.Trigger.Post+"1")) {
+				s.Value = nil // it is the input of items beyond the scope
+			}
 			out.Triggers = append(out.Triggers, row)
 		}
 	}

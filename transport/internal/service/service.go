@@ -213,7 +213,7 @@ func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 	}
 	switch c.Op.(type) {
 	case *boardpb.Command_Lead, *boardpb.Command_Tick, *boardpb.Command_Level,
-		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop:
+		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop, *boardpb.Command_ScheduleDue:
 		return ofTheNodes()
 	}
 	if size := proto.Size(c); size > most {

@@ -176,14 +176,18 @@ func (a *app) boardForkCommand() *cobra.Command {
 	var at uint64
 	c := cli.Leaf(cli.Verb{Use: "fork NAME NEWNAME", Short: "Copy a board, as it is now or as it was at a rev (operators only)",
 		Long: `The copy has the keys, their history and the items, but no loops, counters or events. Items that
-were held are free.`,
+were held are free, and schedules are paused.`,
 		Example: `raftboard board create orion
 raftboard board fork orion orion-retry`,
 		Args: cobra.ExactArgs(2),
 		Run: func(ctx context.Context, args []string) error {
-			return a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *client.Client) (*boardpb.Result, error) {
+			err := a.admin(ctx, fmt.Sprintf("forked board %s as %s", args[0], args[1]), func(c *client.Client) (*boardpb.Result, error) {
 				return c.ForkBoard(ctx, args[0], args[1], at)
 			})
+			if err == nil {
+				a.notePausedSchedules(ctx, args[1])
+			}
+			return err
 		}})
 	c.Flags().Uint64Var(&at, "at-rev", 0, "copy the state right after this rev (default: now)")
 	c.ValidArgsFunction = a.completer.Boards

@@ -22,7 +22,7 @@ import (
 // whatARestoreDoes is said by both verbs that restore.
 const whatARestoreDoes = `A restored board gets a new identity, called its incarnation. Its loops have ended, held items are
 free, and lease handles and cursors from before are refused. If the store lacks attached files, the
-command names them after the restore, and exits with 1.`
+command names them after the restore, and exits with 1. Schedules are paused until you resume them.`
 
 func (a *app) snapshotRestoreCommand() *cobra.Command {
 	var yes cli.ConfirmFlags

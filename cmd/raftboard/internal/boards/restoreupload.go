@@ -61,6 +61,7 @@ func (u *upload) finish(ctx context.Context, b *storedBoard) error {
 	if u.restorer = nil; err != nil {
 		return err
 	}
+	u.notePausedSchedules(ctx, b.name)
 	if len(u.refs) > 0 {
 		u.withFiles = append(u.withFiles, b.name)
 	}

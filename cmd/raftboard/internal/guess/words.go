@@ -14,7 +14,8 @@ const (
 	allChanges = "watch --from 1 --no-follow prints the changes of the whole board with their times, by which nothing filters"
 	fileWays   = "raftboard set KEY --attach FILE stores any file, get KEY --download DIR fetches it, and post takes --attach too; " +
 		"raftboard files create /shared_memory/NAME --file FILE shares a text that agents edit"
-	noSchedules = "raftboard has no repeating jobs; let cron run post, or delay one item with --delay"
+	scheduleWays = "raftboard trigger add NAME --cron '0 22 * * *' --post QUEUE/ posts an item at those times, and takes --every 10m instead; " +
+		"post --delay delays one item"
 )
 
 // Words is a constant: the commands of etcdctl, redis-cli, nats, xargs, Celery and BullMQ, and other usual guesses.
@@ -93,7 +94,11 @@ var Words = []Word{
 	{"budget", "", "raftboard queue limit PATTERN --budget usd=5 sets a budget, and a job reports its cost with raftboard progress --add usd=0.1"},
 	{"pause", "queue pause PATTERN", ""},
 	{"resume, unpause", "queue resume PATTERN", ""},
-	{"beat, cron, schedule, repeat", "", noSchedules},
+	{"beat, cron, crontab, schedule, repeat, every, periodic", "", scheduleWays},
+	{"schedules, schedule list, cron list", "trigger list", ""},
+	{"schedule remove, schedule delete, unschedule", "trigger remove NAME", ""},
+	{"schedule pause", "trigger pause NAME", ""},
+	{"schedule resume, schedule unpause", "trigger resume NAME", ""},
 	{"workers, clients, agents, team, online, presence", "who", ""},
 
 	// Locks and messages.
@@ -163,6 +168,9 @@ var commonFlags = []Flag{
 	{Theirs: "z zstd zst gzip gz zip compressed", Ours: "--compress"},
 	{Theirs: "compress compress-backups backup-zstd", Ours: "--backup-compress"},
 	{Theirs: "to queue post-to", Ours: "--post", Takes: value},
+	{Theirs: "timezone time-zone zone", Ours: "--tz", Takes: value},
+	{Theirs: "schedule crontab", Ours: "--cron", Takes: value},
+	{Theirs: "interval period", Ours: "--every", Takes: value},
 	{Theirs: "cites", Ours: "--cite", Takes: value},
 	{Theirs: "m message note why because error", Ours: "--reason", Takes: value},
 	{Theirs: "last tail top", Ours: "--limit", Takes: value},
@@ -215,7 +223,7 @@ var Flags = []Flag{
 		" | raftboard post --to QUEUE --from -"},
 	{"post", "no-header lines", "--format=lines", nothing, "each line becomes one text"},
 	{"post", "ttl expires", "", value, "items do not expire while they wait; cancel withdraws them"},
-	{"post", "cron repeat every at eta", "", noWay, noSchedules},
+	{"post", "cron repeat every at eta", "", noWay, scheduleWays},
 	{"work results claims", "queue queues Q", "", subject, ""},
 	{"work", "P c concurrency parallel max-procs workers threads", "--jobs", value, ""},
 	{"work", "retries max-retries retry", "--max-attempts", retries, "--max-attempts counts the first attempt too"},

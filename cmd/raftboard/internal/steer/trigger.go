@@ -22,36 +22,37 @@ import (
 const addExample = `raftboard trigger add verify --on 'findings/**' --post claims/verify/`
 
 func (a *app) triggerCommand() *cobra.Command {
-	return cli.Noun(cli.Verb{Use: "trigger", Short: "Post an item for each new finding, result, question or stall",
+	return cli.Noun(cli.Verb{Use: "trigger", Short: "Post an item on a schedule, or for each finding, result or stall",
 		Long: `The board posts exactly one item for each matching event, and "raftboard work" runs your program on it.
 Adding or removing a trigger needs the orchestrator or operator role.`,
 		Example: addExample + `
 raftboard append findings/db 'the pool deadlocks under load' --text
 raftboard work 'claims/verify/*' --until-empty -- cat`},
-		a.addTriggerCommand(), a.listTriggersCommand(), a.removeTriggerCommand())
+		a.addTriggerCommand(), a.listTriggersCommand(), a.pauseScheduleCommand(), a.resumeScheduleCommand(), a.removeTriggerCommand())
 }
 
 func (a *app) addTriggerCommand() *cobra.Command {
 	op, event := &boardpb.TriggerAdd{}, ""
+	var schedule scheduleFlags
 	var c *cobra.Command
-	c = cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger",
+	c = cli.Leaf(cli.Verb{Use: "add NAME --on PATTERN --post PREFIX", Short: "Add a trigger or a schedule",
 		Long: `Each item's input is a JSON object with the ref, key, author and value of its cause, and its result
 cites that ref. For the event question, PATTERN matches the name of the agent that asks a person, and
 you can leave it out. Adding the same trigger again changes only its --max-depth and --stalled-for.
 The command warns if the items would fire their own trigger, directly or through others.
 
 The event stalled posts one item when PATTERN has had work that could be due, but no completion, for
---stalled-for. Its input has a cause, and a reason with the next command. It fires again after progress.`,
+--stalled-for. Its input has a cause, and a reason with the next command. It fires again after progress.
+
+With --cron or --every in place of --on, the trigger is a schedule, and posts one item for each due
+time. After downtime, or while its last item still waits or runs, the missed times become one item.
+Adding a schedule again replaces its times and its --value.`,
 		Example: addExample + ` --existing
 raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify/
-raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/notify/`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return exitcode.Usagef("put the pattern in quotes after --on, so that your shell does not expand it",
-					"%s takes one name, and got %d arguments", cmd.CommandPath(), len(args))
-			}
-			return cobra.ExactArgs(1)(cmd, args)
-		},
+raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/notify/
+` + scheduleExample + `
+raftboard trigger add poll --every 10m --post claims/poll/`,
+		Args: oneTriggerName,
 		Run: func(ctx context.Context, args []string) error {
 			op.Name, op.On, op.Event = args[0], cli.AsPattern(op.On), jsonform.TriggerEvent(event)
 			if op.MaxDepth == 0 {
@@ -60,8 +61,12 @@ raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/
 			if !c.Flags().Changed("max-depth") && op.MaxDepth == boardpb.DefaultTriggerDepth {
 				op.MaxDepth = 0 // a trigger that exists keeps its own
 			}
+			if hasScheduleFlags(c.Flags()) || op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE {
+				return a.addSchedule(ctx, op, &schedule, c.Flags().Changed)
+			}
 			return a.addTrigger(ctx, op)
 		}})
+	schedule.declare(c.Flags())
 	c.Flags().StringVar(&op.On, "on", "", "react to the keys of this `pattern`")
 	c.Flags().StringVar(&op.Post, "post", "", "begin the key of each item with this `prefix`, such as claims/verify/ or claims/verify-")
 	c.Flags().StringVar(&event, "event", "write", "react to this event: write, done, parked, invalidated, question or stalled")
@@ -76,6 +81,19 @@ raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/
 	return c
 }
 
+func oneTriggerName(cmd *cobra.Command, args []string) error {
+	advice := "put the pattern in quotes after --on, so that your shell does not expand it"
+	switch {
+	case len(args) <= 1:
+		return cobra.ExactArgs(1)(cmd, args)
+	case cmd.Flags().Changed("cron"):
+		advice = "put the expression in quotes, as in --cron '0 22 * * *', and give any input with --value"
+	case cmd.Flags().Changed("every"):
+		advice = "write the interval as one word, as in --every 10m, and give any input with --value"
+	}
+	return exitcode.Usagef(advice, "%s takes one name, and got %d arguments", cmd.CommandPath(), len(args))
+}
+
 func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_QUESTION {
 		op.On = cmp.Or(op.On, "*")
@@ -84,23 +102,13 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	case op.Event == boardpb.TriggerEvent_TRIGGER_EVENT_UNSPECIFIED:
 		return exitcode.Usagef("give write, done, parked, invalidated or question; for a queue that stands still, give stalled", "--event names no event")
 	case op.On == "" || op.Post == "":
-		return exitcode.Usagef(a.console.Hint("{trigger-add $name}", op.Name), "a trigger needs --on and --post")
+		return exitcode.Usagef(a.console.Hint("{trigger-add $name}", op.Name), "a trigger needs --on and --post; a schedule has --cron or --every in place of --on")
 	}
-	r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
+	r, rows, err := a.sendTrigger(ctx, op)
 	if err != nil {
 		return err
 	}
-	b, err := a.remote.Board(ctx)
-	if err != nil {
-		return err
-	}
-	got, _, _ := b.Triggers(ctx, client.ReadOptions{}) // the trigger is added, so an error would mislead
-	var now *boardpb.Trigger
-	for _, row := range got.GetTriggers() {
-		if row.GetTrigger().GetName() == op.Name && !row.GetRemoved() {
-			now = row.GetTrigger()
-		}
-	}
+	now := triggertext.Named(rows, op.Name).GetTrigger()
 	text := "added the trigger " + op.Name
 	if r.GetTally().GetChanged() == 0 {
 		text = "the trigger " + op.Name + " exists already"
@@ -112,7 +120,21 @@ func (a *app) addTrigger(ctx context.Context, op *boardpb.TriggerAdd) error {
 	if op.Existing && now.GetCatchingUp() {
 		defer a.console.Suggest("it has not yet posted an item for all that exists, and a full board must be purged first; {trigger-list} shows how far it is")
 	}
-	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Warning(got.GetTriggers(), op.Name))
+	return a.printTriggerChange(op.Name, r, text+"; its items are "+r.GetKey(), triggertext.Warning(rows, op.Name))
+}
+
+// sendTrigger also returns the board's triggers as they are afterwards.
+func (a *app) sendTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardpb.Result, []*wirepb.TriggerRow, error) {
+	r, err := a.remote.Apply(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
+	if err != nil {
+		return nil, nil, err
+	}
+	b, err := a.remote.Board(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	got, _, _ := b.Triggers(ctx, client.ReadOptions{}) // the change is made, so an error would mislead
+	return r, got.GetTriggers(), nil
 }
 
 func (a *app) printTriggerChange(name string, r *boardpb.Result, text, warning string) error {
@@ -152,11 +174,12 @@ func (a *app) listTriggersCommand() *cobra.Command {
 			for _, row := range got.GetTriggers() {
 				t := row.GetTrigger()
 				view.Lines, view.Names = append(view.Lines, render.From(jsonform.Trigger(row))), append(view.Names, t.GetName())
-				view.Table.Row(t.GetName(), t.GetEvent().Word(), t.GetOn(), t.GetPost()+"*", fmt.Sprint(t.GetPosted()), fmt.Sprint(t.GetMaxDepth()),
+				view.Table.Row(t.GetName(), t.GetEvent().Word(), firesOn(t), t.GetPost()+"*", fmt.Sprint(t.GetPosted()), fmt.Sprint(t.GetMaxDepth()),
 					t.GetAuthor(), render.Time(t.GetWallMs()), triggerNote(row))
 				if s := t.GetStall(); s.GetCause() != "" {
 					defer a.console.Warn("note: %s", s.Reason)
 				}
+				defer a.explainHeldUp(row)
 				if row.GetWarning() != "" {
 					defer a.console.Warn("warning: %s", row.Warning)
 				}
@@ -167,6 +190,8 @@ func (a *app) listTriggersCommand() *cobra.Command {
 
 func triggerNote(row *wirepb.TriggerRow) string {
 	switch t := row.GetTrigger(); {
+	case t.GetSchedule() != nil:
+		return scheduleNote(row)
 	case row.GetRemoved():
 		return fmt.Sprintf("removed, with %d more to post when the board has room", row.GetWaiting())
 	case row.GetWaiting() > 0:

@@ -1,0 +1,80 @@
+package trigger
+
+import (
+	"cmp"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/internal/limits"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/duetime"
+)
+
+const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
+
+// addSchedule adds a schedule, or gives the one of that name other times or another value. It resumes one only if asked
+// to, because a program may add its schedules at every start.
+func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *boardpb.Result {
+	s, old := o.Schedule, x.Trigger(t.Name)
+	if old != nil && (old.Event != onSchedule || old.Post != t.Post) {
+		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
+	}
+	if t.Progress = new(boardpb.ScheduleProgress); old != nil {
+		t = proto.CloneOf(old)
+		t.MaxDepth = cmp.Or(o.MaxDepth, t.MaxDepth)
+	}
+	was, now := t.Schedule, proto.CloneOf(s)
+	if now.Paused = nil; now.Cron != "" {
+		now.Tz = cmp.Or(now.Tz, "UTC")
+	}
+	if t.Schedule = now; was.GetCron() != now.Cron || was.GetTz() != now.Tz || was.GetEveryMs() != now.EveryMs {
+		beginNow(x, t.Progress)
+	}
+	size, limit := len(scheduledInput(t, &boardpb.ScheduleDue{})), inputLimit(x.Settings(), board.SpaceOfItems(x.Schema(), t))
+	if uint64(size) > limit {
+		return &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "value",
+			Message: fmt.Sprintf("value: each item would have %d bytes, and those of %s* may have %d; shorten it", size, t.Post, limit)}
+	}
+	return putSchedule(x, t, s.Paused)
+}
+
+// switchSchedule pauses or resumes.
+func switchSchedule(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
+	t := x.Trigger(o.Name)
+	switch {
+	case t == nil:
+		return refuse(boardpb.Code_CODE_NOT_FOUND, o.Name)
+	case !board.ReachesTrigger(x, t):
+		return board.Admit(x.Cluster(), x.Command().Actor, board.Reach{Board: x.BoardName(), Whole: true})
+	case t.Event != onSchedule:
+		return refuse(boardpb.Code_CODE_WRONG_MODE, o.Name)
+	}
+	return putSchedule(x, proto.CloneOf(t), o.Schedule.Paused)
+}
+
+// putSchedule stores a schedule if it differs from the board's. paused is nil to leave that as it is.
+func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result {
+	switch p := t.Progress; {
+	case paused == nil:
+	case *paused:
+		p.PausedBy = duetime.PausedByRequest
+	case p.PausedBy != "":
+		p.PausedBy = ""
+		beginNow(x, p)
+	}
+	r := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: t.Post + "*", Tally: &boardpb.Tally{}}
+	if !proto.Equal(t, x.Trigger(t.Name)) {
+		t.Progress.ChangedRev, r.Tally.Changed = x.Rev(), 1
+		x.PutTrigger(t)
+		emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
+	}
+	return r
+}
+
+// beginNow makes the next time in the future the first that is due.
+func beginNow(x *state.Txn, p *boardpb.ScheduleProgress) {
+	p.MarkMs, p.NoRoom = min(x.Wall(), limits.MaxDueMs), false
+}

@@ -1,0 +1,108 @@
+package trigger
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftboard/fsm/board"
+	"raftboard/fsm/internal/budget"
+	"raftboard/fsm/internal/limits"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/duetime"
+	"raftboard/internal/testing/planted"
+)
+
+// applyDue checks again all that the leader has checked, which may have seen an older state. The answer has a key if
+// an item was posted.
+func applyDue(x *state.Txn, o *boardpb.ScheduleDue) *boardpb.Result {
+	r, t := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, x.Trigger(o.Name)
+	switch p := t.GetProgress(); {
+	case p == nil, p.PausedBy != "":
+	case p.ChangedRev != o.ChangedRev, p.MarkMs != o.MarkMs:
+	case o.Rewind:
+		if x.Wall() < p.MarkMs {
+			beginNow(x, x.EditTrigger(t.Name).Progress)
+		}
+	case o.DueMs > x.Wall(), x.Lease(p.LastItem).Pending():
+	case o.DueMs > p.MarkMs && !wasPosted(p, o.DueMs), planted.Bug("M71"): // the bug: the leader is trusted
+		r.Key = postDue(x, t, o)
+	}
+	return r
+}
+
+// postDue returns the key of the item, or "" if the board has no room. The time then stays due.
+func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
+	e := &boardpb.Entry{Key: scheduledKey(x, t.Post, o.DueMs), Author: t.Author, Summary: summaryOf(t, duetime.Text(o.DueMs, o.UtcOffsetS)),
+		Depth: 1, Chain: t.Name, Value: scheduledInput(t, o)}
+	x.Budget().Spend(4*budget.Change + 2*len(e.Value)/bytesPerUnit)
+	if board.SpaceOfItems(x.Schema(), t) == nil || !x.MakeRoom(e.Key, state.EntryBytes(e)+state.LeaseBytes) {
+		x.Discard() // the history that was given up in vain
+		x.EditTrigger(t.Name).Progress.NoRoom = true
+		return ""
+	}
+	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, "") })
+	x.TakeNewEvents()
+	t = x.EditTrigger(t.Name)
+	t.Posted++
+	p := t.Progress
+	remember(p, o)
+	p.MarkMs, p.LastItem, p.NoRoom, p.ChangedRev = o.DueMs, e.Key, false, x.Rev()
+	return e.Key
+}
+
+// scheduledKey passes over the keys that exist, since several schedules may share a prefix.
+func scheduledKey(x *state.Txn, prefix string, dueMs int64) string {
+	stem := prefix + strings.ReplaceAll(duetime.Text(dueMs, 0), ":", "-")
+	key := stem
+	for n := 2; x.Key(key) != nil || x.Lease(key) != nil; n++ {
+		x.Budget().Spend(budget.Read)
+		key = fmt.Sprint(stem, "-", n)
+	}
+	return key
+}
+
+func scheduledInput(t *boardpb.Trigger, o *boardpb.ScheduleDue) []byte {
+	out := appendFields([]byte{'{'}, [][2]string{{"trigger", t.Name}, {"event", t.Event.Word()}, {"due", duetime.Text(o.DueMs, o.UtcOffsetS)}})
+	out = fmt.Appendf(out, `"missed":%d,"depth":1`, o.Missed)
+	if value := t.Schedule.Value; len(value) > 0 {
+		out = append(append(out, `,"value":`...), value...)
+	}
+	return append(out, '}')
+}
+
+func wasPosted(p *boardpb.ScheduleProgress, ms int64) bool {
+	return slices.ContainsFunc(p.Posted, func(s *boardpb.DueSpan) bool { return s.FirstMs <= ms && ms <= s.LastMs })
+}
+
+// remember adds a posted time to the spans. Missed times stay outside them: if the leader's clock was ahead, they are
+// still to come.
+func remember(p *boardpb.ScheduleProgress, o *boardpb.ScheduleDue) {
+	i := len(p.Posted)
+	for i > 0 && p.Posted[i-1].FirstMs > o.DueMs {
+		i--
+	}
+	if i > 0 && o.Missed == 0 && p.Posted[i-1].LastMs == p.MarkMs {
+		p.Posted[i-1].LastMs = o.DueMs
+		return
+	}
+	p.Posted = slices.Insert(p.Posted, i, &boardpb.DueSpan{FirstMs: o.DueMs, LastMs: o.DueMs})
+	if len(p.Posted) > limits.MaxDueSpans {
+		p.Posted = closeGap(p.Posted, o.DueMs)
+	}
+}
+
+// closeGap joins two spans, so that no posted time is ever forgotten. It takes the gap that is smallest for its distance
+// from now, which spares the large one that a wrong clock leaves.
+func closeGap(spans []*boardpb.DueSpan, nowMs int64) []*boardpb.DueSpan {
+	best, bestScore := 0, int64(-1)
+	for i := range len(spans) - 1 {
+		from, to := spans[i].LastMs, spans[i+1].FirstMs
+		if score := max(nowMs-to, from-nowMs) * 1024 / (to - from); score > bestScore {
+			best, bestScore = i, score
+		}
+	}
+	spans[best].LastMs = spans[best+1].LastMs
+	return slices.Delete(spans, best+1, best+2)
+}

@@ -1,0 +1,80 @@
+package state
+
+import (
+	"encoding/json"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/limits"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/duetime"
+)
+
+const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
+
+// scheduleMemory is the price of a schedule besides that of any trigger: its texts and its spans at their limits.
+const scheduleMemory = limits.MaxScheduleValueBytes + 2*limits.MaxScheduleTextBytes + 80*limits.MaxDueSpans
+
+// pausedBy returns a trigger as a copy of its board gets it. The original may still be running, and both would post.
+func pausedBy(cause string, t *boardpb.Trigger) *boardpb.Trigger {
+	if t.Progress == nil || t.Progress.PausedBy != "" {
+		return t
+	}
+	t = proto.CloneOf(t)
+	t.Progress.PausedBy = cause
+	return t
+}
+
+// hasSoundCause checks what fires a trigger: a pattern or a schedule. Only the leader can read an expression and a zone.
+func hasSoundCause(t *boardpb.Trigger) bool {
+	if t.Event != onSchedule {
+		_, why := ParsePattern(t.On)
+		return why == "" && t.Schedule == nil && t.Progress == nil
+	}
+	watchesKeys := t.On != "" || t.Existing || t.CatchingUp
+	return !watchesKeys && isSoundSchedule(t.Schedule) && isSoundProgress(t.Progress)
+}
+
+func isSoundSchedule(s *boardpb.Schedule) bool {
+	switch {
+	case s == nil, s.Paused != nil:
+		return false
+	case len(s.Value) > limits.MaxScheduleValueBytes, len(s.Value) > 0 && !json.Valid(s.Value):
+		return false
+	case s.Cron == "":
+		return s.Tz == "" && limits.IsInterval(s.EveryMs)
+	}
+	return s.EveryMs == 0 && max(len(s.Cron), len(s.Tz)) <= limits.MaxScheduleTextBytes
+}
+
+func isSoundProgress(p *boardpb.ScheduleProgress) bool {
+	switch {
+	case p == nil, len(p.Posted) > limits.MaxDueSpans:
+		return false
+	case p.MarkMs < 0, p.MarkMs > limits.MaxDueMs:
+		return false
+	case p.LastItem != "" && CheckKey(p.LastItem) != "":
+		return false
+	}
+	var before int64
+	for _, span := range p.Posted {
+		if span.FirstMs <= before || span.LastMs < span.FirstMs || span.LastMs > limits.MaxDueMs {
+			return false
+		}
+		before = span.LastMs
+	}
+	return slices.Contains([]string{"", duetime.PausedByRequest, duetime.PausedByFork, duetime.PausedByImport}, p.PausedBy)
+}
+
+// Schedules calls each for the schedules that are neither paused nor on a closed board. Callers must not change them.
+func (v *View) Schedules(each func(board string, t *boardpb.Trigger)) {
+	boardsOf(v).Scan(func(name string, b *published) bool {
+		return b.head.closedRev > 0 || triggerTable.all(b, func(t *boardpb.Trigger) bool {
+			if t.Event == onSchedule && t.Progress.PausedBy == "" {
+				each(name, t)
+			}
+			return true
+		})
+	})
+}

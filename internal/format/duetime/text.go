@@ -1,0 +1,27 @@
+package duetime
+
+import "fmt"
+
+// Text is a time in RFC 3339, at an offset from UTC. These bytes are replicated, and the state machine may not import package time.
+func Text(ms int64, offsetSeconds int32) string {
+	const day, daysBefore1970 = 86_400, 719_468 // since 1 March of the year 0
+	offset := int64(offsetSeconds / 60)
+	s := ms/1000 + offset*60 + daysBefore1970*day
+	text := fmt.Sprintf("%sT%02d:%02d:%02d", date(s/day), s%day/3600, s/60%60, s%60)
+	switch {
+	case offset > 0:
+		return fmt.Sprintf("%s+%02d:%02d", text, offset/60, offset%60)
+	case offset < 0:
+		return fmt.Sprintf("%s-%02d:%02d", text, -offset/60, -offset%60)
+	}
+	return text + "Z"
+}
+
+// date counts in eras of 400 years, and in years that begin in March, so that a leap day is the last of its year.
+func date(days int64) string {
+	era, dayOfEra := days/146_097, days%146_097
+	year := (dayOfEra - dayOfEra/1460 + dayOfEra/36_524 - dayOfEra/146_096) / 365
+	dayOfYear := dayOfEra - (365*year + year/4 - year/100)
+	month := (5*dayOfYear + 2) / 153
+	return fmt.Sprintf("%04d-%02d-%02d", era*400+year+month/10, (month+2)%12+1, dayOfYear-(153*month+2)/5+1)
+}

@@ -1,0 +1,46 @@
+package schedule
+
+import (
+	"slices"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/format/duetime"
+)
+
+const timesShown = 3
+
+// Status is how a schedule stands.
+type Status struct {
+	Next          []string
+	HeldUp        string
+	HeldUpSinceMs int64
+}
+
+// StatusOf is empty for another kind of trigger, and for a schedule that does not run.
+func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
+	p := t.Progress
+	if p == nil || p.PausedBy != "" || b.Closed() {
+		return s
+	}
+	due, refusal := parse(t.Schedule)
+	if refusal != nil {
+		return Status{HeldUp: duetime.HeldUpUnreadable, HeldUpSinceMs: p.MarkMs}
+	}
+	from := dealtWith(p, nowMs)
+	switch oldest := due.next(from); {
+	case oldest > nowMs:
+	case b.Lease(p.LastItem).Pending():
+		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByLastItem, oldest
+	case p.NoRoom:
+		s.HeldUp, s.HeldUpSinceMs = duetime.HeldUpByFullBoard, oldest
+	}
+	for at := due.next(max(from, nowMs)); at != never && len(s.Next) < timesShown; at = due.next(at) {
+		if i := slices.IndexFunc(p.Posted, func(span *boardpb.DueSpan) bool { return span.FirstMs <= at && at <= span.LastMs }); i >= 0 {
+			at = p.Posted[i].LastMs
+		} else {
+			s.Next = append(s.Next, duetime.Text(at, due.offsetSeconds(at)))
+		}
+	}
+	return s
+}
