@@ -74,7 +74,14 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 	return r
 }
 
-// beginNow makes the next time in the future the first that is due.
+// beginNow makes the next time in the future the first that is due. It leaves a span, so that earlier times stay dealt
+// with after a leader whose clock was behind has rewound the mark.
 func beginNow(x *state.Txn, p *boardpb.ScheduleProgress) {
+	if markNow(x, p); p.MarkMs > 0 && !wasPosted(p, p.MarkMs) {
+		remember(p, p.MarkMs, false)
+	}
+}
+
+func markNow(x *state.Txn, p *boardpb.ScheduleProgress) {
 	p.MarkMs, p.NoRoom = min(x.Wall(), limits.MaxDueMs), false
 }

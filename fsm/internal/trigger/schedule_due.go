@@ -23,7 +23,7 @@ func applyDue(x *state.Txn, o *boardpb.ScheduleDue) *boardpb.Result {
 	case p.ChangedRev != o.ChangedRev, p.MarkMs != o.MarkMs:
 	case o.Rewind:
 		if x.Wall() < p.MarkMs {
-			beginNow(x, x.EditTrigger(t.Name).Progress)
+			markNow(x, x.EditTrigger(t.Name).Progress)
 		}
 	case o.DueMs > x.Wall(), x.Lease(p.LastItem).Pending():
 	case o.DueMs > p.MarkMs && !wasPosted(p, o.DueMs), planted.Bug("M71"): // the bug: the leader is trusted
@@ -47,7 +47,7 @@ func postDue(x *state.Txn, t *boardpb.Trigger, o *boardpb.ScheduleDue) string {
 	t = x.EditTrigger(t.Name)
 	t.Posted++
 	p := t.Progress
-	remember(p, o)
+	remember(p, o.DueMs, o.Missed == 0)
 	p.MarkMs, p.LastItem, p.NoRoom, p.ChangedRev = o.DueMs, e.Key, false, x.Rev()
 	return e.Key
 }
@@ -76,20 +76,20 @@ func wasPosted(p *boardpb.ScheduleProgress, ms int64) bool {
 	return slices.ContainsFunc(p.Posted, func(s *boardpb.DueSpan) bool { return s.FirstMs <= ms && ms <= s.LastMs })
 }
 
-// remember adds a posted time to the spans. Missed times stay outside them: if the leader's clock was ahead, they are
+// remember adds a time to the spans. Missed times stay outside them: if the leader's clock was ahead, they are
 // still to come.
-func remember(p *boardpb.ScheduleProgress, o *boardpb.ScheduleDue) {
+func remember(p *boardpb.ScheduleProgress, ms int64, followsMark bool) {
 	i := len(p.Posted)
-	for i > 0 && p.Posted[i-1].FirstMs > o.DueMs {
+	for i > 0 && p.Posted[i-1].FirstMs > ms {
 		i--
 	}
-	if i > 0 && o.Missed == 0 && p.Posted[i-1].LastMs == p.MarkMs {
-		p.Posted[i-1].LastMs = o.DueMs
+	if i > 0 && followsMark && p.Posted[i-1].LastMs == p.MarkMs {
+		p.Posted[i-1].LastMs = ms
 		return
 	}
-	p.Posted = slices.Insert(p.Posted, i, &boardpb.DueSpan{FirstMs: o.DueMs, LastMs: o.DueMs})
+	p.Posted = slices.Insert(p.Posted, i, &boardpb.DueSpan{FirstMs: ms, LastMs: ms})
 	if len(p.Posted) > limits.MaxDueSpans {
-		p.Posted = closeGap(p.Posted, o.DueMs)
+		p.Posted = closeGap(p.Posted, ms)
 	}
 }
 
