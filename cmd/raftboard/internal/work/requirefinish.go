@@ -49,9 +49,6 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 			stop(cause)
 			return
 		}
-		if ended, _ := held.EndedElsewhere(ctx); waitThatEnded(ended) != nil {
-			defer time.AfterFunc(lingerTime, func() { stop(waitThatEnded(ended)) }).Stop()
-		}
 		var overdue <-chan time.Time
 		if timeLimit > 0 {
 			overdue = time.After(timeLimit - time.Since(began))
@@ -64,7 +61,8 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 		case <-ctx.Done():
 		}
 	})
-	return ctx, func() { unhook(); stop(nil) }
+	watcher := time.AfterFunc(firstLookAtBoard, func() { stopAfterWait(ctx, held, stop) })
+	return ctx, func() { unhook(); watcher.Stop(); stop(nil) }
 }
 
 // withLease ends with ctx or with the lease.

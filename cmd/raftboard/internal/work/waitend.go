@@ -17,8 +17,12 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/gateway/lease"
+	"raftboard/internal/system/concurrent"
 	"raftboard/internal/worker/steps"
+	wirepb "raftboard/transport/pb"
 )
 
 const (
@@ -27,7 +31,9 @@ const (
 	// endedAtWait begins the reason with which a wait fails the item of such a job, if it cannot leave a note for the worker.
 	endedAtWait = "a wait has ended the job: "
 	// lingerTime lets a program that a library has suspended run its finally blocks.
-	lingerTime = 5 * time.Second
+	lingerTime = 3 * time.Second
+	// A short job costs no read of its item, and a long one few.
+	firstLookAtBoard, rarestLookAtBoard = 3 * time.Second, 15 * time.Second
 )
 
 // waitError is a failure of step --wait-for or --sleep, with what it means for the item.
@@ -123,13 +129,33 @@ func afterWait(ending error) error {
 	return wait
 }
 
-// waitThatEnded returns nil unless the board's record of an attempt shows that its job must not go on.
-func waitThatEnded(at client.Attempt) *job.EndedByWait {
-	switch {
-	case at.Outcome == client.AttemptWaiting:
-		return &job.EndedByWait{Verdict: job.Suspend}
-	case at.Err != nil && strings.Contains(at.Err.Error(), endedAtWait):
-		return &job.EndedByWait{Verdict: job.Fail, Reason: at.Err.Error()}
+// stopAfterWait stops a job that runs on after a wait has ended its attempt, and has left no note: a program that has caught
+// its suspension, or a shell in a container. No renewal tells of an attempt that its own job has ended, so this reads the item.
+func stopAfterWait(ctx context.Context, held *client.Lease, stop context.CancelCauseFunc) {
+	q := &wirepb.LeasesQuery{Pattern: held.Key(), Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
+		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED}}
+	for pause := firstLookAtBoard; ; pause = min(2*pause, rarestLookAtBoard) {
+		page, _, _ := held.Loop().Board().Leases(ctx, q, client.ReadOptions{}) // the next look asks again
+		for _, row := range page.GetLeases() {
+			if wait := waitThatEnded(row.Lease, held.Generation()); wait != nil && concurrent.Sleep(ctx, lingerTime) == nil {
+				stop(wait)
+			}
+		}
+		if concurrent.Sleep(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+func waitThatEnded(item *boardpb.Lease, generation uint64) *job.EndedByWait {
+	for _, p := range item.GetPrevious() {
+		switch {
+		case p.Generation != generation:
+		case leaseinfo.Suspension(p) != "":
+			return &job.EndedByWait{Verdict: job.Suspend, Reason: p.Reason}
+		case strings.HasPrefix(p.Reason, endedAtWait):
+			return &job.EndedByWait{Verdict: job.Fail, Reason: p.Reason}
+		}
 	}
 	return nil
 }
