@@ -206,6 +206,8 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 	}
 	if posted.Existing > 0 {
 		view.Text += fmt.Sprintf("; %d had been posted before", posted.Existing)
+	}
+	if posted.Existing > 0 && !f.post.Child { // a parent posts its children again after each wait
 		isSameBatch := posted.New+posted.Different == 0 && f.queue == ""
 		defer a.noteExisting(ctx, b, list.keys.String(), f.path, isSameBatch)
 	}

@@ -201,6 +201,7 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 	if f.waits { // a node that lags would leave out the last results
 		opts.Consistency = client.Linearizable
 	}
+	after := ""
 	for page, err := range b.ResultPages(ctx, &wirepb.ResultsQuery{Pattern: pattern, Unfinished: f.all}, opts) {
 		if err != nil {
 			return totals, cli.Refused(err)
@@ -211,6 +212,10 @@ func (a *app) readResults(ctx context.Context, b *client.Board, pattern string, 
 		if err := f.download(ctx, page.GetItems()...); err != nil {
 			return totals, err
 		}
+		if err := a.explainSuspended(ctx, b, pattern, after, page.GetItems()); err != nil {
+			return totals, err
+		}
+		after = page.GetNext()
 		totals.removed = page.GetRemoved() // the last page also counts what was removed during the listing
 		for _, item := range page.GetItems() {
 			if isDone(item) {

@@ -339,12 +339,17 @@ func waitNote(row *wirepb.LeaseRow, now int64) string {
 		}
 		return "free in " + left
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		if l.GetWait() != "" && l.FreeTMs > now {
-			return attempttext.Suspended(l) + " for at most another " + left
-		} else if l.GetWait() != "" {
-			return attempttext.Suspended(l)
+		if l.GetWait() == "" {
+			return blockedNote(row)
 		}
-		return blockedNote(row)
+		note := attempttext.Suspended(l)
+		if l.FreeTMs > now {
+			note += " for at most another " + left
+		}
+		if len(row.BlockedBy) > 0 {
+			note += "; " + row.BlockedBy[0] + " has not ended"
+		}
+		return note
 	}
 	return ""
 }

@@ -1,0 +1,41 @@
+package backlog
+
+import (
+	"context"
+
+	"raftboard/client"
+	"raftboard/cmd/raftboard/internal/cli"
+	"raftboard/cmd/raftboard/render"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/attempttext"
+	wirepb "raftboard/transport/pb"
+)
+
+// explainSuspended gives the items of a page whose jobs wait or sleep that as their reason. The page follows the key after.
+// In JSON the reason stays what programs know it to be: a failure.
+func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, after string, items []*wirepb.ItemResult) error {
+	if a.console.Out.Machine() && a.console.Out.Form != render.FormCSV {
+		return nil
+	}
+	candidates, last := map[string]*wirepb.ItemResult{}, ""
+	for _, item := range items {
+		isPutOff := item.Status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || item.Status == boardpb.ItemStatus_ITEM_STATUS_DELAYED
+		if isPutOff && item.Generation > 0 {
+			candidates[item.Key], last = item, item.Key
+		}
+	}
+	q := &wirepb.LeasesQuery{Pattern: pattern, After: after, Limit: cli.ListPage, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE}}
+	for more := last != ""; more; more = q.After != "" && q.After < last {
+		page, _, err := b.Leases(ctx, q, a.remote.Reading())
+		if err != nil {
+			return cli.Refused(err)
+		}
+		for _, row := range page.Leases {
+			if item := candidates[row.Lease.Key]; item != nil && row.Lease.Wait != "" {
+				item.Reason = attempttext.Suspended(row.Lease)
+			}
+		}
+		q.After = page.Next
+	}
+	return nil
+}
