@@ -16,15 +16,18 @@ import (
 )
 
 const (
-	firstNight, secondNight  = "2030-01-01", "2030-01-02"
+	firstNight               = "2020-01-01"
 	nightBudget, nightPerJob = 1_000_000, 20_000 // as on the page
 )
 
-// The test runs the blocks of the page as they stand, but for the date, a shorter --stalled-for, and two lines in front
+// The test runs the blocks of the page as they stand, but for the times, a shorter --stalled-for, and two lines in front
 // of the job, which break one slot and tell the provider which slot calls.
 func TestTwoNightsWithTheCommandsOfTheOvernightPage(t *testing.T) {
 	t.Parallel()
-	n := newNights(t)
+	// The schedule names the second night. In this zone, the date cannot change during the test.
+	ahead := 12 - time.Now().UTC().Hour()
+	noon := time.Now().In(time.FixedZone(fmt.Sprintf("Etc/GMT%+d", -ahead), ahead*3600))
+	n, secondNight := newNights(t), noon.Format(time.DateOnly)
 	n.provider.downAt = nightPrompt{"red", firstNight, 5}
 	n.provider.allDownAt = nightPrompt{"blue", secondNight, 10}
 	n.provider.killAt = map[nightPrompt]bool{
@@ -52,16 +55,17 @@ func TestTwoNightsWithTheCommandsOfTheOvernightPage(t *testing.T) {
 		t.Errorf("the morning does not show the provider's message:\n%s", seen)
 	}
 
-	t.Log("in the second night, the workers are dead when cron posts on two machines")
+	t.Log("in the second night, the workers are dead when the schedule posts")
 	for name := range n.workers {
 		n.kill(name)
 	}
 	n.writePrompts("red", secondNight, 50)
 	n.writePrompts("blue", secondNight, 20)
-	cron := strings.NewReplacer("0 22 * * * ", "", `\%F`, secondNight, "/usr/local/bin/", "").Replace(n.page.cron)
-	posted := n.run(cron + "export RAFTBOARD_AS=other\n" + cron + "raftboard results 'claims/nightly/*' --wait 5m -o name")
-	if posted != "claims/nightly/"+secondNight+"\n" {
-		t.Errorf("two machines have posted: %s", posted)
+	soon := time.Now().Add(70 * time.Second).In(noon.Location())
+	schedule := strings.NewReplacer("0 22", soon.Format("4 15"), "Europe/Oslo", noon.Location().String()).Replace(n.page.schedule)
+	posted := n.run(schedule + "raftboard results 'claims/nightly/*' --follow --count 1 -o name")
+	if !strings.Contains(posted, "claims/nightly/"+soon.UTC().Format("2006-01-02T15-04-00Z")) {
+		t.Errorf("the schedule has posted: %s", posted)
 	}
 	n.wantNotices("team-red/** is stalled: no worker", "team-blue/** is stalled: no worker")
 	n.startWorkers("good-2", "gpu-2")
@@ -91,7 +95,7 @@ func TestTwoNightsWithTheCommandsOfTheOvernightPage(t *testing.T) {
 // nights is a cluster, a provider and a chat, with the scripts of the overnight page in a directory.
 type nights struct {
 	*pageShell
-	page     struct{ ask, job, night, setUp, worker, notifier, morning, raise, planner, cron string }
+	page     struct{ ask, job, night, setUp, worker, notifier, morning, raise, planner, schedule string }
 	cluster  *trio
 	provider *nightProvider
 	notices  chan string
@@ -101,7 +105,7 @@ type nights struct {
 func newNights(t *testing.T) *nights {
 	n := &nights{cluster: launchTrio(t), notices: make(chan string, 100), workers: map[string]*background{}}
 	p, blocks := &n.page, shellBlocksOf(t, "docs/overnight.md")
-	fields := []*string{&p.ask, &p.job, &p.night, &p.setUp, &p.worker, &p.notifier, &p.morning, &p.raise, &p.planner, &p.cron}
+	fields := []*string{&p.ask, &p.job, &p.night, &p.setUp, &p.worker, &p.notifier, &p.morning, &p.raise, &p.planner, &p.schedule}
 	if len(blocks) != len(fields) {
 		t.Fatalf("docs/overnight.md has %d blocks, but the test runs %d", len(blocks), len(fields))
 	}
