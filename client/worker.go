@@ -25,7 +25,7 @@ type WorkOptions struct {
 	// Concurrency is how many items are worked on at once, each in a loop of its own. 0 means 1.
 	Concurrency int
 	// UntilEmpty ends Work when no item of the pattern is ready, held, delayed, or blocked by an item that
-	// can still succeed, and the queue is not open. It does not wait for items that are assigned to other
+	// can still succeed, and the queue is not open. So it stays for jobs that wait or sleep, but not for items of other
 	// names. If parked or stuck items remain, Work returns a *StuckError. So it does for items whose files
 	// no running worker can hold on its disk. Cancelled items are no error.
 	UntilEmpty bool

@@ -39,6 +39,11 @@ var rules = []rule{
 	{after: "limit_attachments", step: "make_room", tool: askUser},
 	{after: "not_found", when: field("ticket", "resume", "upload"), step: "correct_input", shell: "run the command again, which uploads the file anew"},
 
+	// Waits of jobs, children and answers. Each refusal has its own cure.
+	{after: "conflict", when: field("not_child"), step: "choose_key"},
+	{after: "wrong_state", when: field("answered"), step: "leave_it"},
+	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned"), step: "look"},
+
 	// The tools that plan and steer. A model's other steps would send it to claim work.
 	{after: "conflict", when: both(verb("bb_post"), field("posted")), step: "choose_key",
 		tool: "To change that item, call {bb_steer} with the action edit; for new work, choose a new key and " + again},

@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/units"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -72,6 +73,9 @@ func Course(a *wirepb.AttemptRow, all ...*wirepb.AttemptRow) string {
 	cause := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(a.EndedBy.String(), "ENDED_BY_")), "_", " ")
 	if a.Stopped {
 		cause = "requeued"
+	}
+	if name, waits := strings.CutPrefix(a.Reason, leaseinfo.SuspendedAt); waits && a.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED {
+		return text + ": suspended at " + brief(name)
 	}
 	return text + ": " + cause + labelled(": ", brief(a.Reason))
 }

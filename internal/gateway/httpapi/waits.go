@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 
@@ -60,7 +61,7 @@ func (in *newWait) command(h *lease.Handle) (*boardpb.Command, error) {
 	op := &boardpb.WaitFor{Key: h.Key, Generation: h.Generation, Name: in.Name, Items: slices.Compact(slices.Sorted(slices.Values(in.Keys))),
 		Sleep: sleeps, Partial: in.Partial}
 	if limit := cmp.Or(in.Sleep, in.Timeout); limit != nil {
-		op.TimeoutMs = new(limit.duration().Milliseconds())
+		op.TimeoutMs = new(int64(min(*limit, math.MaxInt64)))
 	}
 	totals, err := parseCounts(in.Counts, in.Rising)
 	return &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: op}, WithReport: counts.Report(h.Ref(), totals)}, err

@@ -11,6 +11,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/budgettext"
 	"raftboard/internal/format/triggertext"
 	"raftboard/internal/gateway/lease"
@@ -219,6 +220,14 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 	return out, err
 }
 
+// blockedBy is "" for an item whose job waits, if the board does not say for what.
+func blockedBy(keys []string) string {
+	if len(keys) == 0 {
+		return ""
+	}
+	return " by " + strings.Join(keys, ", ")
+}
+
 // describeItem shows no countdown for a lease that is kept alive for the reader.
 func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	l := row.Lease
@@ -238,7 +247,10 @@ func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
 		line += " for " + span(row.FreeInMs)
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		line += " by " + strings.Join(row.BlockedBy, ", ")
+		line += blockedBy(row.BlockedBy)
+	}
+	if l.Wait != "" {
+		line += ", its job " + attempttext.Suspended(l)
 	}
 	if l.HasAttachments {
 		line += ", with input files"

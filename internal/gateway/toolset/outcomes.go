@@ -280,7 +280,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		line += " by " + item.Worker
 	case boardpb.ItemStatus_ITEM_STATUS_BLOCKED:
-		line += " by " + strings.Join(item.BlockedBy, ", ")
+		line += blockedBy(item.BlockedBy)
 	}
 	if len(item.Sums) > 0 && item.Status != boardpb.ItemStatus_ITEM_STATUS_HELD { // the progress of a held one follows
 		line += " (" + attempttext.Counts(item.Sums) + ")"

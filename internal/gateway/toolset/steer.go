@@ -186,6 +186,12 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 	if n.Withdrawn > 0 {
 		out.add("It withdrew %s that triggers had posted for the old result.", counted(n.Withdrawn, "item"))
 	}
+	if keys := n.ChildrenLeftKeys(); n.ChildrenLeft > 0 {
+		out.add("It left %s that the cancelled jobs had posted as children or waited for: %s. To cancel those too, call bb_steer with their keys.",
+			counted(n.ChildrenLeft, "unfinished item"), someOf(keys, len(keys), n.ChildrenLeft-uint64(len(keys))))
+	} else if n.ChildrenUnknown {
+		out.add("The board did not say whether children of these items are left. To look, call bb_claims.")
+	}
 	passed := n.Forbidden + n.Skipped
 	switch {
 	case n.Held > 0 && in.Action != "edit":

@@ -10,6 +10,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/attempttext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -26,6 +27,9 @@ func (w *waiter) findHindrance(ctx context.Context, item *wirepb.ItemResult) (fo
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		found = w.notYet(fieldRunning, item.Worker+" is still working on "+w.key, hint.New("see its output: {logs $key}", w.key))
 	case boardpb.ItemStatus_ITEM_STATUS_DELAYED:
+		if where := w.whereSuspended(ctx); where != "" {
+			return w.notYet("delayed", where, hint.New("see for how long: {why $key}", w.key))
+		}
 		found = w.notYet("delayed", w.key+" is delayed", hint.New("see for how long: {why $key}", w.key))
 	default:
 		found = w.whyNotClaimed(ctx)
@@ -34,6 +38,15 @@ func (w *waiter) findHindrance(ctx context.Context, item *wirepb.ItemResult) (fo
 		found.Message += "; an attempt has failed: " + item.Reason
 	}
 	return found
+}
+
+// whereSuspended names the wait or sleep of the item's job, or is "".
+func (w *waiter) whereSuspended(ctx context.Context) string {
+	got, _, _ := w.board.Get(ctx, w.key, client.ReadOptions{}) // without an answer, the caller says less
+	if got.GetLease().GetWait() == "" {
+		return ""
+	}
+	return "the job of " + w.key + " " + attempttext.Suspended(got.Lease)
 }
 
 func (w *waiter) notYet(field, message string, advice *boardpb.Wording) *boardpb.Result {
@@ -85,6 +98,9 @@ func (w *waiter) whyBlocked(ctx context.Context, item *wirepb.ItemResult) *board
 	}
 	advice := hint.New("see what it needs: {why $key}", w.key)
 	if queue.Stuck == 0 {
+		if where := w.whereSuspended(ctx); where != "" {
+			return w.notYet("blocked", where, hint.New("see for what: {why $key}", w.key))
+		}
 		return w.notYet("blocked", w.key+" waits for "+cmp.Or(strings.Join(item.BlockedBy, ", "), "other items"), advice)
 	}
 	reason := "it waits in vain for an item that your token does not reach"

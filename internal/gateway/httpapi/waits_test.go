@@ -1,0 +1,94 @@
+package httpapi_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestAJobWaitsForItsChildrenAndSleeps(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		const children = `{"child":true,"items":[{"key":"claims/ask","value":"ok?","for":"ann"},{"key":"claims/bad","value":1}]}`
+		const both = `"name":"both","keys":["claims/bad","claims/ask","claims/bad"]`
+		c.call(200, "POST /items", `{"key":"claims/a","value":1}`)
+		c.call(400, "POST /items", children).want(`{"field":"child"}`)
+		attempt := func() (wait string) {
+			held := c.call(200, "POST /claims", `{"key":"claims/a"}`)
+			c.call(200, "POST /items?lease="+held.text("lease"), children)
+			return held.leaseRoute("wait")
+		}
+		wait := attempt()
+		for _, bad := range []string{``, `,"keys":[],"sleep_ms":1`, `,"sleep_ms":1,"partial":true`, `,"sleep_ms":18446744073709551615`} {
+			c.call(400, wait, `{"name":"w"`+bad+`}`)
+		}
+		c.call(200, wait, `{"name":"none","keys":[]}`).want(`{"suspended":false,"items":[]}`)
+		for range 2 {
+			c.call(202, wait, `{`+both+`,"counts":{"usd":2}}`, "Idempotency-Key: k").want(`{"suspended":true,"key":"claims/a","name":"both"}`)
+		}
+		c.call(409, wait, `{`+both+`}`)
+		c.call(200, "GET /queue?pattern=claims/*&sums", "").want(`{"sums":{"usd":2},"counts":{"blocked":1}}`)
+		c.call(409, "GET /results/claims/a?wait_ms=10", "").want(`{"field":"blocked","message":"~waits at \"both\""}`)
+		c.call(200, "GET /waits/claims/a?name=both", "").want(`{"waits":[{"state":"waiting","pending":2}],"items":[{"for":"ann"},{"status":"ready"}]}`)
+		c.call(200, "GET /waits/claims/bad", "").want(`{"waits":[],"parents":["claims/a"]}`)
+		c.call(200, "GET /asked", "").want(`{"items":[{"key":"claims/ask","parent":"claims/a","input":"ok?"}]}`)
+		c.call(200, "POST /items/answer", `{"key":"claims/ask","value":true}`, "Raftboard-As: ann")
+		c.call(200, "GET /waits/claims/a?children&done=false&values=false", "").want(`{"items":[{"key":"claims/bad","child":true,"input":null}]}`)
+		c.call(200, "POST /items/cancel", `{"key":"claims/bad"}`)
+
+		wait = attempt()
+		c.call(409, wait, `{`+both+`}`).want(`{"code":"wrong_state","field":"wait_failed","message":"~claims/bad"}`)
+		c.call(200, wait, `{`+both+`,"partial":true}`).want(`{"wait":{"state":"over"},"items":[{"result":true,"by":"ann"},{"status":"cancelled"}]}`)
+		read := strings.Replace(wait, "POST", "GET", 1)
+		next := c.call(200, read+"?name=both&limit=1", "").text("next")
+		c.call(200, read+"?name=both&after="+next, "").want(`{"items":[{"key":"claims/bad"}],"next":null}`)
+		c.call(404, read+"?name=other", "")
+
+		c.call(202, wait, `{"name":"nap","sleep_ms":2000}`)
+		c.call(409, read+"?name=both", "")
+		c.call(200, "GET /claims?status=delayed", "").want(`{"claims":[{"wait":"nap","sleeping":true}]}`)
+		c.call(409, "GET /results/claims/a?wait_ms=10", "").want(`{"field":"delayed","message":"the job of claims/a sleeps at \"nap\""}`)
+		time.Sleep(4 * time.Second)
+		c.call(200, attempt(), `{"name":"nap","sleep_ms":2000}`).want(`{"wait":{"sleep":true}}`)
+	})
+}
+
+func TestAnAnswerCountsOnceAndOnlyFromItsPerson(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		const answer, yes = "POST /items/answer", `{"key":"claims/q","value":{"a":1,"b":2}}`
+		ann, bob := c.with("Raftboard-As: ann"), c.with("Raftboard-As: bob")
+		ann.call(404, answer, yes).want(`{"message":"~no item claims/q"}`)
+		c.call(200, "POST /items", `{"items":[{"key":"claims/q","value":1,"for":"ann"},{"key":"claims/work","value":1}]}`)
+		ann.call(409, answer, `{"key":"claims/work","value":1}`).want(`{"field":"unassigned"}`)
+		bob.call(403, answer, yes).want(`{"message":"claims/q is for ann, and you are bob"}`)
+		ann.call(413, answer, `{"key":"claims/q","value":"`+strings.Repeat("x", 600_000)+`"}`)
+		ann.call(200, answer, yes).want(`{"key":"claims/q","replayed":null}`)
+		ann.call(200, answer, `{"key":"claims/q","value":{"b":2, "a":1}}`).want(`{"replayed":true}`)
+		ann.call(409, answer, `{"key":"claims/q","value":null}`).want(`{"field":"answered"}`)
+		bob.call(409, answer, yes).want(`{"message":"~already answered by ann"}`)
+		c.call(200, "GET /results/claims/q", "").want(`{"result":{"a":1},"attempts":1}`)
+
+		c.call(200, "POST /purge", `{"pattern":"claims/q"}`)
+		c.call(200, "POST /items", `{"key":"claims/q","value":1,"for":"ann"}`)
+		ann.call(200, answer, yes).want(`{"replayed":null}`)
+
+		c.call(200, "POST /items/retry", `{"key":"claims/q","status":"done"}`)
+		c.call(200, "POST /items/cancel", `{"key":"claims/q"}`)
+		ann.call(409, answer, yes).want(`{"message":"~cancelled"}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/q","status":"cancelled"}`)
+		ann.call(200, "POST /claims", `{"key":"claims/q"}`)
+		ann.call(200, answer, yes).want(`{"replayed":null}`)
+	})
+}
+
+func TestTheChildrenOfACancelledItemCanBeCancelledLater(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":1},{"key":"claims/other","value":1}]}`)
+		held := c.call(200, "POST /claims", `{"key":"claims/a"}`)
+		child := c.call(200, "POST /items?lease="+held.text("lease"), `{"to":"claims","call":"1","value":1,"child":true}`).text("key")
+		c.call(200, "POST /items/cancel", `{"key":"claims/a"}`).want(`{"children_left":1,"children_left_keys":["` + child + `"]}`)
+		c.call(200, "POST /items/cancel", `{"pattern":"claims/*","status":"cancelled","children":true}`).want(`{"changed":0,"children":1,"children_left":null}`)
+	})
+}
