@@ -39,7 +39,7 @@ func (w jobWait) results(ctx context.Context, items []string, partial bool) (*Wa
 	for _, row := range got.Items {
 		switch {
 		case row.Unreadable != "":
-			return nil, steps.Final(fmt.Errorf("the wait %q cannot read the result of %s: %s", w.name, row.Key, row.Unreadable))
+			return nil, steps.Final(fmt.Errorf("the wait %q cannot use %s: %s", w.name, row.Key, row.Unreadable))
 		case row.Status != "done":
 			got.Failed = append(got.Failed, row)
 		case len(row.Result) == 0:

@@ -225,6 +225,7 @@ func (c *Client) CompactBoard(ctx context.Context, name string, beforeRev uint64
 // 0 is its head. Contents and states of items come along; loops, counters and events do not,
 // and leases that were held are free. Versions and generations go on above those of name.
 // ErrNotFound, ErrExists, ErrCompacted, ErrBadRequest and ErrLimitBoards are its refusals.
+// The new board's schedules are paused; see [Board.ResumeSchedule].
 func (c *Client) ForkBoard(ctx context.Context, name, newName string, atRev uint64) (*boardpb.Result, error) {
 	op := &boardpb.BoardFork{From: name, Name: newName, AtRev: atRev}
 	return c.admin(ctx, &boardpb.Command{Op: &boardpb.Command_BoardFork{BoardFork: op}})

@@ -25,6 +25,7 @@ type Restorer struct {
 // or from a snapshot. It takes the role operator. One restore runs at a time in a cluster:
 // beginning another one ends this one, and so do 15 minutes of silence. Nothing changes before
 // Finish, and to give it up takes nothing.
+// The new board's schedules are paused; see [Board.ResumeSchedule].
 func (c *Client) RestoreBoard(name string) *Restorer {
 	return &Restorer{c: c, board: name, id: randomHex(16)}
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path"
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/keys/keyset"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -86,40 +86,27 @@ func (b *Board) countChildrenLeft(ctx context.Context, parents []string, total *
 }
 
 // leftBy lists the unfinished items that the cancelled ones among some keys and patterns have as children, or waited for.
-// Keys of one queue share a read.
-func (b *Board) leftBy(ctx context.Context, parents []string) (left []*wirepb.AwaitedRow, _ error) {
-	queues := map[string][]string{}
-	for _, parent := range parents {
-		pattern := parent
-		if queue, _ := path.Split(parent); queue != "" && !isPattern(parent) {
-			pattern = queue + "*"
-		}
-		queues[pattern] = append(queues[pattern], parent)
+// Only the first may be a pattern.
+func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.AwaitedRow, error) {
+	switch len(parents) {
+	case 0:
+		return nil, nil
+	case 1:
+		return b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, parents[0])
 	}
-	for _, pattern := range slices.Sorted(maps.Keys(queues)) {
-		rows, err := b.leftInQueue(ctx, pattern, queues[pattern])
-		if err != nil {
-			return nil, err
-		}
-		left = append(left, rows...)
+	rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, "**") // there may be thousands of parents
+	if errors.Is(err, ErrForbidden) {
+		return b.leftByEach(ctx, parents)
 	}
-	return left, nil
+	sorted := slices.Sorted(slices.Values(parents))
+	return slices.DeleteFunc(rows, func(row *wirepb.AwaitedRow) bool {
+		_, named := slices.BinarySearch(sorted, row.Parent)
+		return row.Parent == "" || !named && !keyset.Match(parents[0], row.Parent)
+	}), err
 }
 
-func (b *Board) leftInQueue(ctx context.Context, pattern string, parents []string) (left []*wirepb.AwaitedRow, _ error) {
-	if slices.Contains(parents, pattern) {
-		parents = []string{pattern}
-	}
-	if len(parents) > 1 {
-		slices.Sort(parents)
-		rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, pattern)
-		if err == nil || survivable(err) { // otherwise the credential or the namespace may cover only a part of the queue
-			return slices.DeleteFunc(rows, func(row *wirepb.AwaitedRow) bool {
-				_, selected := slices.BinarySearch(parents, row.Parent)
-				return !selected
-			}), err
-		}
-	}
+// leftByEach is leftBy for a credential that covers only some keys.
+func (b *Board) leftByEach(ctx context.Context, parents []string) (left []*wirepb.AwaitedRow, _ error) {
 	for _, parent := range parents {
 		rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, parent)
 		if err != nil {

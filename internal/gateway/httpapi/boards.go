@@ -7,6 +7,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/format/triggertext"
 )
 
 func boardAdminRoutes() group {
@@ -38,7 +39,7 @@ func boardAdminRoutes() group {
 		{method: "POST", path: onBoard + "/compact", id: "compactBoard", summary: "Discard the history and events before a revision",
 			handler: handle(compactBoard), answer: "Result"},
 		{method: "POST", path: onBoard + "/fork", id: "forkBoard", summary: "Copy a board to a new one",
-			handler: handle(forkBoard), answer: "Result"},
+			handler: handle(forkBoard), answer: "...Result warning?"},
 	}, shapes: shapes{
 		"Settings": limits + "keep_logs?:bool members?:[string] without?:[string] namespaces:[Namespace]",
 		"Namespace": `pattern mode writer? purpose? lease_ms?:int max_value_bytes?:int max_attempts?:int keep_done?:int keep_done_ms?:int
@@ -139,7 +140,12 @@ func forkBoard(q *request, in *struct {
 	To    string `json:"to" required:"true" doc:"The name of the new board."`
 	AtRev uint64 `json:"at_rev" doc:"Copy the board as it was right after this revision. The default is now."`
 }) (jsonform.Object, error) {
-	return q.administer(func(ctx context.Context, board string) (*boardpb.Result, error) {
+	o, err := q.administer(func(ctx context.Context, board string) (*boardpb.Result, error) {
 		return q.caller.Client.ForkBoard(ctx, board, in.To, in.AtRev)
 	})
+	if err == nil {
+		list, _, _ := q.caller.Client.BoardOf(in.To, "").Triggers(q.ctx, client.ReadOptions{}) // the fork stands even without an answer
+		o.AddSet("warning", triggertext.Paused(list.GetTriggers()))
+	}
+	return o, err
 }

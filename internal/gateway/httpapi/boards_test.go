@@ -58,3 +58,11 @@ func TestMembersStartAndEnd(t *testing.T) {
 		c.call(200, "GET /members", "").want(`{"members":[{"member":"ann","delivery":"poll","state":"ended","status":"completed"}]}`)
 	})
 }
+
+func TestAForkSaysThatItsSchedulesArePaused(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /triggers", `{"name":"nightly","post":"claims/nightly/","cron":"0 22 * * *","tz":"UTC"}`)
+		c.call(200, "POST /fork", `{"to":"copy"}`).want(`{"warning":"~nightly is paused"}`)
+	})
+}

@@ -70,7 +70,7 @@ var pathWords = []pathWord{
 	{writeMethods, "files file", "", `POST /memory writes a shared text file, with the header Raftboard-Agent and {"command":"create","path":"/shared_memory/NAME","file_text":"TEXT"}; ` + uploadSteps},
 	{"", "pause paused resume", "GET /queues", `this lists the rules; POST /queues with a pattern and "paused":true or false changes one`},
 	{"", "heartbeat renew release", "", "take the member lease from the answer of POST /claims, and send POST /claims/LEASE/heartbeat or /claims/LEASE/release"},
-	{"", "schedule schedules cron", "", "raftboard has no repeating jobs; let cron send POST /items, or delay one item with delay_ms"},
+	{"", "schedule schedules cron", "", "POST /triggers with name, post and either cron (with tz) or every_ms adds a schedule, and GET /triggers lists them"},
 	{"", "webhook webhooks", "", "nodes call no URLs; GET /events streams the changes, and GET /results/KEY waits for one item"},
 	{"GET", "lock locks", "GET /locks", ""},
 	{"DELETE", "lock locks", "POST /locks/release", ""},

@@ -114,7 +114,7 @@ func (q *request) readOwnWait(ctx context.Context, h *lease.Handle, name string,
 	for _, row := range page.Items {
 		if row.Unreadable != "" {
 			return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: h.Key, Field: "unreadable",
-				Message: fmt.Sprintf("the wait %q cannot read the result of %s: %s", name, row.Key, row.Unreadable),
+				Message: fmt.Sprintf("the wait %q cannot use %s: %s", name, row.Key, row.Unreadable),
 				Hint:    `fail your item with "park":true, because the job must not go on without that result`})
 		}
 	}

@@ -92,3 +92,16 @@ func TestTheChildrenOfACancelledItemCanBeCancelledLater(t *testing.T) {
 		c.call(200, "POST /items/cancel", `{"pattern":"claims/*","status":"cancelled","children":true}`).want(`{"changed":0,"children":1,"children_left":null}`)
 	})
 }
+
+func TestEvenAPartialWaitRefusesADeletedResult(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c = c.with("Raftboard-As: ann")
+		const wait = `{"name":"w","keys":"claims/b","partial":true}`
+		c.call(200, "POST /items", `{"items":[{"key":"claims/a","value":1},{"key":"claims/b","value":1}]}`)
+		child := c.call(200, "POST /claims", `{"key":"claims/b"}`)
+		c.call(200, child.leaseRoute("complete"), `{"result":1,"results_key":"results/ann/b"}`)
+		c.call(200, "POST /purge", `{"pattern":"results/ann/b"}`)
+		c.call(409, c.call(200, "POST /claims", `{"key":"claims/a"}`).leaseRoute("wait"), wait).want(`{"field":"unreadable"}`)
+	})
+}

@@ -97,8 +97,9 @@ func (w *waiter) whyBlocked(ctx context.Context, item *wirepb.ItemResult) *board
 		return w.unreachable()
 	}
 	advice := hint.New("see what it needs: {why $key}", w.key)
+	where := w.whereSuspended(ctx)
 	if queue.Stuck == 0 {
-		if where := w.whereSuspended(ctx); where != "" {
+		if where != "" {
 			return w.notYet("blocked", where, hint.New("see for what: {why $key}", w.key))
 		}
 		return w.notYet("blocked", w.key+" waits for "+cmp.Or(strings.Join(item.BlockedBy, ", "), "other items"), advice)
@@ -113,7 +114,11 @@ func (w *waiter) whyBlocked(ctx context.Context, item *wirepb.ItemResult) *board
 			advice = howToRetry(cause.Key, cause.Status())
 		}
 	}
-	stuck := w.refusal(boardpb.Code_CODE_WRONG_STATE, fieldStuck, w.key+" cannot run, because "+reason, advice).Result
+	subject := w.key
+	if where != "" {
+		subject = where + " for an item that"
+	}
+	stuck := w.refusal(boardpb.Code_CODE_WRONG_STATE, fieldStuck, subject+" cannot run, because "+reason, advice).Result
 	stuck.Reason = reason
 	return stuck
 }
