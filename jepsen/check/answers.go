@@ -193,6 +193,9 @@ func identities(a *Order) (origin map[place]*history.Applied, found []Finding) {
 			found = append(found, violation("S2", "the answer to a repeat is %v, the first one was %v",
 				compact(r.Result), compact(was.Result)).at(r.Index))
 			origin[placeOf(r)] = was
+		case r.Command.GetWaitFor() != nil && was.OK() && was.Result.Field != r.Result.Field:
+			found = append(found, violation("S2", "a repeated wait is %q, the first one was %q", r.Result.Field, was.Result.Field).at(r.Index))
+			origin[placeOf(r)] = was
 		case r.Command.GetComplete() != nil && history.NextGrant(was.Result) != history.NextGrant(r.Result):
 			found = append(found, violation("S2", "a repeated completion grants %q, the first one granted %q",
 				history.NextGrant(r.Result), history.NextGrant(was.Result)).at(r.Index))

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/duetimes"
 	"raftboard/jepsen/internal/jobsteps"
+	"raftboard/jepsen/internal/jobwaits"
 )
 
 // Demanded is what a run must have met to be worth a verdict (G7), by its workload and its
@@ -73,6 +75,13 @@ func Demanded(run history.Run) Demand {
 	case "steps":
 		d.Kinds = []history.Kind{history.ClaimNext, jobsteps.Step, history.Complete}
 		d.States = []State{jobsteps.ResumedAfterExpiry, jobsteps.RanAfterForgetting, jobsteps.Fenced, jobsteps.ResumedResult}
+	case "waits":
+		d.Kinds = []history.Kind{history.Post, jobwaits.Wait, jobwaits.Read, history.Complete}
+		d.States = []State{jobwaits.Woken, jobwaits.Slept, jobwaits.SawParked, jobwaits.SawCancelled, jobwaits.SawTimeout,
+			jobwaits.KeptAnswer, jobwaits.Fenced}
+	case "schedules":
+		d.Kinds = []history.Kind{history.AddTrigger, history.ClaimNext, history.Complete}
+		d.States = []State{duetimes.Merged, duetimes.AfterParked, duetimes.AfterPause}
 	}
 	for _, nemesis := range strings.Split(run.Nemesis, ",") {
 		d.Faults = append(d.Faults, faultsOf(nemesis))

@@ -33,6 +33,8 @@
 //	Locks      locks on paths, with a second notion of which paths overlap (K1 to K6)
 //	Triggers   one item for each matching write, and no other (P1 to P5)
 //	judgeSteps a job gets exactly the steps that its item has (J1 to J4)
+//	judgeWaits a parent wakes in time, and always gets what its children came to (X1 to X6)
+//	judgeSchedules  each due time posts once, or is counted as missed (Y1 to Y4)
 //	Sometimes  what the run really met (G7)
 //	Harness    the harness recorded everything, by the clock of the nodes (G7)
 //

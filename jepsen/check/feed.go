@@ -99,6 +99,7 @@ type expected struct {
 	values map[string][]held // for snapshots: what each key held
 
 	triggers []*triggerSpan
+	retains  bool // a namespace has keep_done
 }
 
 // must is an event that an accepted command leaves.
@@ -127,6 +128,9 @@ func newExpected(board string, a *Order, windows []*Window) *expected {
 	}
 	for i := range a.Records {
 		r := &a.Records[i]
+		for _, ns := range r.Command.GetBoardCreate().GetSettings().GetNamespaces() {
+			x.retains = x.retains || ns.KeepDone > 0
+		}
 		compact := r.Command.GetBoardCompact()
 		if r.Command.Board != board && compact.GetName() != board || r.Result.Replayed {
 			continue
@@ -286,6 +290,12 @@ func ofTime(e *boardpb.Event) bool {
 	return false
 }
 
+// needsNoCommand tells the events that time, a trigger or retention leaves.
+func (x *expected) needsNoCommand(e *boardpb.Event) bool {
+	byRetention := x.retains && e.Kind == boardpb.Kind_KIND_DELETE && e.CallId == ""
+	return ofTime(e) || postedByTrigger(x.triggers, e) || byRetention
+}
+
 // caused: the event names the command as its author's.
 func caused(r *history.Applied, e *boardpb.Event) bool {
 	c := r.Command
@@ -306,8 +316,7 @@ func (x *expected) gather(s *stream) (found []Finding) {
 			continue
 		}
 		x.head = max(x.head, e.Rev)
-		if !ofTime(e) && !postedByTrigger(x.triggers, e) &&
-			!slices.ContainsFunc(x.byRev[e.Rev], func(r *history.Applied) bool { return caused(r, e) }) {
+		if !x.needsNoCommand(e) && !slices.ContainsFunc(x.byRev[e.Rev], func(r *history.Applied) bool { return caused(r, e) }) {
 			found = append(found, violation("F7", "watcher %s was told of a %v of %s at rev %d that was never applied", s.watcher, kindWord(e.Kind), e.Key, e.Rev))
 			continue
 		}

@@ -45,6 +45,9 @@ func FiguresOf(h *history.History, a *Order) (f Figures) {
 		f.count(g)
 	}
 	f.Posted += postedForVerifiers(h, a)
+	if h.Run.Load() == "waits" { // parents post lists, and post them again in each attempt
+		f.Posted = grantedKeys(a)
+	}
 	if n := f.Sets + f.Conflicts; n > 0 {
 		f.ConflictRate = float64(f.Conflicts) / float64(n)
 	}
@@ -63,6 +66,11 @@ func FiguresOf(h *history.History, a *Order) (f Figures) {
 		}
 	}
 	return f
+}
+
+func grantedKeys(a *Order) int {
+	Leases(a)
+	return len(a.leases.top)
 }
 
 func (f *Figures) count(r *history.Applied) {

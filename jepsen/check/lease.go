@@ -5,6 +5,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/history"
 )
 
@@ -219,6 +220,8 @@ func (acc *account) done(c *boardpb.Command, op any, r *boardpb.Result) {
 		if w := acc.guarded(c, o.StoreSteps.Key, o.StoreSteps.Generation, "J2", "step"); w != nil {
 			acc.renew(w, nil)
 		}
+	case *boardpb.Command_WaitFor:
+		acc.waited(c, o.WaitFor, r)
 	case *boardpb.Command_EditItems:
 		acc.edit(c.Board, o.EditItems)
 	case *boardpb.Command_BoardDelete:
@@ -244,6 +247,17 @@ func (acc *account) done(c *boardpb.Command, op any, r *boardpb.Result) {
 		}
 	default:
 		acc.lease(c, plainOp(c), r)
+	}
+}
+
+// waited: a wait that suspends its job ends the lease, and uses no attempt. One that is over renews the lease.
+func (acc *account) waited(c *boardpb.Command, o *boardpb.WaitFor, r *boardpb.Result) {
+	w := acc.guarded(c, o.Key, o.Generation, "X2", "wait")
+	if r.Field == leaseinfo.FieldSuspended {
+		acc.trials.refund(slot{c.Board, o.Key})
+		acc.end(slot{c.Board, o.Key}, "released")
+	} else if w != nil {
+		acc.renew(w, nil)
 	}
 }
 
@@ -324,7 +338,9 @@ func (acc *account) lease(c *boardpb.Command, op any, r *boardpb.Result) {
 			acc.lease(c, o.Next, r.Results[0])
 		}
 	case *boardpb.Fail:
-		acc.guarded(c, o.Key, o.Generation, "L2", "fail")
+		if w := acc.guarded(c, o.Key, o.Generation, "L2", "fail"); w != nil && o.Park {
+			acc.trials.parked[slot{c.Board, o.Key}], w.Parked = true, true
+		}
 		acc.end(slot{c.Board, o.Key}, "failed")
 	case *boardpb.Release:
 		acc.guarded(c, o.Key, o.Generation, "L2", "release")

@@ -159,7 +159,7 @@ func untold(h *history.History, a *Order) (found []Finding) {
 // unwatched: under these workloads one watcher began at each node, and the whole feed was read
 // page by page at the end.
 func unwatched(h *history.History) (found []Finding) {
-	if !slices.Contains([]string{"lease", "work", "operations", "soak", "author", "locks", "triggers"}, h.Run.Load()) {
+	if !slices.Contains([]string{"lease", "work", "operations", "soak", "author", "locks", "triggers", "schedules"}, h.Run.Load()) {
 		return nil
 	}
 	heard := map[string]bool{}

@@ -11,9 +11,10 @@ type Rule struct {
 // Rules lists all codes. The letter is a subject: G the nodes and the run as a whole, D digests,
 // R registers and single answers, S repeats, A appended lists, T transactions, L leases, Q
 // queued work, F feeds, H reads that are stale or fresh, E shared files that are edited, U what was
-// uttered on desks, B members, I authors, K locks on paths, P what triggers post, J the steps of jobs.
+// uttered on desks, B members, I authors, K locks on paths, P what triggers post, J the steps of jobs,
+// X their waits, Y schedules.
 func Rules() []Rule {
-	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules())
+	return slices.Concat(boardRules(), mediumRules(), lockRules(), triggerRules(), stepRules(), waitRules(), scheduleRules())
 }
 
 func boardRules() []Rule {
@@ -152,6 +153,28 @@ func stepRules() []Rule {
 		{"J2", "only the live holder of an item stores or forgets its steps"},
 		{"J3", "a result is made of the steps that its item had when it was completed"},
 		{"J4", "a step does not return once it is forgotten, or its item is done"},
+	}
+}
+
+// waitRules are those of jobs that wait.
+func waitRules() []Rule {
+	return []Rule{
+		{"X1", "no wake-up is lost: a parent can be claimed once its items have ended or its time is up"},
+		{"X2", "only the live holder of an item suspends it"},
+		{"X3", "no job goes on before its wait is over"},
+		{"X4", "a wait gives the status, result and worker that each item had at its end, and fails exactly if a result is lacking"},
+		{"X5", "a wait that is over stays over, and gives every attempt the same answer"},
+		{"X6", "a child that has ended runs again only if it is retried, however often its parent posts it"},
+	}
+}
+
+// scheduleRules are those of the items that schedules post.
+func scheduleRules() []Rule {
+	return []Rule{
+		{"Y1", "no due time posts twice"},
+		{"Y2", "an item's key and input name a due time, and the input counts the times that were missed since the last item"},
+		{"Y3", "a schedule posts nothing early, while it is paused, or before its last item has ended"},
+		{"Y4", "after the faults, a schedule posts for the present time again"},
 	}
 }
 

@@ -40,18 +40,7 @@ const (
 func Sometimes(h *history.History, a *Order) map[State]int {
 	n, _ := Claims(h.Run.Board, a)
 	n[LongOwnedList] = longOwnedLists(h.Run.Board, a)
-	if h.Run.Load() == "locks" {
-		met, _ := Locks(h, a)
-		maps.Copy(n, met)
-	}
-	if h.Run.Load() == "steps" {
-		met, _ := judgeSteps(h, a)
-		maps.Copy(n, met)
-	}
-	if h.Run.Load() == "triggers" {
-		met, _ := Triggers(h, a)
-		maps.Copy(n, met)
-	}
+	maps.Copy(n, statesOfWorkload(h, a))
 	for _, g := range a.allServed() {
 		if g.Command.GetLockPaths() != nil {
 			continue
@@ -117,6 +106,23 @@ func Sometimes(h *history.History, a *Order) map[State]int {
 	n[FeedFailover], n[Installed], n[Graced] = overFailover(h, a), installed(h, a), graced(a)
 	maps.DeleteFunc(n, func(_ State, count int) bool { return count == 0 })
 	return n
+}
+
+// statesOfWorkload counts the states that only the workload's own checker knows.
+func statesOfWorkload(h *history.History, a *Order) (met map[State]int) {
+	switch h.Run.Load() {
+	case "locks":
+		met, _ = Locks(h, a)
+	case "triggers":
+		met, _ = Triggers(h, a)
+	case "steps":
+		met, _ = judgeSteps(h, a)
+	case "waits":
+		met, _ = judgeWaits(h, a)
+	case "schedules":
+		met, _ = judgeSchedules(h, a)
+	}
+	return met
 }
 
 // countOp counts what an operation alone shows.

@@ -95,6 +95,12 @@ func (e *evidence) ofWorkload() []Finding {
 	case "steps":
 		_, found := judgeSteps(e.History, e.order)
 		return found
+	case "waits":
+		_, found := judgeWaits(e.History, e.order)
+		return found
+	case "schedules":
+		_, found := judgeSchedules(e.History, e.order)
+		return append(found, Feed(e.History, e.order, e.windows)...)
 	}
 	return []Finding{invalid("no checker knows the workload %q", e.Run.Workload)}
 }

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/internal/jobwaits"
 	"raftboard/jepsen/internal/paidwork"
 )
 
@@ -84,7 +85,7 @@ const (
 // Reads says that an operation leaves nothing behind.
 func (k Kind) Reads() bool {
 	switch k {
-	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox, paidwork.ReadBudget:
+	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox, paidwork.ReadBudget, jobwaits.Read:
 		return true
 	}
 	return false

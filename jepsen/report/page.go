@@ -13,7 +13,9 @@ import (
 
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/duetimes"
 	"raftboard/jepsen/internal/jobsteps"
+	"raftboard/jepsen/internal/jobwaits"
 	"raftboard/jepsen/internal/paidwork"
 )
 
@@ -331,6 +333,19 @@ func stateWords() map[check.State]string {
 		jobsteps.RanAfterForgetting: "a job ran a step again that its holder or a retry had forgotten",
 		jobsteps.Fenced:             "a worker tried to store a step of an item that had gone on to another attempt",
 		jobsteps.ResumedResult:      "an item was completed with steps that different attempts had stored",
+
+		jobwaits.Woken:          "a suspended parent was claimed again after its children had ended",
+		jobwaits.Slept:          "a suspended job was claimed again after its sleep",
+		jobwaits.SawParked:      "a wait told a parent that a child was parked",
+		jobwaits.SawCancelled:   "a wait told a parent that a child was cancelled",
+		jobwaits.SawTimeout:     "a wait told a parent that an item had not ended in time",
+		jobwaits.KeptAnswer:     "a child changed after the wait, and a later attempt still got the first answer",
+		jobwaits.Fenced:         "a worker tried to suspend an item that had gone on to another attempt",
+		jobwaits.AcrossElection: "a new leader began while a job was suspended",
+
+		duetimes.Merged:      "a schedule was held up, and then posted one item for the times that it had missed",
+		duetimes.AfterParked: "a schedule went on although its last item was parked",
+		duetimes.AfterPause:  "a schedule went on after it was paused and resumed",
 
 		check.LockServed:        "a request for paths waited in line, and got them",
 		check.FiredAtOnce:       "a trigger posted the item of a write in the same commit",

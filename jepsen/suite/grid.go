@@ -54,6 +54,8 @@ func rows() []string {
 		"locks        o # # # # o o o # o o # o o",
 		"triggers     o # o # # o o o o o . # o .",
 		"steps        o # o # # o o o o o . # o .",
+		"waits        o # o # # o o o o o . # o .",
+		"schedules    o # o # # o o o # o . # o .",
 		"lease-http   o # o o # o . . o o . o . .",
 		"work-http    o # o # o o . . o o . o . .",
 		"retry-http   o o # # o o . . o o . o . .",

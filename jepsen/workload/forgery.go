@@ -64,6 +64,9 @@ func tricks() []trick {
 			f.cmd.Board, f.cmd.Op = "", &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "00000000-0000-4000-8000-000000000000"}}
 		}},
 		{"lets time pass", func(f *forgery, _ string) { f.cmd.Board, f.cmd.Op = "", &boardpb.Command_Tick{Tick: &boardpb.Tick{}} }},
+		{"says that a schedule is due", func(f *forgery, _ string) {
+			f.cmd.Op = &boardpb.Command_ScheduleDue{ScheduleDue: &boardpb.ScheduleDue{Name: "nightly", DueMs: 1000}}
+		}},
 		{"drops a node", func(f *forgery, _ string) {
 			f.cmd.Board, f.cmd.Op = "", &boardpb.Command_NodeDrop{NodeDrop: &boardpb.NodeDrop{Id: "00000000-0000-4000-8000-000000000000"}}
 		}},

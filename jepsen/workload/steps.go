@@ -41,7 +41,7 @@ func (steps) Settings() *boardpb.BoardSettings {
 type stepsRun struct {
 	env       Env
 	planner   *client.Board
-	holders   sync.Map     // the last stepHolder of each key
+	holders   sync.Map     // the last attemptHolder of each key
 	takeovers atomic.Int64 // attempts that have run to their end after an earlier lease expired
 }
 
@@ -61,14 +61,13 @@ func (s steps) Run(ctx context.Context, e Env) error {
 	working, workersDone := context.WithCancel(ctx)
 	defer workersDone()
 	group.Go(func() { run.retryEnded(working, ctx) })
-	return e.clients(ctx, "worker", s.Workers, func(load context.Context, i int, name string, b *client.Board) {
-		w := &stepWorker{stepsRun: run, name: name, board: b, dice: e.dice(i), pace: e.pace(s.Workers)}
+	return e.claimants(ctx, s.Workers, func(load context.Context, c *claimant) {
+		w := &stepWorker{claimant: c, run: run}
 		// No lease expires in the grace after an election, so a short run must go on after its load.
 		for ctx.Err() == nil && (load.Err() == nil || run.takeovers.Load() < int64(s.Workers)) {
 			w.attempt(ctx)
 			w.pause(ctx)
 		}
-		closeLoop(context.WithoutCancel(ctx), w.loop)
 	})
 }
 

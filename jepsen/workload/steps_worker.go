@@ -2,11 +2,8 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
-	"time"
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
@@ -14,10 +11,7 @@ import (
 	"raftboard/jepsen/internal/jobsteps"
 )
 
-const (
-	stepsPerJob = 4
-	stepLease   = 3 * time.Second
-)
+const stepsPerJob = 4
 
 // These are the ways in which an attempt ends early. A worker takes them in turn, and completes an item between two of them.
 const (
@@ -30,37 +24,23 @@ const (
 
 // stepWorker is a worker of W16. No two runs of a step give the same value, so a value tells which run made it.
 type stepWorker struct {
-	*stepsRun
-	name     string
-	board    *client.Board
-	dice     *rand.Rand
-	pace     time.Duration
-	loop     *client.Loop
+	*claimant
+	run      *stepsRun
 	attempts int
-}
-
-// stepHolder can speak for an attempt, also after that has ended.
-type stepHolder struct {
-	loop *client.Loop
-	ref  *boardpb.LeaseRef
 }
 
 func stepName(i int) string { return fmt.Sprintf("step-%d", i) }
 
-func (w *stepWorker) pause(ctx context.Context) {
-	rest(ctx, time.Duration(1+w.dice.Int64N(int64(w.pace))))
-}
-
 // attempt claims an item, if it can, and runs some or all of its steps.
 func (w *stepWorker) attempt(ctx context.Context) {
-	lease := w.claim(ctx)
+	lease := w.claim(ctx, items)
 	if lease == nil {
 		return
 	}
 	defer lease.LetGo()
 	// The earlier holder wakes up now, and hands in a step as if it had only been paused.
-	earlier, _ := w.holders.Swap(lease.Key(), stepHolder{w.loop, lease.For()})
-	if h, found := earlier.(stepHolder); found && h.ref.Generation < lease.Generation() {
+	earlier, _ := w.run.holders.Swap(lease.Key(), attemptHolder{w.loop, lease.For()})
+	if h, found := earlier.(attemptHolder); found && h.ref.Generation < lease.Generation() {
 		w.store(ctx, h, &boardpb.StepValue{Name: stepName(w.dice.IntN(stepsPerJob)), Value: []byte(`"too late"`)})
 	}
 	turn := w.attempts
@@ -70,25 +50,6 @@ func (w *stepWorker) attempt(ctx context.Context) {
 	} else if w.runSteps(ctx, lease, 1+w.dice.IntN(stepsPerJob-1)) != nil {
 		w.endEarly(ctx, lease, turn/2%earlyEndings)
 	}
-}
-
-func (w *stepWorker) claim(ctx context.Context) (lease *client.Lease) {
-	if w.loop == nil {
-		loop, err := w.board.OpenLoop(ctx, client.LoopOptions{TTL: loopTTL, Label: w.name})
-		if err != nil {
-			return nil
-		}
-		w.loop = loop
-	}
-	op := history.Op{Client: w.name, Loop: w.loop.ID(), Kind: history.ClaimNext, Args: history.Args{Pattern: items}}
-	_, err := w.env.call(ctx, op, func(ctx context.Context) (res *boardpb.Result, err error) {
-		lease, res, err = w.loop.ClaimNext(ctx, items, client.ClaimOptions{Duration: stepLease, Timeout: shortly(w.dice)})
-		return res, err
-	})
-	if errors.Is(err, client.ErrLoopEnded) {
-		w.loop = nil
-	}
-	return lease
 }
 
 // runSteps returns the values of the first steps of the job, or nil if one of them fails.
@@ -141,7 +102,7 @@ func (w *stepWorker) complete(ctx context.Context, lease *client.Lease) {
 		return lease.Complete(ctx, []byte(result), "")
 	})
 	if earlier := lease.Previous(); len(earlier) > 0 && earlier[0].EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED {
-		w.takeovers.Add(1)
+		w.run.takeovers.Add(1)
 	}
 }
 
@@ -153,11 +114,11 @@ func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int)
 		}
 	case byCancelling:
 		w.send(ctx, history.Cancel, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
-			return w.planner.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
+			return w.run.planner.Do(ctx, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
 		})
 		return
 	case byForgettingAStep:
-		w.store(ctx, stepHolder{w.loop, lease.For()}, &boardpb.StepValue{Name: stepName(0)})
+		w.store(ctx, attemptHolder{w.loop, lease.For()}, &boardpb.StepValue{Name: stepName(0)})
 	case byFailing:
 	}
 	w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
@@ -165,16 +126,7 @@ func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int)
 	})
 }
 
-func (w *stepWorker) store(ctx context.Context, h stepHolder, step *boardpb.StepValue) {
+func (w *stepWorker) store(ctx context.Context, h attemptHolder, step *boardpb.StepValue) {
 	op := &boardpb.StoreSteps{Key: h.ref.Key, Generation: h.ref.Generation, Steps: []*boardpb.StepValue{step}}
-	w.send(ctx, jobsteps.Store, h.ref, func(ctx context.Context) (*boardpb.Result, error) {
-		return h.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
-	})
-}
-
-// send records one call about a lease. If the call is lost, the lease expires.
-func (w *stepWorker) send(ctx context.Context, kind history.Kind, ref *boardpb.LeaseRef, do func(context.Context) (*boardpb.Result, error)) {
-	ctx, cancel := context.WithTimeout(ctx, shortly(w.dice))
-	defer cancel()
-	_, _ = w.env.call(ctx, history.Op{Client: w.name, Kind: kind, Key: ref.Key, Args: history.Args{Generation: ref.Generation}}, do)
+	w.sendAs(ctx, jobsteps.Store, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
 }

@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Workload is a kind of load, W1 to W16.
+// Workload is a kind of load, W1 to W18.
 type Workload interface {
 	Name() string
 	// Settings of the board that it works on.
@@ -21,7 +21,7 @@ type Workload interface {
 	Run(ctx context.Context, e Env) error
 }
 
-// all lists the workloads in the order W1 to W16, and then those that also run over HTTP.
+// all lists the workloads in the order W1 to W18, and then those that also run over HTTP.
 func all() []Workload {
 	return []Workload{
 		Register{Clients: 5, Keys: 3},
@@ -40,6 +40,8 @@ func all() []Workload {
 		Locks{Workers: 6},
 		triggers{Scouts: 4, Verifiers: 2, Backlog: 600},
 		steps{Workers: 4, Items: 32},
+		jobWaits{Workers: 4, Crowd: 1536},
+		schedules{Workers: 4},
 		overHTTP{Lease{}},
 		overHTTP{Work{Backlog: 1050, Steered: true}},
 		overHTTP{Retry{}},

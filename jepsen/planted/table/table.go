@@ -35,7 +35,7 @@ type Mutant struct {
 // Mutants lists all of them, M1 first.
 func Mutants() []Mutant {
 	return slices.Concat(writes(), stores(), feed(), later(), medium(), queue(), gateway(), leadership(), keeping(), steering(), team(),
-		triggers(), steps(), landing(), largeValues())
+		triggers(), steps(), landing(), largeValues(), waiting())
 }
 
 // ByName finds one.
@@ -299,6 +299,20 @@ func largeValues() []Mutant {
 	return []Mutant{
 		{Name: "M69", What: "space is reused while a view still reads it", Where: "fsm/state/values.go",
 			Fires: list("G5"), Driver: Test, Test: "./jepsen/planted -run /M69"},
+	}
+}
+
+// waiting are the bugs of waits and schedules.
+func waiting() []Mutant {
+	return []Mutant{
+		{Name: "M70", What: "a child that is parked does not wake its parent", Where: "fsm/state/suspend_awaited.go",
+			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X1"), Driver: Sim},
+		{Name: "M71", What: "a new leader posts the newest due time of a schedule again", Where: "fsm/internal/trigger/schedule_due.go",
+			Workloads: list("schedules"), Nemeses: list("kill", "transfer"), Fires: list("Y1"), Driver: Sim},
+		{Name: "M72", What: "an earlier holder can suspend an item that another holds", Where: "fsm/board/suspend.go",
+			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X2"), Driver: Sim},
+		{Name: "M73", What: "a wait that is over goes on following its children, so a retry changes its answer", Where: "fsm/state/suspend_awaited.go",
+			Workloads: list("waits"), Nemeses: list("kill"), Fires: list("X5"), Driver: Sim},
 	}
 }
 

@@ -1,0 +1,225 @@
+package check
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobwaits"
+)
+
+// The board may leave the end of a wait to later log entries. A wake-up is lost once both of these have passed.
+const (
+	wakeWithinMs      = 1000
+	wakeWithinEntries = 20
+)
+
+type waitName struct{ key, name string }
+
+// jobWait is a wait in the model.
+type jobWait struct {
+	waitName
+	items []string // ascending, with the matches of its patterns
+	until int64    // the board time of its timeout
+
+	overSince *history.Applied // nil while it has a reason to go on
+	// possible has the state of its items at each moment at which the board could end it, until a job has seen that it is over.
+	possible   [][]jobwaits.Row
+	seenOver   bool
+	outdatedAt uint64 // the first entry after that in which one of its items changed
+}
+
+// waitCheck is a plain model of the waits on a board. It expects that a pattern gains no match during a wait,
+// and that nobody retries a parent.
+type waitCheck struct {
+	items     map[string]jobwaits.Row // an item that has not ended has no status
+	waits     map[waitName]*jobWait
+	waitsFor  map[string][]*jobWait // by the item that they wait for
+	suspended map[string]*jobWait   // by parent
+	grantedAt map[attemptName]uint64
+	met       map[State]int
+	found     []Finding
+}
+
+// judgeWaits holds grants, and what jobs read from their waits, to the model (X1 and X3 to X6).
+// X2 is part of Leases, which knows who holds an item.
+func judgeWaits(h *history.History, a *Order) (map[State]int, []Finding) {
+	c := &waitCheck{items: map[string]jobwaits.Row{}, waits: map[waitName]*jobWait{}, waitsFor: map[string][]*jobWait{},
+		suspended: map[string]*jobWait{}, grantedAt: map[attemptName]uint64{}, met: map[State]int{}}
+	windows, _ := Leases(a)
+	grants := map[place]*Window{}
+	for _, w := range windows {
+		grants[w.granted] = w
+	}
+	for i := range a.Records {
+		r := &a.Records[i]
+		for _, w := range c.suspended {
+			if w.overSince == nil && r.T >= w.until {
+				c.review(w, r)
+			}
+		}
+		switch grant := grants[placeOf(r)]; {
+		case grant != nil:
+			c.judgeGrant(r, attemptName{grant.Key, grant.Generation})
+		case r.OK():
+			c.follow(r, a.leases.selected[placeOf(r)].keys)
+		case r.Result.Replayed:
+		case r.Command.GetClaimNext() != nil && r.Result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT:
+			c.judgeEmptyClaim(r)
+		case r.Command.GetWaitFor() != nil && r.Result.Code == boardpb.Code_CODE_STALE_LEASE:
+			c.met[jobwaits.Fenced]++
+		}
+	}
+	c.judgeAnswers(h.Ops)
+	for _, key := range slices.Sorted(maps.Keys(c.items)) {
+		if matchesAny(key, jobwaits.Parents) && c.items[key].Status != jobwaits.Done {
+			c.say(invalid("the workers left before %s was done", key))
+			break
+		}
+	}
+	return c.met, c.found
+}
+
+func (c *waitCheck) say(f Finding) { c.found = append(c.found, f) }
+
+// follow applies an accepted command to the model. selectedKeys are the items that a cancel or a retry has taken.
+func (c *waitCheck) follow(r *history.Applied, selectedKeys []string) {
+	switch o := r.Command.Op.(type) {
+	case *boardpb.Command_Lead:
+		if !o.Lead.Resumed {
+			c.met[jobwaits.AcrossElection] += len(c.suspended)
+		}
+	case *boardpb.Command_Enqueue:
+		for _, item := range o.Enqueue.Items {
+			c.items[item.Key] = cmp.Or(c.items[item.Key], jobwaits.Row{Key: item.Key})
+		}
+	case *boardpb.Command_Complete:
+		c.change(r, jobwaits.Row{Key: o.Complete.Key, Status: jobwaits.Done, Result: string(o.Complete.Result), By: r.Command.Actor.GetPrincipal()})
+	case *boardpb.Command_Fail:
+		if o.Fail.Park {
+			c.change(r, jobwaits.Row{Key: o.Fail.Key, Status: jobwaits.Parked})
+		}
+	case *boardpb.Command_CancelItems:
+		for _, key := range selectedKeys {
+			c.change(r, jobwaits.Row{Key: key, Status: jobwaits.Cancelled})
+		}
+	case *boardpb.Command_RetryItems:
+		for _, key := range selectedKeys {
+			c.change(r, jobwaits.Row{Key: key})
+		}
+	case *boardpb.Command_WaitFor:
+		c.judgeWait(r, o.WaitFor)
+	}
+}
+
+func (c *waitCheck) change(r *history.Applied, item jobwaits.Row) {
+	c.items[item.Key] = item
+	for _, w := range c.waitsFor[item.Key] {
+		if w.seenOver {
+			w.outdatedAt = cmp.Or(w.outdatedAt, r.Index)
+		} else {
+			c.review(w, r)
+		}
+	}
+}
+
+// review notes whether the board could end a wait now, and with which answer.
+func (c *waitCheck) review(w *jobWait, r *history.Applied) {
+	var rows []jobwaits.Row
+	pending := len(w.items) == 0 // it is a sleep
+	for _, key := range w.items {
+		row := cmp.Or(c.items[key], jobwaits.Row{Key: key, Status: jobwaits.Missing})
+		if row.Status == "" {
+			row.Status, pending = jobwaits.TimedOut, true
+		}
+		rows = append(rows, row)
+	}
+	if pending && r.T < w.until {
+		w.overSince = nil
+		return
+	}
+	w.overSince, w.possible = cmp.Or(w.overSince, r), append(w.possible, rows)
+}
+
+func (c *waitCheck) begin(r *history.Applied, o *boardpb.WaitFor) *jobWait {
+	w := &jobWait{waitName: waitName{o.Key, o.Name}, until: math.MaxInt64}
+	if o.TimeoutMs != nil {
+		w.until = r.T + *o.TimeoutMs
+	}
+	for _, item := range o.Items {
+		if !strings.Contains(item, "*") {
+			w.items = append(w.items, item)
+			continue
+		}
+		for key := range c.items {
+			if matchesAny(key, item) {
+				w.items = append(w.items, key)
+			}
+		}
+	}
+	slices.Sort(w.items)
+	for _, key := range w.items {
+		c.waitsFor[key] = append(c.waitsFor[key], w)
+	}
+	c.waits[w.waitName] = w
+	c.review(w, r)
+	return w
+}
+
+func (c *waitCheck) judgeWait(r *history.Applied, o *boardpb.WaitFor) {
+	w := c.waits[waitName{o.Key, o.Name}]
+	if w == nil {
+		w = c.begin(r, o)
+	}
+	switch {
+	case r.Result.Field != leaseinfo.FieldSuspended:
+		c.judgeEnd(r, w)
+	case w.seenOver:
+		c.say(violation("X5", "%s was suspended at its wait %s, which was over already", w.key, w.name).causedBy(r))
+	default:
+		c.suspended[w.key] = w
+	}
+}
+
+// judgeEnd takes a command which shows that the board has ended a wait.
+func (c *waitCheck) judgeEnd(r *history.Applied, w *jobWait) {
+	if !w.seenOver && len(w.possible) == 0 {
+		c.say(violation("X3", "%s went on at %d, before its wait %s was over", w.key, r.T, w.name).causedBy(r))
+	}
+	w.seenOver = true
+}
+
+func (c *waitCheck) judgeGrant(r *history.Applied, attempt attemptName) {
+	c.grantedAt[attempt] = r.Index
+	if status := c.items[attempt.key].Status; status != "" {
+		c.say(violation("X6", "%s was granted again, although it is %s and nobody retried it", attempt.key, status).causedBy(r))
+	}
+	w := c.suspended[attempt.key]
+	if w == nil {
+		return
+	}
+	delete(c.suspended, w.key)
+	c.judgeEnd(r, w)
+	if len(w.items) == 0 {
+		c.met[jobwaits.Slept]++
+	} else if r.T < w.until {
+		c.met[jobwaits.Woken]++
+	}
+}
+
+func (c *waitCheck) judgeEmptyClaim(r *history.Applied) {
+	for _, key := range slices.Sorted(maps.Keys(c.suspended)) {
+		w := c.suspended[key]
+		overdue := w.overSince != nil && r.T > w.overSince.T+wakeWithinMs && r.Index > w.overSince.Index+wakeWithinEntries
+		if overdue && matchesAny(key, r.Command.GetClaimNext().Pattern) {
+			c.say(violation("X1", "a claim found nothing at %d, although the wait %s of %s has been over since %d, in entry %d",
+				r.T, w.name, key, w.overSince.T, w.overSince.Index).causedBy(r))
+			delete(c.suspended, key) // one finding is enough
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package jobwaits
+
+// These are values of history.Kind.
+const (
+	// Wait is one WaitFor, for items or for the clock.
+	Wait = "wait_for"
+	// Read reads all pages of a wait that is over. Args.Place is its name, and Result.Value is an Answer in JSON.
+	Read = "read_wait"
+)
+
+// Parents matches the items whose jobs wait.
+const Parents = "parents/*"
+
+// Answer is what a job learns from a wait.
+type Answer struct {
+	Rows   []Row `json:"rows"`
+	Failed bool  `json:"failed,omitempty"` // the board says that results are lacking
+}
+
+// Row is what a job learns about one item.
+type Row struct {
+	Key    string `json:"key"`
+	Status string `json:"status"`
+	Result string `json:"result,omitempty"`
+	By     string `json:"by,omitempty"`
+}
+
+// These are values of Row.Status.
+const (
+	Done      = "done"
+	Parked    = "parked"
+	Cancelled = "cancelled"
+	TimedOut  = "timed_out"
+	Missing   = "missing"
+)
+
+// These are values of check.State.
+const (
+	Woken          = "parent woken by its children"
+	Slept          = "job woken from a sleep"
+	SawParked      = "answer with a parked child"
+	SawCancelled   = "answer with a cancelled child"
+	SawTimeout     = "answer after a timeout"
+	KeptAnswer     = "answer kept after a child was retried"
+	Fenced         = "wait of an earlier holder refused"
+	AcrossElection = "wait across an election"
+)

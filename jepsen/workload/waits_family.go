@@ -1,0 +1,82 @@
+package workload
+
+import (
+	"fmt"
+	"strconv"
+
+	"google.golang.org/protobuf/proto"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/jepsen/internal/jobwaits"
+)
+
+// family is the number of a parent. It decides what the job does, which is therefore the same in every attempt.
+type family int
+
+// Parents take these kinds in turn. Their number is odd, so that each kind waits both by keys and by a pattern.
+const (
+	allDone = iota
+	oneParked
+	oneCancelled
+	racingItsTimeout // the children may or may not end in time
+	oneMissing
+	oneNeverClaimed
+	besideTheCrowd
+	familyKinds
+)
+
+const (
+	childrenPerParent = 3
+	childrenWait      = "children"
+)
+
+func (f family) kind() int { return int(f) % familyKinds }
+
+// children have as their input the status in which they are to end.
+func (f family) children() (all []*boardpb.Item) {
+	for i := range childrenPerParent {
+		fate, last := jobwaits.Done, i == childrenPerParent-1
+		switch {
+		case last && f.kind() == oneParked:
+			fate = jobwaits.Parked
+		case last && f.kind() == oneCancelled:
+			fate = jobwaits.Cancelled
+		}
+		all = append(all, &boardpb.Item{Key: fmt.Sprintf("children/%d-%d", f, i), Value: []byte(strconv.Quote(fate))})
+	}
+	return all
+}
+
+func (f family) wait() *boardpb.WaitFor {
+	wait := &boardpb.WaitFor{Name: childrenWait, Partial: f.kind() != allDone}
+	if f%2 == 0 {
+		wait.Items = []string{fmt.Sprintf("children/%d-*", f)}
+	} else {
+		for _, child := range f.children() {
+			wait.Items = append(wait.Items, child.Key)
+		}
+	}
+	switch f.kind() {
+	case racingItsTimeout:
+		wait.TimeoutMs = proto.Int64(100)
+	case oneMissing:
+		wait.Items = append(wait.Items, "children/none")
+	case oneNeverClaimed:
+		wait.Items, wait.TimeoutMs = append(wait.Items, "crowd/0"), proto.Int64(3000)
+	case besideTheCrowd:
+		wait.Items, wait.TimeoutMs = append(wait.Items, crowdItems), proto.Int64(1500)
+	}
+	return wait
+}
+
+// pageSize makes every answer take several pages.
+func (f family) pageSize() uint32 {
+	if f.kind() == besideTheCrowd {
+		return 500
+	}
+	return childrenPerParent - 1
+}
+
+func sleepOf(name string) *boardpb.WaitFor {
+	return &boardpb.WaitFor{Name: name, Sleep: true, TimeoutMs: proto.Int64(700)}
+}

@@ -1,0 +1,164 @@
+package workload
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/jepsen/history"
+	"raftboard/jepsen/internal/jobwaits"
+	wirepb "raftboard/transport/pb"
+)
+
+// waitWorker is a worker of W17. It has one slot for parents and children alike.
+type waitWorker struct {
+	*claimant
+	run *waitsRun
+}
+
+// turn tries for a parent and then for a child, and tells whether it got either.
+func (w *waitWorker) turn(ctx context.Context) bool {
+	gotParent := w.attempt(ctx, jobwaits.Parents, w.runParent)
+	return w.attempt(ctx, childItems, w.runChild) || gotParent
+}
+
+func (w *waitWorker) attempt(ctx context.Context, pattern string, job func(context.Context, *client.Lease)) bool {
+	defer w.pause(ctx)
+	lease := w.claim(ctx, pattern)
+	if lease == nil {
+		return false
+	}
+	defer lease.LetGo()
+	w.run.lastGrant.Store(time.Now().UnixMilli())
+	job(ctx, lease)
+	return true
+}
+
+// runParent runs the job from the top, until it is suspended, loses an answer or ends.
+func (w *waitWorker) runParent(ctx context.Context, lease *client.Lease) {
+	number, _ := strconv.Atoi(string(lease.Value())) // the planner posts only numbers
+	f, me := family(number), attemptHolder{w.loop, lease.For()}
+	// The earlier holder wakes up now, and asks for a sleep as if it had only been paused.
+	earlier, _ := w.run.holders.Swap(lease.Key(), me)
+	if h, found := earlier.(attemptHolder); found && h.ref.Generation < lease.Generation() {
+		w.isOver(ctx, h, sleepOf("too-late"))
+	}
+	post := &boardpb.Enqueue{Items: f.children(), Fence: me.ref, Children: true}
+	if w.sendAs(ctx, history.Post, me, &boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: post}}) == nil {
+		return
+	}
+	if w.dice.IntN(3) == 0 { // some children then end before the wait begins
+		w.pause(ctx)
+	}
+	if !w.isOver(ctx, me, f.wait()) {
+		return
+	}
+	rows := w.read(ctx, me.ref, f.pageSize())
+	if len(rows) < childrenPerParent {
+		return
+	}
+	if _, already := w.run.retried.Swap(lease.Key(), true); !already {
+		child := rows[w.dice.IntN(childrenPerParent)]
+		w.retry(ctx, child.Key, child.Status)
+	}
+	if w.isOver(ctx, me, sleepOf("nap")) {
+		w.endParent(ctx, lease)
+	}
+}
+
+func (w *waitWorker) endParent(ctx context.Context, lease *client.Lease) {
+	switch w.dice.IntN(8) {
+	case 0: // it falls silent
+	case 1:
+		w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
+			return lease.Fail(ctx, "the dice said so", 0)
+		})
+	default:
+		complete := func(ctx context.Context) (*boardpb.Result, error) { return lease.Complete(ctx, []byte("true"), "") }
+		if w.send(ctx, history.Complete, lease.For(), complete) != nil {
+			w.run.open.Add(-1)
+		}
+	}
+}
+
+// runChild gives each attempt a result of its own, so that a result tells which attempt made it.
+func (w *waitWorker) runChild(ctx context.Context, lease *client.Lease) {
+	fate := strings.Trim(string(lease.Value()), `"`)
+	switch fate {
+	case jobwaits.Parked:
+		w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) { return lease.Park(ctx, "it is bad") })
+	case jobwaits.Cancelled:
+		w.sendAs(ctx, history.Cancel, attemptHolder{w.loop, lease.For()}, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
+	default:
+		result, resultsKey := fmt.Appendf(nil, "%q", history.LeaseName(lease.Key(), lease.Generation())), ""
+		if w.dice.IntN(2) == 0 {
+			resultsKey = "results/" + w.name + "/" + lease.Key()
+		}
+		w.send(ctx, history.Complete, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
+			return lease.Complete(ctx, result, resultsKey)
+		})
+	}
+	if w.dice.IntN(6) == 0 { // this races with the end of its parent's wait
+		w.retry(ctx, lease.Key(), fate)
+	}
+}
+
+// retry brings back a child, if it has ended in this status.
+func (w *waitWorker) retry(ctx context.Context, key, status string) {
+	if number, ended := boardpb.ItemStatus_value["ITEM_STATUS_"+strings.ToUpper(status)]; ended {
+		w.sendAs(ctx, history.Retry, attemptHolder{w.loop, &boardpb.LeaseRef{Key: key}}, retryOf(key, boardpb.ItemStatus(number)))
+	}
+}
+
+// isOver sends a wait, and tells whether the job may go on.
+func (w *waitWorker) isOver(ctx context.Context, h attemptHolder, wait *boardpb.WaitFor) bool {
+	wait.Key, wait.Generation = h.ref.Key, h.ref.Generation
+	res := w.sendAs(ctx, jobwaits.Wait, h, &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: wait}})
+	return res.GetField() == leaseinfo.FieldOver
+}
+
+// read records what the wait for the children came to. It returns no rows if a page could not be read.
+func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) []jobwaits.Row {
+	ctx, cancel := context.WithTimeout(ctx, callPatience)
+	defer cancel()
+	rec := w.env.Log.Begin(history.Op{Client: w.name, Kind: jobwaits.Read, Board: w.env.Board, Key: ref.Key,
+		Args: history.Args{Generation: ref.Generation, Place: childrenWait}})
+	answer, err := w.readPages(ctx, ref, pageSize)
+	var text []byte
+	if err == nil {
+		text, err = json.Marshal(answer)
+	}
+	w.env.Log.End(rec, func(op *history.Op) {
+		if err != nil {
+			op.Outcome, op.Result.Error = history.Failed, err.Error()
+			return
+		}
+		op.Outcome, op.Result.Answer, op.Result.Value = history.OK, "ok", string(text)
+	})
+	return answer.Rows
+}
+
+func (w *waitWorker) readPages(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) (answer jobwaits.Answer, _ error) {
+	for after := ""; ; {
+		page, _, err := w.board.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ITEMS, Key: ref.Key, Name: childrenWait,
+			Generation: ref.Generation, After: after, Limit: pageSize}, client.ReadOptions{})
+		if err != nil {
+			return jobwaits.Answer{}, err
+		}
+		for _, wait := range page.Waits {
+			answer.Failed = answer.Failed || wait.Failure != ""
+		}
+		for _, item := range page.Items {
+			answer.Rows = append(answer.Rows, jobwaits.Row{Key: item.Key, Status: item.Status, Result: string(item.Result), By: item.By})
+		}
+		if after = page.Next; after == "" {
+			return answer, nil
+		}
+	}
+}
