@@ -157,7 +157,7 @@ def test_cancelling_names_the_children_or_takes_them_along(strict, caplog):
         lease.wait_for("a", strict.post("claims/a", 1, child=True))
     assert strict.cancel(PARENT).children_left_keys == ["claims/a"]
     assert "claims/a" in caplog.text and "children=True" in caplog.text
-    assert not strict.cancel(PARENT, children=True).children_left
+    assert strict.cancel(PARENT, children=True).children == 1
     assert strict.counts("claims/*")["cancelled"] == 2
 
 
@@ -328,6 +328,15 @@ def test_a_sleep_cannot_race_a_wait_even_if_the_job_catches_that(options, strict
 def test_a_child_needs_a_job(strict):
     with pytest.raises(ValueError, match="needs a running job"):
         strict.post("claims/a", 1, child=True)
+
+
+def test_an_older_item_is_a_child_only_on_request(strict):
+    strict.post("claims/younger", 1)
+    with strict.claim("claims/younger"):
+        with pytest.raises(raftboard.Conflict, match="accept_identical=True"):
+            strict.post_all([Item(PARENT, 1)], child=True)
+        strict.post(PARENT, 1, child=True, accept_identical=True)
+    assert [row.key for row in strict.children("claims/younger")] == [PARENT]
 
 
 PROGRAMS = {

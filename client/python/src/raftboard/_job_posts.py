@@ -14,11 +14,13 @@ from weakref import WeakKeyDictionary
 
 from ._config import setting
 from ._engine import Runner, log
+from ._errors import Error
 from ._holding import Hold, holds_of
 from ._origin import has_running_job, origins_on, own_origins, writes_for
 from ._pools import place_of_caller
 from ._records import Object, decode, encode
 from ._session import Session
+from ._steps import NoSteps
 
 
 class _Calls:
@@ -69,7 +71,7 @@ def lease_of_parent(session: Session, handle: str | None) -> str:
 
 
 @asynccontextmanager
-async def between_waits(session: Session, run: Runner, handle: str | None) -> AsyncIterator[None]:
+async def between_waits(session: Session, run: Runner, handle: str | None, child: bool = False) -> AsyncIterator[None]:
     """Keep a wait from ending the caller's job in the middle of a post, and a suspended job from posting."""
     if not (hold := _hold_of_poster(session, handle)):
         yield
@@ -82,6 +84,10 @@ async def between_waits(session: Session, run: Runner, handle: str | None) -> As
         with writes_for(hold, alone=True) if must_name_item else nullcontext():
             yield
         failed = False
+    except Error as error:
+        if child and error.code == "not_active":
+            raise NoSteps(error.json) from None
+        raise
     finally:
         hold.gate.leave(call, failed=failed)
 

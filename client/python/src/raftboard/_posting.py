@@ -39,7 +39,7 @@ class PostCalls(WaitCalls):
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
         handle = handle_of(lease)
-        async with between_waits(self._session, self._run, handle):
+        async with between_waits(self._session, self._run, handle, child):
             handle = lease_of_parent(self._session, handle) if child else handle
             return (await self._post_unnamed(item, attach, progress, handle, idempotency_key, child=child)).key
 

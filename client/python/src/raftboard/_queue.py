@@ -61,7 +61,7 @@ class QueueCalls(Client):
         members = item_json(item) | given(accept_identical=bool(accept_identical) or None, child=child or None)
         body = encode(members)
         handle, level = handle_of(lease), 6 if child else 5 if accept_identical else 3
-        async with between_waits(self._session, self._run, handle):
+        async with between_waits(self._session, self._run, handle, child):
             query = {"lease": lease_of_parent(self._session, handle) if child else handle}
             if attach and (files := await self._attach(attach, progress)):
                 body = encode(members | {"attachments": files})
@@ -89,7 +89,7 @@ class QueueCalls(Client):
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
         handle, listed = handle_of(lease), list(items)
-        async with between_waits(self._session, self._run, handle):
+        async with between_waits(self._session, self._run, handle, child):
             handle = lease_of_parent(self._session, handle) if child else handle
             posted = await self._post_list(listed, wait, handle, progress, child)
         posted._keys = [item.key for item in listed]

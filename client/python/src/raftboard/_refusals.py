@@ -46,6 +46,11 @@ def who_is_in_the_way(answer: Object) -> str:
 
 def _write_hint(answer: Object) -> str:
     key = answer.get("key", "")
+    if answer.get("field") == "not_child":
+        return (
+            "give each job's children their own keys, with board.post_to or with lease.key in the key, "
+            "or adopt this item with board.post and accept_identical=True"
+        )
     if answer.get("field") == "posted":
         return (
             f"let the board choose a new key with `board.post_to({key.rpartition('/')[0] or key!r}, value)`, "

@@ -36,6 +36,7 @@ class Steered(Record):
     outdated: int = 0  # Done, held and triggered items that keep a result which a retry sent back.
     outdated_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     withdrawn: int = 0  # Items that triggers had posted for such a result, and that the retry cancelled.
+    children: int = 0  # They were cancelled along with their parents.
     children_left: int = 0  # Unfinished items that the cancelled ones have as children, or waited for.
     children_left_keys: list[str] = field(default_factory=list, hash=False)  # The first ten.
     dry_run: bool = False
@@ -170,10 +171,12 @@ class SteeringCalls(Client):
                 how = "by their keys" if "children" in body else "by their keys, or pass children=True"
                 left = f"{steered.children_left} children or awaited items ({', '.join(steered.children_left_keys)})"
                 log.warning("cancelling %s leaves %s: cancel them %s", selected, left, how)
+            if answer.get("children_unknown"):
+                log.warning("cancelling %s may leave children: list them with board.children(key)", selected)
             if steered.outdated:
                 redo = "to redo or withdraw them, call retry again with dependents=True and no status"
                 log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
-            if steered and not (steered.changed or steered.dependents or steered.withdrawn):
+            if steered and not any((steered.changed, steered.dependents, steered.withdrawn, steered.children)):
                 log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)
             if not steered and self._raises:
                 message = f"{verb} changed {steered.changed} of the items of {selected}, and left {steered.left_alone}"
