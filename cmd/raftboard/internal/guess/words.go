@@ -108,7 +108,7 @@ var Words = []Word{
 	{"tell, message, msg, dm, notify, mail", "send NAME TEXT", ""},
 	{"ask", "send NAME TEXT --wait 5m", "the name human reaches a person"},
 	{"broadcast, announce", "send all TEXT", ""},
-	{"reply, answer", "", "to answer the message with a number that inbox shows: raftboard send --reply-to NUMBER TEXT"},
+	{"reply", "", "to answer the message with a number that inbox shows: raftboard send --reply-to NUMBER TEXT"},
 	{"say, chat", "transcript post TEXT", ""},
 	{"messages, recv, receive, unread", "inbox", ""},
 	{"questions", "inbox --questions", ""},
