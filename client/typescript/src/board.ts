@@ -455,7 +455,7 @@ export class Board {
       if (!same.on) rethrowIfTooNew(error, "schedules");
       throw error;
     });
-    if (added.warning && !same.paused) this.#session.warn(`the trigger ${name}: ${added.warning}`);
+    if (added.warning && !same.paused) this.#session.warn(added.warning);
     return added;
   }
 

@@ -47,6 +47,9 @@ function keysOf(items: unknown): string[] {
     if (Symbol.iterator in items) return Array.from(items as Iterable<unknown>, keysOf).flat();
     const isOfSeveral = items.posted + items.existing > 1;
     if (typeof items.key === "string" && !isOfSeveral) return [items.key];
+    if ("posted" in items) {
+      throw new Permanent("a step does not keep the keys of postAll: pass the keys, or post with { child: true } outside the step");
+    }
   }
   throw new Permanent(`${show(items)} names no item: give the wait a name, and then keys or patterns, as in \`${WAIT_EXAMPLE}\``);
 }

@@ -60,6 +60,7 @@ const MISTAKES: [string, Parent, RegExp][] = [
   ["no name", (job) => job.sleep(1000 as never, undefined as never), /takes its name first/],
   ["no keys", (job) => job.waitFor("claims/a", undefined as never), /undefined names no item/],
   ["promises for keys", (job) => job.waitFor("w", [Promise.resolve("claims/a")] as never), /await the post/],
+  ["a stored list", async (job, board) => job.waitFor("w", await job.step("post", () => board.postAll([]))), /outside the step/],
   ["a text for a duration", (job) => job.sleep("s", "1h" as never), /'1h' is no number of milliseconds/],
   ["an unknown option", (job) => job.waitFor("w", [], { timeout: 1 } as never), /write timeoutMs/],
   ["a step around it", (job) => job.step("outer", () => job.sleep("s", 1)), /inside the step outer/],
@@ -94,15 +95,18 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.match(await command("logs", PARENT, "--gen=1"), /plan number 1/);
   });
 
-  test("reads more than a page of children, which retention spares", async () => {
-    const items = Array.from({ length: 1010 }, (_, value) => ({ key: `claims/n${value}`, value }));
-    const parent: Parent = async (job, board) => Object.values(await job.waitFor("parts", await board.postAll(items, child)));
-    const { result, attempts } = await run(parent, { concurrency: 16 }, await freshBoard(node, "claims/**:keep_done=3"));
-    assert.deepEqual(
-      result,
-      items.map(({ value }) => value * 2),
-    );
-    assert.ok(attempts.length <= 2);
+  test("reads several pages of children, which retention spares", async (t) => {
+    const fresh = await freshBoard(node, "claims/**:keep_done=3");
+    const relay = await startRelay(t, node, () => false);
+    const sizes = Array.from({ length: 24 }, (_, i) => 60_000 + i);
+    const items = sizes.map((size, i) => ({ key: `claims/n${i}`, value: "x".repeat(size) }));
+    const parent: Parent = async (job, board) => {
+      const texts = await job.waitFor<string>("parts", await board.postAll(items, child));
+      return Object.values(texts).map((text) => text.length);
+    };
+    const { result, attempts } = await run(parent, {}, { ...fresh, board: await connect({ ...fresh.options, url: relay.url }) });
+    assert.deepEqual([result, attempts], [sizes, [1, 1]]);
+    assert.ok(Number(relay.seen.wait) > 3);
   });
 
   test("for a bad child gives partial results, or an error that parks at once", async () => {
@@ -220,7 +224,7 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
       console.log(details.summary.waiting, details.parked[0].reason);
       Promise.reject(new Error("the program's own"));`;
     const { said, exit } = startProgram(t, env, code);
-    assert.match(await said(), /^1 WaitFailed/);
+    assert.match(await said(), /^1 .*WaitFailed/);
     assert.deepEqual(await exit, [1, null]);
   });
 
