@@ -1,10 +1,10 @@
 // The tests of steering work, and of the screens that explain it. They share the cluster of dashboard.test.ts.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { newBoard, numbered, traceback } from "./boards.ts";
-import { binary, createToken, eventually } from "./harness.ts";
+import { devNode } from "./dev-node.ts";
+import { createToken } from "./harness.ts";
 import { audit, button, confirm, go, open, see } from "./user.ts";
 
 /** Opens a dialog and fills in its fields by name. */
@@ -243,22 +243,7 @@ export function steeringTests() {
   });
 
   test("below feature level 3 the older actions remain", async (t) => {
-    const node = spawn(binary, "dev --grpc-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 --max-feature-level 2".split(" "));
-    t.after(() => node.kill());
-    let log = "";
-    for (const output of [node.stdout, node.stderr])
-      output.on("data", (chunk) => {
-        log += chunk;
-      });
-    const url = await eventually(() => /http:\/\/[\d.:]+/.exec(log)?.[0] ?? assert.fail(log));
-    const call = async (path: string, body: object) =>
-      (
-        await fetch(`${url}/v1/boards/default/${path}`, {
-          method: "POST",
-          headers: { "Raftboard-As": "scout" },
-          body: JSON.stringify(body),
-        })
-      ).json();
+    const { url, call } = await devNode(t, "--max-feature-level", "2");
     const page = await open(t, `${url}/ui/#/default/queues`, "");
     await see(page, "Queue rules need feature level 3");
     await go(page, "default/items");

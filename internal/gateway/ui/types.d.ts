@@ -64,6 +64,9 @@ type Steered = {
   outdated?: number;
   outdated_keys?: string[];
   withdrawn?: number;
+  children?: number;
+  children_left?: number;
+  children_left_keys?: string[];
 };
 type Retried = { by: string; note?: string; result_ref?: string; worker?: string };
 type Preview = Mark & { text: string; bytes: number; truncated?: boolean; ref?: string; gone?: boolean; withheld?: boolean };
@@ -203,7 +206,31 @@ type Claim = {
   running?: AttemptRow;
   landing?: Landing;
   has_attachments?: boolean;
+  wait?: string;
+  sleeping?: boolean;
 };
+type Wait = {
+  name: string;
+  state: string;
+  sleep?: boolean;
+  patterns?: string[];
+  pending: number;
+  done: number;
+  failed: number;
+  since: string;
+  ends_in_ms?: number;
+};
+type AwaitedRow = {
+  key: string;
+  status: string;
+  parent?: string;
+  by?: string;
+  for?: string;
+  reason?: string;
+  unreadable?: string;
+  posted?: string;
+};
+type Waits = { waits: Wait[]; items: AwaitedRow[]; parents?: string[]; next?: string };
 type Landing = {
   stage: string;
   branch: string;
@@ -274,6 +301,15 @@ type Trigger = {
   stalled_since?: string;
   warning?: string;
   removed?: boolean;
+  cron?: string;
+  tz?: string;
+  every_ms?: number;
+  next?: string[];
+  last_item?: string;
+  paused?: boolean;
+  paused_by?: string;
+  held_up?: string;
+  held_up_since?: string;
 };
 type Why = { what: string; who: string; about: string; command?: string };
 type Reader = { principal: string; highest_version: number; reads: number; time: string };
@@ -390,6 +426,10 @@ type Cluster = {
 type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
 /** A version, a message or a file. `home` leads to the screen that it belongs to. */
 type Opened = Omit<Entry, "key" | "version" | "bytes"> & { ref: string; note?: string; home: [label: string, href?: string] };
+/** The items that jobs have assigned to the user and to other people, oldest first. */
+type Asks = { mine: AwaitedRow[]; others: AwaitedRow[]; restsUntil: number };
+/** What such an item asks. */
+type Asking = { isOpen: boolean; input?: Preview; ref?: string; time?: string; value?: unknown; attachments?: Attachment[] };
 type NamedProcess = ProcessRow & { name: string };
 type Filter = { status?: string; pattern?: string; text?: string; holder?: string; failure?: string };
 /** What an action is about: one item, or all that a filter matches. `group` is the reason of the filter's failure group. */
@@ -423,6 +463,7 @@ type Session = {
   questions: Loaded<Letters>;
   asked: number;
   unread: number;
+  asks: Loaded<Asks>;
   ask: (question: Question) => void;
   /** Shows a short message about what an action did. */
   tell: (message: string) => void;

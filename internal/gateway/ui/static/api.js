@@ -109,12 +109,19 @@ export const reader =
     return call(urlOf(board, path) + queryString(params), { signal }, moved).finally(() => clearTimeout(timer));
   };
 
-/** Changes a board, unless it was replaced after the user saw it. @param {Session} session @param {string} path @param {object} body */
-export const post = ({ board, counts }, path, body) =>
+/**
+ * Changes a board, unless it was replaced after the user saw it.
+ * @param {Session} session @param {string} path @param {object} body @param {string} [name] As whom, if there is no authentication.
+ */
+export const post = ({ board, counts }, path, body, name) =>
   call(urlOf(board, path), {
     method: "POST",
     body: JSON.stringify(body),
-    headers: { "Content-Type": "application/json", ...(counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {}) },
+    headers: {
+      "Content-Type": "application/json",
+      ...(counts?.incarnation ? { "Raftboard-Incarnation": counts.incarnation } : {}),
+      ...(name ? { "Raftboard-As": name } : {}),
+    },
   });
 
 /**

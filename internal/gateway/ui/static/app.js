@@ -1,11 +1,13 @@
 // The frame around the screens: signing in, navigation, and the state of the connection.
 import { switchToken, token } from "./api.js";
+import { useAsks } from "./asked.js";
 import { Dialog } from "./dialog.js";
 import { visible } from "./format.js";
 import { SessionContext, useLive, useSession, useWindowEvent } from "./live.js";
 import { currentRoute, href } from "./route.js";
 import { Access } from "./screens/access.js";
 import { Agents } from "./screens/agents.js";
+import { Asked } from "./screens/asked.js";
 import { Board } from "./screens/board.js";
 import { ClusterScreen } from "./screens/cluster.js";
 import { Connect } from "./screens/connect.js";
@@ -79,7 +81,7 @@ const GROUPS = [
     ],
   },
 ];
-const SCREENS = [...GROUPS.flatMap(({ screens }) => screens), { title: "Item", view: Item }];
+const SCREENS = [...GROUPS.flatMap(({ screens }) => screens), { title: "Item", view: Item }, { title: "Asked", view: Asked }];
 
 /** @param {Screen} screen */
 const nameOf = ({ title }) => title.toLowerCase();
@@ -125,7 +127,7 @@ function Menu({ current }) {
 /** @param {{screen: string}} props */
 function Sidebar({ screen }) {
   const { board, cluster, me, scope } = useSession();
-  const current = screen === "item" ? "items" : screen;
+  const current = screen === "item" || screen === "asked" ? "items" : screen;
   return html`<header class="sidebar">
     <button class="skip" onClick=${focusHeading}>Skip to the content</button>
     <a class="brand" href=${href("now")}><img src="logo.svg" alt="" />raftboard</a>
@@ -164,6 +166,8 @@ function Dashboard({ onRefused }) {
   /** @type {Loaded<Counts>} */
   const { data: counts, error } = useLive((get) => get("counts"), []);
   const { questions, asked, unread } = usePending(me, counts);
+  const asks = useAsks({ me, counts, cluster: cluster.data });
+  const unanswered = asked + (asks.data?.mine.length ?? 0);
   const { view, title = "Not found" } = SCREENS.find((known) => nameOf(known) === screen) ?? {};
   const heading = (screen === "item" && visible(params.key)) || title;
   const shownHeading = useRef(heading);
@@ -173,10 +177,10 @@ function Dashboard({ onRefused }) {
     if (!location.hash && me?.boards) location.replace(`#/${me.boards[0]}/now`);
   }, [error, me]);
   useLayoutEffect(() => {
-    document.title = `${asked ? `(${countText(asked)}) ` : ""}${heading} · ${board} · raftboard`;
+    document.title = `${unanswered ? `(${countText(unanswered)}) ` : ""}${heading} · ${board} · raftboard`;
     if (shownHeading.current !== heading) focusHeading();
     shownHeading.current = heading;
-  }, [heading, board, asked]);
+  }, [heading, board, unanswered]);
   // A dialog belongs to its screen, and a link such as "Next page" vanishes when it is followed.
   useLayoutEffect(() => {
     ask(undefined);
@@ -201,6 +205,7 @@ function Dashboard({ onRefused }) {
     questions,
     asked,
     unread,
+    asks,
     ask,
     tell: setMessage,
   };

@@ -6,6 +6,7 @@ import { landingNote, waitsToLand } from "./landing.js";
 import { lastLine, previewOf } from "./previews.js";
 import { retriesText } from "./retries.js";
 import { href } from "./route.js";
+import { suspendedAt, waitName, waitSentence, waitStatus } from "./waits.js";
 import { age, badge, html, refLink } from "./widgets.js";
 
 /** @param {Claim} [claim] */
@@ -18,7 +19,8 @@ export const jobNotes = (claim) => [
 ];
 
 /** @param {Match} match */
-export const statusBadge = ({ claim, stalled }) => claim && badge(stalled ? "stalled" : isHeldUp(claim) ? "held_up" : claim.status);
+export const statusBadge = ({ claim, stalled }) =>
+  claim && badge(stalled ? "stalled" : isHeldUp(claim) ? "held_up" : (waitStatus(claim) ?? claim.status));
 
 /** @param {Match} match */
 export const holderLink = ({ claim }) =>
@@ -32,6 +34,7 @@ export const leaseLeft = ({ claim, stalled }) =>
 /** A parked item's own reason repeats its attempts, so this prefers the worker's words. @param {Claim} [claim] */
 export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
+  if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? lastLine(claim.reason) : "";
   const ofAttempt = claim?.status === "parked" || (claim?.ended_by === "released" && claim.status !== "held");
   return lastLine((ofAttempt && claim.previous?.[0].reason) || claim?.reason);
 }
@@ -68,6 +71,7 @@ function written({ key, version, value, summary, author, time }) {
 function state(match) {
   const { claim } = match;
   const reason = reasonOf(claim) && html`: <bdi>${reasonOf(claim)}</bdi>`;
+  if (claim && waitStatus(claim)) return waitSentence(claim);
   switch (claim?.status) {
     case "held":
       return html`Held by ${holderLink(match)}${claim.running?.process?.host && ` on ${claim.running.process.host}`} for ${age(claim.acquired_at, "")}${claim.time_limit_ms && ` of at most ${exactDuration(claim.time_limit_ms)}`}${match.stalled && `, not renewed. The lease ends in ${duration(claim.expires_in_ms ?? 0)}`}.`;
@@ -84,6 +88,8 @@ function state(match) {
   }
   if (claim?.held_back) return html`Held back: ${heldBack(claim)}`;
   if (claim?.ended_by === "reopened" || claim?.ended_by === "forced") return html`Put back into the queue${!claim.retried && reason}`;
+  const waited = suspendedAt(claim?.previous?.[0]);
+  if (waited) return html`Has waited at ${waitName(waited)}, and goes on when a worker is free`;
   if (claim?.ended_by === "time_limit") return "Last attempt exceeded its time limit";
   if (claim?.ended_by) return html`Last attempt ${claim.ended_by.replace("_", " ")}${reason}`;
   return written(match);

@@ -13,7 +13,10 @@ export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
 /** Whether the cluster keeps logs and attachments, and delivers messages to items. @param {Session} session */
 export const knowsAttempts = ({ cluster }) => !cluster || cluster.level >= 4;
 
-/** Only a node's certificate signs in without a stored credential, and it has a reserved name. @param {Session} session */
+/** Whether jobs can wait on this board. @param {Pick<Session, "cluster" | "counts">} session */
+export const knowsWaits = ({ cluster, counts }) => (cluster?.level ?? 0) >= 6 && counts?.without.includes("lease") === false;
+
+/** Only a node's certificate signs in without a stored credential, and it has a reserved name. @param {Pick<Session, "me">} session */
 export const isAuthenticated = ({ me }) => Boolean(me?.credential) || me?.principal === "operator";
 
 /** @param {number} ms */
@@ -98,13 +101,13 @@ export function useChanges(filter) {
   return count;
 }
 
-/** Reads all pages of a listing. @template T @param {Get} get @param {string} path @param {string} member @returns {Promise<T[]>} */
-export async function allPages(get, path, member) {
+/** Reads all pages of a listing. @template T @param {Get} get @param {string} path @param {string} member @param {Params} [params] @returns {Promise<T[]>} */
+export async function allPages(get, path, member, params) {
   const rows = [];
   let after;
   do {
     /** @type {Record<string, T[]> & {next?: string}} */
-    const page = await get(path, { after });
+    const page = await get(path, { ...params, after });
     rows.push(...page[member]);
     after = page.next;
   } while (after);

@@ -6,6 +6,7 @@ import { unfolded } from "./previews.js";
 import { hrefWith } from "./route.js";
 import { useLayoutEffect, useRef } from "./third_party/hooks.js";
 import { h } from "./third_party/preact.js";
+import { suspendedAt } from "./waits.js";
 import { badge, card, empty, html, refLink, refLinks, show, valueBlock } from "./widgets.js";
 
 // Both are above what one answer can hold, so the page shows at least all that the board has.
@@ -94,7 +95,7 @@ function attemptEntry(a, log, claim) {
   return html`<article key=${a.generation}>
     <header>
       <a href=${hrefWith({ generation: a.generation })} aria-current=${a.generation === log.generation}><b>${nameOf(a, log)}</b></a>
-      ${badge(a.stopped ? "requeued" : (a.ended_by ?? "held"))}${a.began_wall_ms && html`<small>ran ${duration(a.ran_ms)}</small>`}
+      ${badge(suspendedAt(a) ? "waited" : a.stopped ? "requeued" : (a.ended_by ?? "held"))}${a.began_wall_ms && html`<small>ran ${duration(a.ran_ms)}</small>`}
       <small>${period(a.began_wall_ms, earlier?.ended_at, true)}</small>
     </header>
     <p>${a.worker}${a.process && html` on ${place(a.process)}`}</p>

@@ -3,6 +3,7 @@ import { post, reader } from "../api.js";
 import { number, plural } from "../format.js";
 import { html } from "../widgets.js";
 import { filePicker } from "./attach.js";
+import { withChildrenLeft } from "./children.js";
 import { changesIn, checkbox, initialValue, itemFields, mistake, textField, typed } from "./fields.js";
 import { nameOf, selectionOf, targetFacts } from "./target.js";
 
@@ -34,8 +35,8 @@ function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
   return outdated ? [`${plural(outdated, "dependent")} that used the old result${names}.`] : [];
 }
 
-/** The outcome stays in the dialog if some items were left alone. @param {Steering} steering @param {Target} target @param {Steered} counts */
-function outcome(steering, target, counts) {
+/** The outcome stays in the dialog if some items were left alone. @param {Steering} steering @param {Target} target @param {Steered} counts @param {Session} session */
+function outcome(steering, target, counts, session) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
   const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
   const changed = counts.changed || counts.dependents || counts.withdrawn;
@@ -44,9 +45,10 @@ function outcome(steering, target, counts) {
   const what = `${nameOf(target, counts.changed)}${dependents}${leases}${withdrawn}`;
   const title = changed ? `${steering.past} ${what}.${done}` : "Nothing was changed.";
   const rest = [...leftAlone(steering, counts), ...outdatedItems(counts)];
-  return rest.length
-    ? { title, verb: steering.verb, body: notice("Left alone:", rest), brief: `${title} Left alone: ${rest.join(" ")}` }
-    : title;
+  const brief = rest.length ? `${title} Left alone: ${rest.join(" ")}` : title;
+  const report = { title, verb: steering.verb, body: notice("Left alone:", rest), brief };
+  if (counts.children_left) return withChildrenLeft(report, counts, selectionOf(target), session);
+  return rest.length ? report : title;
 }
 
 /** @param {Steering} steering @param {Target} target @param {Session} session @returns {Promise<Question>} */
@@ -72,7 +74,7 @@ async function ask(steering, target, session) {
       // Workers take items all the time, so fewer than were shown are fine. More need a second confirmation,
       // but no third, or nobody could act on a list that keeps growing.
       const now = target.filter && !news.length ? await count() : shown;
-      if (now.changed <= shown.changed) return outcome(steering, target, await send(fields));
+      if (now.changed <= shown.changed) return outcome(steering, target, await send(fields), session);
       return question(now, [
         `The filter now matches ${plural(now.changed, "item")}, not ${number(shown.changed)}. Confirm again to include all that match.`,
       ]);

@@ -1,6 +1,7 @@
 import { Aims } from "../board/aims.js";
 import { HitList } from "../board/hits.js";
 import { RecordCard } from "../board/record.js";
+import { isSchedule, scheduleCard } from "../board/schedules.js";
 import { Topics } from "../board/topics.js";
 import { triggerCard, waitingNotice } from "../board/triggers.js";
 import { useChanges, useLive, useSession } from "../live.js";
@@ -14,8 +15,9 @@ export function Board() {
   const hasTriggers = !counts?.without.includes("lease") && (cluster?.level ?? 0) >= 4;
   /** @type {Loaded<{namespaces: Namespace[]}>} */
   const schema = useLive((get) => get("schema"), [], pace);
+  // A schedule's row changes with the clock, and without a new revision.
   /** @type {Loaded<{triggers: Trigger[]}>} */
-  const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], pace);
+  const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], { everyMs: pace.everyMs });
   // These change the marks of records whose own keys stay as they are.
   const invalidations = useChanges({ kind: ["invalidate", "supersede"], pattern: me?.keys });
   /** @param {{namespaces: Namespace[]}} settings */
@@ -37,7 +39,16 @@ export function Board() {
         ${params.text ? h(HitList, {}) : topics}
         ${params.ref && h(RecordCard, { key: params.ref, name: params.ref, spaces, invalidations })}
       </div>
-      ${hasTriggers && show(listed, ({ triggers }) => triggerCard(triggers, board))}`;
+      ${
+        hasTriggers &&
+        show(listed, ({ triggers }) => [
+          scheduleCard(triggers.filter(isSchedule)),
+          triggerCard(
+            triggers.filter((t) => !isSchedule(t)),
+            board,
+          ),
+        ])
+      }`;
   };
   return html`${waitingNotice(listed.data?.triggers ?? [], board)}${show(schema, content)}`;
 }

@@ -1,5 +1,6 @@
 import { itemActions } from "../actions/buttons.js";
 import { itemMessageAction } from "../actions/messages.js";
+import { askList, asksOf } from "../asked.js";
 import { FilesOf, fileList } from "../attachments.js";
 import { place, silence } from "../attempts.js";
 import { heldBack, holderLink, leaseLeft, reasonOf, statusBadge } from "../claims.js";
@@ -13,6 +14,7 @@ import { previewOf } from "../previews.js";
 import { retriesText } from "../retries.js";
 import { href } from "../route.js";
 import { h } from "../third_party/preact.js";
+import { useWaits, waitSentence, waitStatus } from "../waits.js";
 import {
   age,
   badge,
@@ -70,8 +72,8 @@ const retriedNote = ({ by, note, result_ref, worker }) => html`<article>
   ${note && valueBlock(note)}
 </article>`;
 
-/** @param {Match} match */
-function summary(match) {
+/** @param {Match} match @param {string[]} [parents] */
+function summary(match, parents = []) {
   const { claim } = match;
   return card(
     "State",
@@ -79,7 +81,9 @@ function summary(match) {
       facts({
         Status: statusBadge(match),
         "Held back": heldBack(claim),
-        "Ready in": claim?.status === "delayed" && duration(claim.free_in_ms ?? 0),
+        Wait: claim && waitStatus(claim) && waitSentence(claim),
+        [parents.length > 1 ? "Parents" : "Parent"]: parents.length > 0 && parents.map((key) => html`<div>${itemsLink(key)}</div>`),
+        "Ready in": claim?.status === "delayed" && !waitStatus(claim) && duration(claim.free_in_ms ?? 0),
         "Assigned to": claim?.for,
         Holder: holderLink(match),
         Host: place(claim?.running?.process),
@@ -193,10 +197,13 @@ export function Item() {
     params: { key = "", before },
     counts,
     scope,
+    asks,
   } = useSession();
   const filter = { pattern: key, kind: KINDS[""] };
   const state = useLive((get) => loadState(get, key), [key]);
   const { log, attempts } = useAttempts(state.data?.match?.claim);
+  const waits = useWaits(state.data?.match?.claim);
+  const questions = asksOf(key, asks.data);
   const values = useLive((get) => loadValues(get, key, before), [key, before], { on: useChanges(filter) });
   /** @type {Loaded<import("../feed.js").Tail>} */
   const tail = useLive(async (get, previous) => withErrors(get, await readTail(get, filter, counts?.rev ?? 0, previous)), [key], {
@@ -205,7 +212,9 @@ export function Item() {
   return show(
     state,
     ({ why, landings, match }) => html`
-    ${match && summary(match)}
+    ${match && summary(match, waits.parents)}
+    ${questions.length > 0 && card("Needs an answer", askList(questions))}
+    ${waits.cards}
     ${changesCard(landings)}
     ${log}
     ${match?.claim && h(Dependencies, { key, name: key })}

@@ -1,6 +1,8 @@
 import { bulkRequeue, groupRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
+import { firstAsks } from "../asked.js";
 import { isQuiet, place } from "../attempts.js";
+import { firstSchedules, heldUpSchedules, isSchedule } from "../board/schedules.js";
 import { stallTable } from "../board/triggers.js";
 import { budgetsInNeed, budgetTable } from "../budgets.js";
 import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
@@ -94,18 +96,20 @@ const linkToAll = (status, found) =>
 
 /** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<Trouble>} trouble @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
 function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, session) {
-  const { board, cluster, counts, scope, questions, asked } = session;
+  const { board, cluster, counts, scope, questions, asked, asks } = session;
   const groups = Object.entries({ stalled, parked });
   const missing = cluster?.nodes.filter((node) => node.role === "unreachable") ?? [];
   const notes = [...missing.map((node) => `The node ${node.name} does not answer.`), ...(cluster?.warnings ?? [])];
   const quiet = held.matches.filter((m) => !m.stalled && !waitsToLand(m.claim) && isQuiet(m.claim?.running, counts));
   const stalls = listed.data?.triggers.filter((t) => t.cause) ?? [];
+  const overdue = listed.data?.triggers.filter((t) => t.held_up) ?? [];
   const { backingOff = [], waits = [], stranded = [], unlisted = 0, looping } = trouble.data ?? {};
-  const rows = [stalls, budgets, notes, backingOff, waits, stranded, quiet, conflicts].flat().length;
+  const rows = [asks.data?.mine ?? [], stalls, overdue, budgets, notes, backingOff, waits, stranded, quiet, conflicts].flat().length;
   const count = rows + asked + stalled.total + parked.total + heldUp.total + (looping?.total ?? 0);
-  const isLoaded = questions.data && trouble.data && listed.data;
+  const isLoaded = [questions, asks, trouble, listed].every(({ data }) => data);
   const body = html`<div class="needs">
-    ${show(listed, () => stallTable(stalls))}
+    ${show(asks, firstAsks)}
+    ${show(listed, () => [stallTable(stalls), heldUpSchedules(overdue)])}
     ${budgetTable(budgets)}
     ${show(questions, (page) => [
       h(QuestionList, { page }),
@@ -271,6 +275,7 @@ export function Now() {
   return html`
     ${isNarrow ? top.toReversed() : top}
     ${counts && show(loadedQueues, () => queues(rows, counts))}
+    ${firstSchedules(triggers.data?.triggers.filter(isSchedule) ?? [])}
     ${hasQueue && h(CurrentRuns, {})}
     ${items.data && heldItems(items.data.held, trouble.data)}`;
 }

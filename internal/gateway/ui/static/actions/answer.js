@@ -1,0 +1,57 @@
+// Answering the item that a job has assigned to a person. An answer cannot be taken back, and the list may move under the pointer,
+// so even Yes and No go through the dialog.
+import { Problem, post, reader } from "../api.js";
+import { Action } from "../dialog.js";
+import { isAuthenticated } from "../live.js";
+import { previewOf } from "../previews.js";
+import { h } from "../third_party/preact.js";
+import { facts, html, valueBlock, warnings } from "../widgets.js";
+import { WRITERS } from "./roles.js";
+
+/** Reads the whole input only when it has changed, because the board records that. @param {Get} get @param {string} key @param {Asking} [previous] @returns {Promise<Asking>} */
+export async function loadQuestion(get, key, previous) {
+  /** @type {Matches} */
+  const { matches } = await get("search", { pattern: key, status: "ready", previews: true });
+  const { input, time } = matches.at(0) ?? {};
+  const found = { isOpen: matches.length > 0, input, time, ref: input?.ref };
+  if (!input?.ref || input.gone || input.withheld) return found;
+  if (previous && isSame(found, previous)) return { ...previous, ...found };
+  /** @type {{versions: Version[]}} */
+  const { versions } = await get(`history/${key}`, { limit: 1, before_version: Number(input.ref.split("@")[1]) + 1 });
+  return { ...found, value: versions[0].value, attachments: versions[0].attachments };
+}
+
+/** A key that was purged and posted again may repeat a version. @param {Asking} a @param {Asking} b */
+const isSame = (a, b) => a.ref === b.ref && a.time === b.time;
+
+/** @param {Asking} asking */
+export const questionText = ({ input, value }) => (value === undefined ? previewOf(input) : [input && warnings(input), valueBlock(value)]);
+
+/** @param {AwaitedRow} row @param {Asking} shown @param {unknown} value @param {Session} session */
+async function answer({ key, for: person }, shown, value, session) {
+  const now = await loadQuestion(reader(session.board), key, shown);
+  if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
+  if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
+  await post(session, "items/answer", { key, value }, isAuthenticated(session) ? undefined : person);
+  return `Answered ${key} as ${person}.`;
+}
+
+/** Without a choice, the user types the answer. @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice] */
+function answerAction(row, asking, label, choice) {
+  const inWords = choice === undefined;
+  /** @type {(session: Session) => Question} */
+  const question = (session) => ({
+    title: inWords ? "Answer in words" : `Answer ${label}?`,
+    verb: inWords ? "Send the answer" : `Answer ${label}`,
+    body: html`${questionText(asking)}
+      ${facts({ Item: row.key, "You answer as": row.for, "The job gets": inWords ? "your text, as a string" : String(choice) })}
+      ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
+    run: (form) => answer(row, asking, choice ?? form.get("answer"), session),
+  });
+  return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, question });
+}
+
+/** @param {AwaitedRow} row @param {Asking} asking */
+export const answerActions = (row, asking) => html`<span class="actions">
+  ${answerAction(row, asking, "Yes", true)}${answerAction(row, asking, "No", false)}${answerAction(row, asking, "Answer in words")}
+</span>`;

@@ -1,0 +1,57 @@
+// The children that a cancelled parent leaves behind.
+import { post } from "../api.js";
+import { Action } from "../dialog.js";
+import { number, plural } from "../format.js";
+import { h } from "../third_party/preact.js";
+import { html, itemsLink } from "../widgets.js";
+import { WRITERS } from "./roles.js";
+
+/** @typedef {{key?: string, pattern?: string}} Parents */
+
+const VERB = "Cancel the children";
+const EFFECT = "Cancelling the children also cancels theirs. An item that a job only waited for, and did not post as its child, stays.";
+
+/** @param {Steered} counts */
+const leftText = ({ children_left: left = 0 }) => `${plural(left, "unfinished item")} ${left === 1 ? "is" : "are"} left`;
+
+/** @param {Steered} counts */
+function leftList(counts) {
+  const { children_left: left = 0, children_left_keys: keys = [] } = counts;
+  return html`<p class="notice warn" role="alert"><b>${leftText(counts)}:</b>${keys.map(itemsLink)}
+    ${left > keys.length && html`<span>and ${number(left - keys.length)} more</span>`}</p>`;
+}
+
+/** The status keeps a parent that was retried or posted meanwhile from being cancelled. @param {Parents} parents @param {Session} session */
+async function cancelChildren({ key, pattern }, session) {
+  /** @type {Steered} */
+  const counts = await post(session, "items/cancel", { key, pattern, status: "cancelled", children: true });
+  const title = `Cancelled ${plural(counts.children ?? 0, "child item")}.`;
+  if (!counts.children_left) return title;
+  const body = html`${leftList(counts)}<p>These were not posted as children, or your token may not cancel them.</p>`;
+  return { title, verb: VERB, body, brief: `${title} ${leftText(counts)}.` };
+}
+
+/** Adds the offer to the outcome of a cancel. @param {Question} outcome @param {Steered} counts @param {Parents} parents @param {Session} session @returns {Question} */
+export const withChildrenLeft = ({ title, body, brief }, counts, parents, session) => ({
+  title,
+  verb: VERB,
+  danger: true,
+  brief: `${brief} ${leftText(counts)}.`,
+  body: html`${body}${leftList(counts)}
+    ${parents.pattern && html`<p>These belong to all cancelled items of <code>${parents.pattern}</code>, also to earlier ones.</p>`}<p>${EFFECT}</p>`,
+  run: () => cancelChildren(parents, session),
+});
+
+/** @param {string} key */
+export const cancelChildrenAction = (key) =>
+  h(Action, {
+    label: "Cancel children",
+    roles: WRITERS,
+    question: (session) => ({
+      title: `Cancel the unfinished children of ${key}?`,
+      verb: VERB,
+      danger: true,
+      body: html`<p>${EFFECT}</p>`,
+      run: () => cancelChildren({ key }, session),
+    }),
+  });

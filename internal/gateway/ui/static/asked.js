@@ -1,0 +1,91 @@
+// The items that a job has assigned to a person, and for which it waits.
+import { answerActions, loadQuestion, questionText } from "./actions/answer.js";
+import { fileList } from "./attachments.js";
+import { plural } from "./format.js";
+import { allPages, isAuthenticated, knowsWaits, useLive, useSession } from "./live.js";
+import { processesOf } from "./processes.js";
+import { ifNoQueue } from "./queues.js";
+import { href } from "./route.js";
+import { h } from "./third_party/preact.js";
+import { age, badge, html, itemsLink, show } from "./widgets.js";
+
+const SHOWN_ON_NOW = 5;
+/** A long list is read less often: on average one page of 1,000 rows in a second. */
+const REST_MS_PER_ROW = 1;
+
+/** A `*` stays within a segment of a key, and `**` does not. @param {string} pattern */
+function matcher(pattern) {
+  const literal = pattern.replace(/[^\w*/]/g, "\\$&");
+  return new RegExp(`^${literal.replace(/\*+/g, (stars) => (stars === "*" ? "[^/]*" : ".*"))}$`);
+}
+
+/** A person may run workers under their own name, so a worker counts only for its pattern. @param {Get} get @param {AwaitedRow[]} rows @param {Me} [me] */
+async function withoutThoseOfWorkers(get, rows, me) {
+  /** @type {{workers: WorkerRow[]}[]} */
+  const answers = await Promise.all(
+    (me?.keys ?? [""]).map((pattern) => get("workers", { pattern, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({ workers: [] }))),
+  );
+  const running = processesOf(answers.flatMap(({ workers }) => workers)).map(({ name, process }) => ({
+    name,
+    serves: matcher(process.pattern ?? ""),
+  }));
+  return rows.filter((row) => !running.some(({ name, serves }) => name === row.for && serves.test(row.key)));
+}
+
+/** Without authentication, anybody may act under any name. @param {AwaitedRow} row @param {Pick<Session, "me">} session */
+const isMine = (row, session) => !isAuthenticated(session) || row.for === session.me?.principal;
+
+/** @param {Get} get @param {Me} [me] @param {Asks} [previous] @returns {Promise<Asks>} */
+async function loadAsks(get, me, previous) {
+  if (previous && performance.now() < previous.restsUntil) return previous;
+  /** @type {AwaitedRow[]} */
+  const all = await allPages(get, "asked", "items", { values: "false" });
+  const distinct = [...new Map(all.map((row) => [row.key, row])).values()]; // several jobs may wait for one answer
+  const rows = all.length ? await withoutThoseOfWorkers(get, distinct, me) : [];
+  rows.sort((a, b) => Date.parse(a.posted ?? "") - Date.parse(b.posted ?? ""));
+  const { mine = [], others = [] } = Object.groupBy(rows, (row) => (isMine(row, { me }) ? "mine" : "others"));
+  return { mine, others, restsUntil: performance.now() + all.length * REST_MS_PER_ROW };
+}
+
+/** @param {Pick<Session, "me" | "counts" | "cluster">} session @returns {Loaded<Asks>} */
+export function useAsks(session) {
+  const readable = Boolean(session.me) && knowsWaits(session);
+  const none = { mine: [], others: [], restsUntil: 0 };
+  return useLive(async (get, previous) => (readable ? loadAsks(get, session.me, previous) : none), [readable], {
+    everyMs: 2000,
+    hiddenEveryMs: 15000,
+  });
+}
+
+/** @param {{row: AwaitedRow}} props */
+function Ask({ row }) {
+  const session = useSession();
+  /** @type {Loaded<Asking>} */
+  const loaded = useLive((get, previous) => loadQuestion(get, row.key, previous), [row.key], { everyMs: 3000 });
+  if (loaded.data && !loaded.data.isOpen) return null;
+  return html`<article class="ask words">
+    <header>${badge("question")}<b>For ${row.for}</b>${itemsLink(row.key)}<small>${age(row.posted)}</small></header>
+    ${show(loaded, (asking) => [
+      questionText(asking),
+      asking.ref && fileList(asking.ref, asking.attachments),
+      row.parent && html`<small>${itemsLink(row.parent)} waits for the answer.</small>`,
+      isMine(row, session) ? answerActions(row, asking) : html`<small>Only ${row.for} can answer.</small>`,
+    ])}
+  </article>`;
+}
+
+/** @param {AwaitedRow[]} rows */
+export const askList = (rows) => rows.map((row) => h(Ask, { key: row.key, row }));
+
+/** @param {Asks} asks */
+export function firstAsks({ mine, others }) {
+  const links = [
+    mine.length > SHOWN_ON_NOW && `Show all ${plural(mine.length, "question")} of jobs`,
+    others.length > 0 && `Show ${plural(others.length, "question")} for other people`,
+  ].map((text, i) => text && html`<a href=${href("asked", { for: i > 0 && "others" })}>${text}</a>`);
+  return [askList(mine.slice(0, SHOWN_ON_NOW)), links.some(Boolean) && html`<footer>${links}</footer>`];
+}
+
+/** The first questions that an item is, or waits for. @param {string} key @param {Asks} [asks] */
+export const asksOf = (key, asks) =>
+  [...(asks?.mine ?? []), ...(asks?.others ?? [])].filter((row) => row.key === key || row.parent === key).slice(0, SHOWN_ON_NOW);
