@@ -3,6 +3,7 @@
 #   tools/ui.sh lint              Biome, strict TypeScript, and that third_party has the pinned packages
 #   tools/ui.sh fix               format the sources, and copy the pinned packages to third_party
 #   tools/ui.sh test [PATTERN]    drive real nodes in Chromium; $UI_SCREENSHOTS names a directory for pictures
+#   tools/ui.sh nightly [PATTERN] run a scheduled job in Python and TypeScript, and restart everything while it waits
 #   tools/ui.sh screenshot        make docs/dashboard.png and docs/board.png
 # It runs $RAFTBOARD_BIN, or builds the program if that is not set.
 set -euo pipefail
@@ -58,11 +59,19 @@ fix)
   copy_libraries ui/static/third_party
   biome check --write --linter-enabled=false
   cp -r ui/static ui/types.d.ts "$ui"
-  cp ./*.ts "$root/tools/ui"
+  cp -r ./*.ts jobs "$root/tools/ui"
   ;;
 test)
   prepare_browser
   timeout 1500 node --test-reporter=spec --test-name-pattern="${2:-.}" dashboard.test.ts
+  ;;
+nightly)
+  tools/typescript.sh pack "$work"
+  mkdir -p "$work/jobs/node_modules/raftboard"
+  tar -xzf "$work"/raftboard-*.tgz --strip-components 1 -C "$work/jobs/node_modules/raftboard"
+  export PYTHONPATH=$root/client/python/src PYTHONDONTWRITEBYTECODE=1 UI_DEADLINE_MS=${UI_DEADLINE_MS:-180000}
+  prepare_browser
+  timeout 1500 node --test-reporter=spec --test-name-pattern="${2:-.}" nightly.test.ts
   ;;
 screenshot)
   prepare_browser fonts-inter fonts-jetbrains-mono pngquant
@@ -72,7 +81,7 @@ screenshot)
   done
   ;;
 *)
-  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | screenshot" >&2
+  echo "usage: tools/ui.sh lint | fix | test [PATTERN] | nightly [PATTERN] | screenshot" >&2
   exit 2
   ;;
 esac
