@@ -61,6 +61,9 @@ export function parentTests() {
     await follow(page, "claims/nap");
     await see(card(page, "Waits"), /Sleeps until .* \(in 1h/);
     await audit(page, "sleeping");
+    await button(page, "Retry claims/nap").click();
+    await confirm(page, "Retried claims/nap");
+    await see(card(page, "Waits"), "over");
   });
 
   test("waiting: cancelling a parent offers to cancel its children", async (t) => {

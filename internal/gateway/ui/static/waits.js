@@ -134,7 +134,8 @@ export function useWaits(claim) {
   const loaded = useLive(async (get) => item && loadWaits(get, item, after), [item?.key, after], { everyMs: 2000 });
   if (!item || !(loaded.data || loaded.error)) return {};
   const present = waitStatus(item) === "waiting" ? item.wait : undefined;
-  const chosen = children ? undefined : (wait ?? present);
+  // The waits go when the item is done, while the URL may still name one.
+  const chosen = children || !loaded.data?.waits.length ? undefined : (wait ?? present);
   return {
     parents: loaded.data?.parents,
     cards: show(

@@ -113,7 +113,7 @@ export const RETRY_EFFECTS = {
   parked: "A retried item goes to the end of the queue with all its attempts.",
   cancelled: "A retried item goes to the end of the queue with all its attempts.",
   done: "The work will be done again, and waiting items that need it are blocked until then. The next worker gets the earlier result.",
-  delayed: "The delay ends now. Earlier attempts still count.",
+  delayed: "The delay ends now. A job that sleeps is woken. Earlier attempts still count.",
 };
 
 /** @param {Target} target @param {Session} session */
