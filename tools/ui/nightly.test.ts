@@ -46,7 +46,9 @@ for (const [language, program] of Object.entries(PROGRAMS)) {
   test(`a nightly job in ${language} survives a restart of everything during each wait`, async (t) => {
     const board = language.toLowerCase();
     const { call } = await newBoard(board);
-    await call("settings", { ...(await call("settings")), keep_done: 3 }, "planner", "PUT");
+    const settings = await call("settings");
+    for (const namespace of settings.namespaces) if (namespace.mode === "leased") namespace.keep_done = 3;
+    await call("settings", settings, "planner", "PUT");
     const { schedule, suffix } = dueSoon();
     await call("triggers", { name: "nightly", post: "claims/night/run/", ...schedule });
     const key = `claims/night/run/${suffix}`;
@@ -78,7 +80,10 @@ for (const [language, program] of Object.entries(PROGRAMS)) {
     await eventually(async () => assert.equal((await item()).lease.status, "done"));
     const { value, lease } = await item();
     assert.deepEqual(value, { squares: GOOD_PARTS.map((n) => n * n), failed: [BAD_PART], approved: true, by: "ann" });
-    assert.equal(lease.attempts, 1, "waiting has used attempts");
+    // The waiting claim of a killed worker may still get the woken item. That lease expires and uses an attempt, which no wait does.
+    const count = async (kind: string) => (await call(`events?pattern=${key}&kind=${kind}&from_rev=1`)).events.length;
+    assert.deepEqual([await count("release"), await count("fail")], [3, 0]);
+    assert.ok(lease.attempts <= 1 + (await count("lease_expired")), JSON.stringify(lease));
     const steps = ["plan", "draft", "publish", "report", ...numbered("square", 50).toSpliced(BAD_PART, 1)];
     const ran = printed().flatMap((line) => /^step (.*)/.exec(line)?.[1] ?? []);
     assert.deepEqual(ran.sort(), steps.sort());
