@@ -66,6 +66,9 @@ func run(ctx context.Context, args []string) (err error) {
 	if err == nil {
 		return nil
 	}
+	if ctx.Err() != nil && job.OwnStepDir().IsEnded() { // a wait has ended this job, which is no error of this command
+		return &exitcode.Silent{Status: exitcode.Interrupted}
+	}
 	line := &guess.Line{}
 	if cli.StringHint(args...) == "" { // any word may be a piece of a secret string
 		line = guess.Translate(root, args)

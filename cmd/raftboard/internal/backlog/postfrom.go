@@ -184,6 +184,9 @@ func (a *app) postFrom(ctx context.Context, f fromFlags, order cli.ItemFlags, co
 		if e, is := errors.AsType[*exitcode.Refused](err); is && named {
 			e.Result.Message = f.place(file.Line(item.Index)) + ": " + e.Result.Message
 			e.Result.FailedOp = nil // a position in a batch means nothing to the user
+			if e.Result.Field == "not_child" {
+				return cli.Hinted(err, "post the children with --to QUEUE, or put $RAFTBOARD_KEY into --key")
+			}
 		} else if named {
 			err = fmt.Errorf("%s: %w", f.place(file.Line(item.Index)), item.Err)
 		}

@@ -34,7 +34,7 @@ import (
 func (a *app) stepCommand() *cobra.Command {
 	var c *cobra.Command
 	wait := &stepWait{app: a}
-	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...] | step NAME --wait-for KEY… | step NAME --sleep DURATION",
+	c = cli.Leaf(cli.Verb{Use: "step NAME -- CMD [ARG...] | step NAME --wait-for KEY…|--sleep DURATION",
 		Short: "Run a part of a job only once, or let the job wait without holding a slot",
 		Long: `Use it inside a command of work or run. If CMD succeeds, the board stores what it has printed.
 A later attempt at the item prints that again, on any machine, and does not run CMD. A step holds

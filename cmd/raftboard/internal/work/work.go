@@ -18,6 +18,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/marktext"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/system/concurrent"
 	wirepb "raftboard/transport/pb"
 )
@@ -173,8 +174,11 @@ func (a *app) mentionFiles(ctx context.Context, b *client.Board, grant *boardpb.
 // previousText lists the earlier holders of a granted item, with their partial work.
 func previousText(r *boardpb.Result) (text string) {
 	for _, p := range r.GetPrevious() {
-		text += fmt.Sprintf("\nbefore: %s, generation %d, ended by %s", p.GetOwner(), p.GetGeneration(),
-			exitcode.EnumWord(p.GetEndedBy().String(), "ENDED_BY_"))
+		cause := exitcode.EnumWord(p.GetEndedBy().String(), "ENDED_BY_")
+		if name := leaseinfo.Suspension(p); name != "" {
+			cause = fmt.Sprintf("the wait %q", name)
+		}
+		text += fmt.Sprintf("\nbefore: %s, generation %d, ended by %s", p.GetOwner(), p.GetGeneration(), cause)
 		if refs := p.GetPartialRefs(); len(refs) > 0 {
 			text += "\n  partial work: " + strings.Join(refs, " ")
 		}
