@@ -55,7 +55,7 @@ func Help(cmd *cobra.Command, _ []string) {
 func Overview(root *cobra.Command, _ []string) error {
 	quickStart(root)
 	root.Print("\nCommon commands:\n")
-	for _, c := range commandsNamed(root, "dev post work results why waits logs retry append search get mcp status") {
+	for _, c := range commandsNamed(root, "dev post work results why logs retry append search get mcp status") {
 		root.Printf("  %-8s %s\n", c.Name(), c.Short)
 	}
 	root.Print("\n\"raftboard --help\" lists all commands. \"raftboard COMMAND --help\" explains one.\n")
@@ -88,7 +88,7 @@ func sections(root *cobra.Command) (all []section) {
 		{"Try it out", "dev demo"},
 		{"Log in to a cluster", "login logout profile"},
 		{"Share findings, search them and react to them", "append search trigger trace invalidate who-read"},
-		{"Run a work queue", "post work results claims why logs landing"},
+		{"Run a work queue", "post work results claims why waits logs landing"},
 		{"Steer the work in a queue", "answer cancel failures retry edit queue unpark reopen purge"},
 		{"Read and write keys", "get set mutate list delete txn watch history diff dump"},
 		{"Connect an agent", "mcp agent-prompt view tool"},
