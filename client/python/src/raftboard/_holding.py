@@ -394,6 +394,11 @@ def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
     return _holds[session] if session in _holds else _holds.setdefault(session, WeakValueDictionary())
 
 
+def listed_holds(session: Session) -> list[Hold]:
+    """Any thread may ask. The `copy` of a weak dictionary fails if the engine adds a lease meanwhile."""
+    return [hold for reference in holds_of(session).valuerefs() if (hold := reference())]
+
+
 def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
     """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
     hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)

@@ -15,7 +15,7 @@ from weakref import WeakKeyDictionary
 from ._config import setting
 from ._engine import Runner, log
 from ._errors import Error
-from ._holding import Hold, holds_of
+from ._holding import Hold, listed_holds
 from ._origin import has_running_job, origins_on, own_origins, writes_for
 from ._pools import place_of_caller
 from ._records import Object, decode, encode
@@ -102,7 +102,7 @@ def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
         if is_here and origin.hold and handle in (None, origin.hold.grant["lease"]):
             return origin.hold
     handle = setting(None, "LEASE") if handle is None else handle
-    holds = holds_of(session).copy().values() if handle else ()
+    holds = listed_holds(session) if handle else ()
     return next((hold for hold in holds if hold.grant.get("lease") == handle), None)
 
 
@@ -129,7 +129,7 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
     holds = [origin.hold for origin in place.origins if origin.hold]
-    for hold in *holds, *holds_of(session).copy().values():
+    for hold in *holds, *listed_holds(session):
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:
             return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(digest)}"
