@@ -35,12 +35,12 @@ func (b *board) indexTriggers(recounting bool) {
 	index := triggerIndex{}
 	triggerTable.on(b).scan(func(name string, r *Record[*boardpb.Trigger]) bool {
 		t := r.newest()
-		if !isSoundTrigger(t) { // a forged file is refused later
-			return true
-		}
 		if t.Event == onSchedule { // no event on the board fires it
 			index.count++
 			index.schedules++
+			return true
+		}
+		if !isSoundTrigger(t) { // a forged file is refused later
 			return true
 		}
 		p, _ := ParsePattern(t.On)
