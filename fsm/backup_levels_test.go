@@ -26,9 +26,26 @@ func hasVersionWithFiles(v *state.View) (found bool) {
 	return found
 }
 
+func hasWaitOrSchedule(v *state.View) (found bool) {
+	if v.Cluster().Level < state.Level6 {
+		return false
+	}
+	_ = v.Export(func(r *boardpb.SnapshotRecord) error { // it fails only if this function does
+		found = found || r.GetJobWait() != nil || r.GetTrigger().GetSchedule() != nil
+		return nil
+	})
+	return found
+}
+
 func olderSnapshotRestores(t fataler, v *state.View, level uint32) {
 	t.Helper()
 	write, err := SnapshotAt(v, level)
+	if hasWaitOrSchedule(v) {
+		if err == nil {
+			t.Fatalf("a snapshot of level %d drops a wait or a schedule", level)
+		}
+		return
+	}
 	if level < state.Level4 && hasVersionWithFiles(v) {
 		if err == nil {
 			t.Fatalf("a snapshot of level %d drops attached files", level)

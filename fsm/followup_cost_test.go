@@ -146,7 +146,7 @@ func (r *queueRig) applyEach(logs []*raft.Log, cost func() int64) (worst, all in
 func TestNoEntryOutgrowsItsBudgetHoweverManyItemsItAffects(t *testing.T) {
 	t.Parallel()
 	for shape, ready := range map[queueShape]uint64{fanOut{items: 12_000}: 12_000, lastSteps{6000, "claims/fetch-*"}: 1, ownPatterns{5000}: 5000,
-		sharedNeeds{items: 64}: 64, cancelAll{5000}: 0} {
+		sharedNeeds{items: 64}: 64, cancelAll{5000}: 0, manyWaits{3000, `items: "claims/gate"`}: 3000} {
 		r := newRoomyQueue(t)
 		worst, _ := r.applyEach(shape.entries(r), func() int64 { return int64(machineOf(r.fsm).state.Work()) })
 		if c := r.board().Counts()[0]; worst > 300_000 || c.Ready != ready {
@@ -209,6 +209,12 @@ func BenchmarkUnblocking(b *testing.B) {
 		{"256 completed that need 256", sharedNeeds{2000, true}},
 		{"256 patterns beside 50000", ownPatterns{50_000}},
 		{"100000 cancelled", cancelAll{50_000}},
+		{"a wait for 20000 keys", largeWait{items: 20_000, byKeys: true}},
+		{"a wait for 100000 items", largeWait{items: 100_000}},
+		{"the end of its job", largeWait{items: 100_000, ends: true}},
+		{"100000 waits for one item", manyWaits{100_000, `items: "claims/gate"`}},
+		{"100000 waits for one pattern", manyWaits{100_000, `items: "claims/gate*"`}},
+		{"100000 waits time out", manyWaits{100_000, `sleep: true timeout_ms: 1000`}},
 	} {
 		b.Run(bench.name, func(b *testing.B) {
 			var worst, all int64

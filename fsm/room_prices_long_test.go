@@ -58,6 +58,26 @@ func loadsOfEachRecord() map[string]func(r budgetRig) {
 					loop, fmt.Sprintf(`key: "claims/%d"`, i), textOf(2049))
 			})
 		},
+		"waits": func(r budgetRig) {
+			r.do(levelOf(MaxLevel))
+			loop := r.must(`loop_open {}`).Loop
+			post(r, 100, 8)
+			r.workOff(8)
+			r.must(`enqueue {items {key: "claims/parent" value: "1"}}`)
+			r.must(`loop: %q claim {key: "claims/parent"}`, loop)
+			for i := range n / 30 {
+				r.must(`loop: %q wait_for {key: "claims/parent" generation: 1 name: "%d" items: "claims/**"}`, loop, i)
+			}
+		},
+		"sleeping jobs": func(r budgetRig) {
+			r.do(levelOf(MaxLevel))
+			loop := r.must(`loop_open {}`).Loop
+			post(r, n, 8)
+			each(func(int) {
+				got := r.must(`loop: %q claim_next {pattern: "claims/**"}`, loop)
+				r.must(`loop: %q wait_for {key: %q generation: 1 name: "rest" sleep: true timeout_ms: 9000000}`, loop, got.Key)
+			})
+		},
 		"pointers": func(r budgetRig) {
 			r.do(levelOf(MaxLevel))
 			for i := range limits.MaxPointers {

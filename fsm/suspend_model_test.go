@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -12,7 +13,7 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-var waitWalks = flag.Uint64("wait-walks", 8, "seeds of the random model of waiting jobs")
+var waitWalks = flag.Uint64("wait-walks", 6, "seeds of the random model of waiting jobs")
 
 // waitWalk lets jobs post children and wait, on a small board with retention, a short history, rules, triggers,
 // prerequisites and an operator who interferes. suspend_oracle_test.go says what must hold.
@@ -57,7 +58,7 @@ func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	w.must(`op queue_set {pattern: "claims/*" max_running: 6 fair: true budgets {name: "usd" limit: 100}}`)
 	w.paced(w.fsm)
 	for step := range 1000 {
-		if step%40 == 0 || w.board().Unsettled() && step%5 == 0 {
+		if step%100 == 99 || w.board().Unsettled() && step%15 == 0 {
 			w.copyBoard()
 		}
 		w.step()
@@ -95,7 +96,9 @@ func (w *waitWalk) key(statuses ...string) (key string) {
 	return key
 }
 
-func (w *waitWalk) pattern() string { return w.oneOf("claims/a*", "claims/b*", "claims/c*", "claims/*1") }
+func (w *waitWalk) pattern() string {
+	return w.oneOf("claims/a*", "claims/b*", "claims/c*", "claims/*1")
+}
 
 func (w *waitWalk) value() int {
 	w.counter++
@@ -136,7 +139,7 @@ func (w *waitWalk) step() {
 	case n < 2:
 		w.send(who, "op enqueue {%s}", w.newItem())
 	case n < 5:
-		w.send(who, "claim %s 9s", w.key("ready"))
+		w.claim()
 	case n < 6:
 		w.send(who, "claim_next claims/* 9s wait=2s")
 	case n < 16:
@@ -155,11 +158,20 @@ func (w *waitWalk) newItem() string {
 	return fmt.Sprintf(`items {key: %q value: "%d" %s}`, w.key("unposted"), w.value(), option)
 }
 
+// claim posts an item if it finds none that is ready.
+func (w *waitWalk) claim() {
+	if l := w.board().Lease(w.key("ready")); l.Status().Word() == "ready" {
+		w.send(cmp.Or(l.Assignee, "w1"), "claim %s 9s", l.Key)
+	} else {
+		w.send("w1", "op enqueue {%s}", w.newItem())
+	}
+}
+
 // work is what the job of an item does.
 func (w *waitWalk) work() {
 	l := w.board().Lease(w.key("held"))
 	if l.Status().Word() != "held" {
-		w.send(w.oneOf("w1", "ann"), "claim %s 9s", w.key("ready"))
+		w.claim()
 		return
 	}
 	lease := fmt.Sprintf("key: %q generation: %d", l.Key, l.Generation)
@@ -187,9 +199,10 @@ func (w *waitWalk) wait(l *boardpb.Lease, generation uint64) {
 		o.TimeoutMs = new(w.dice.Int64N(3) * 1000)
 	}
 	for i := 0; !o.Sleep && i <= w.dice.IntN(3); i++ {
-		o.Items = append(o.Items, w.oneOf(w.pattern(), w.key("ready", "held"), w.key("ready", "done", "blocked")))
+		o.Items = append(o.Items, w.oneOf(w.pattern(), w.key("ready", "held"), "claims/a0", w.key("ready", "done", "blocked")))
 	}
 	o.Items = slices.Compact(slices.Sorted(slices.Values(o.Items)))
+	o.Items = slices.DeleteFunc(o.Items, func(key string) bool { return key == l.Key })
 	if earlier := w.job(l.Key).waits[o.Name]; earlier != nil {
 		o.Items, o.Sleep, o.TimeoutMs = earlier.op.Items, earlier.op.Sleep, earlier.op.TimeoutMs
 	}

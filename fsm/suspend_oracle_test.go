@@ -19,12 +19,11 @@ type modelJob struct {
 
 // modelWait works out the items of a wait from the commands and the leases alone.
 type modelWait struct {
-	op      *boardpb.WaitFor
-	items   map[string]bool
-	open    []string          // the patterns that do not stand for children
-	answer  map[string]string // by key, once it is over
-	results map[string]string // the values in that answer, unless an operator has deleted the item since
-	isUsed  bool              // the job has gone on from the answer
+	op     *boardpb.WaitFor
+	items  map[string]bool
+	open   []string          // the patterns that do not stand for children
+	answer map[string]string // by key, once it is over
+	isUsed bool              // the job has gone on from the answer
 }
 
 func (w *waitWalk) job(key string) *modelJob {
@@ -130,7 +129,7 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 	b, l := w.board(), items[m.op.Key]
 	stored := b.JobWait(m.op.Key, m.op.Name)
 	if stored.State == boardpb.JobWait_STATE_OVER {
-		w.checkAnswer(m, stored, before)
+		w.checkAnswer(m, stored)
 		return
 	}
 	if m.answer != nil {
@@ -151,13 +150,13 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 	}
 }
 
-func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait, before *state.Board) {
-	b, answer, results := w.board(), map[string]string{}, map[string]string{}
+func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait) {
+	b, answer := w.board(), map[string]string{}
 	b.AwaitedItems(stored.Key, stored.Name, "", func(a *boardpb.Awaited) bool {
-		answer[a.Item] = fmt.Sprint(a.Status, a.By, a.ResultRef)
-		results[a.Item] = string(b.EntryByRef(a.ResultRef).GetValue())
+		result := string(b.EntryByRef(a.ResultRef).GetValue())
+		answer[a.Item] = fmt.Sprintf("%v by %s: %s from %s", a.Status, a.By, result, b.EntryByRef(a.InputRef).GetValue())
 		if m.answer == nil && len(stored.Circle) == 0 {
-			w.checkNewRow(a, stored, results[a.Item])
+			w.checkNewRow(a, stored, result)
 		}
 		if a.ResultRef != "" && a.ResultRef != b.Lease(a.Item).GetResultRef() {
 			w.seen["replaced result"]++
@@ -165,7 +164,7 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait, before *st
 		return true
 	})
 	if m.answer == nil {
-		m.answer, m.results = answer, results
+		m.answer = answer
 		isComplete := stored.Pending == 0 && len(stored.Circle) == 0
 		for key := range m.items {
 			if answer[key] == "" && isComplete {
@@ -176,21 +175,9 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait, before *st
 			w.t.Fatalf("%v has ended early", stored)
 		}
 	}
-	maps.DeleteFunc(m.results, func(key, _ string) bool { return results[key] == "" && before.Lease(key).Status().Word() != "done" && w.isDeleted(stored, key) })
-	for key, value := range m.results {
-		if results[key] != value {
-			w.t.Fatalf("the result of %s in %v was %s, and is %q", key, stored, value, results[key])
-		}
-	}
 	if !maps.Equal(m.answer, answer) {
 		w.t.Fatalf("the answer of %v was %v, and is %v", stored, m.answer, answer)
 	}
-}
-
-// isDeleted tells that the key of a result is gone, which a read of the wait reports.
-func (w *waitWalk) isDeleted(stored *boardpb.JobWait, item string) bool {
-	key, _, _ := strings.Cut(w.board().Awaited(stored.Key, stored.Name, item).ResultRef, "@")
-	return !w.board().Key(key).Live()
 }
 
 func (w *waitWalk) checkNewRow(a *boardpb.Awaited, stored *boardpb.JobWait, result string) {

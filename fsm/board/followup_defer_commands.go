@@ -31,7 +31,7 @@ func changesManyItems(c *boardpb.Command) bool {
 	case *boardpb.Command_QueueSet:
 		return o.QueueSet != nil && o.QueueSet.Open != nil
 	case *boardpb.Command_Enqueue:
-		return slices.ContainsFunc(o.Enqueue.GetItems(), func(item *boardpb.Item) bool { return len(item.GetNeeds())+len(item.GetAfter()) > 0 })
+		return o.Enqueue.GetChildren() || slices.ContainsFunc(o.Enqueue.GetItems(), func(item *boardpb.Item) bool { return len(item.GetNeeds())+len(item.GetAfter()) > 0 })
 	}
 	return false
 }

@@ -314,5 +314,8 @@ func FreeIn(b *state.Board, l *boardpb.Lease) int64 {
 	return max(1, state.DelayEnd(b.Cluster(), l)-b.T())
 }
 
-// BlockedBy names the first few prerequisites, and entries of after, that an item still waits for.
-func BlockedBy(b *state.Board, l *boardpb.Lease) []string { return blockers(b, l, whyWaiting) }
+// BlockedBy names the first few prerequisites, entries of after and awaited items that an item still waits for.
+func BlockedBy(b *state.Board, l *boardpb.Lease) []string {
+	keys := blockers(b, l, whyWaiting)
+	return append(keys, stillAwaited(b, l, whyWaiting-len(keys))...)
+}

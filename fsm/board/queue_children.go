@@ -119,11 +119,3 @@ func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	}
 	return nil
 }
-
-// keptFor is a job for which the result of a done item must stay, or "". The item may be nil.
-func keptFor(x *state.Txn, l *boardpb.Lease) string {
-	if l.GetState() != done {
-		return ""
-	}
-	return x.AwaitedBy(l.Key)
-}

@@ -77,7 +77,7 @@ func checkResultNotNeeded(x *state.Txn, key string) (r *boardpb.Result) {
 	}
 	x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		l := x.Lease(e.ForClaim.GetKey())
-		if isNeeded := l.GetDependents() > 0 || keptFor(x, l) != ""; isNeeded && l.ResultRef == refOf(key, e.Version) {
+		if isNeeded := l.GetDependents() > 0 || x.KeptFor(l.GetKey()) != ""; isNeeded && l.GetResultRef() == refOf(key, e.Version) {
 			r = checkNotNeeded(x, l.Key)
 			r.Key, r.Field = key, fieldNeededResult
 		}

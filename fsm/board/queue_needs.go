@@ -53,8 +53,8 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 // with its result nor wait for it.
 func checkNotNeeded(x *state.Txn, key string) *boardpb.Result {
 	l := x.Lease(key)
-	if parent := keptFor(x, l); parent != "" {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldNeeded, Got: uint64(l.Dependents) + 1, Missing: []string{parent}}
+	if parent := x.KeptFor(key); parent != "" {
+		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: key, Field: fieldNeeded, Got: uint64(l.GetDependents()) + 1, Missing: []string{parent}}
 	}
 	if l.GetDependents() == 0 {
 		return nil

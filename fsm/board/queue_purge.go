@@ -94,7 +94,7 @@ func (p purger) oldEnough(wallMs int64, o *boardpb.Purge) bool {
 
 func (p purger) isNeeded(l *boardpb.Lease) bool {
 	willBeNeeded := l.ExpectedDependents > 0 && backlogUnderWay(p.x)
-	return l.Dependents > 0 || willBeNeeded || keptFor(p.x, l) != ""
+	return l.Dependents > 0 || willBeNeeded || p.x.KeptFor(l.Key) != ""
 }
 
 func (p purger) considerItem(key string, o *boardpb.Purge) {
@@ -117,7 +117,7 @@ func (p purger) considerResult(key string, o *boardpb.Purge) {
 	if e := p.x.Key(key).NewestHeader(); !live(e) || !p.oldEnough(e.WallMs, o) {
 		return
 	}
-	needed := false
+	needed := p.x.KeptFor(key) != ""
 	otherState := p.x.AnyHeader(key, func(e *boardpb.Entry) bool {
 		itemState, cancelled := done, false
 		if l := p.x.Lease(e.ForClaim.GetKey()); l != nil && (l.State == held || !p.x.Key(l.Key).Deleted()) {

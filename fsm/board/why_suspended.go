@@ -78,3 +78,24 @@ func Parents(b *state.Board, key string) (parents []string) {
 	})
 	return parents
 }
+
+// awaitedScan bounds stillAwaited, which a listing asks for each of its rows.
+const awaitedScan = 1000
+
+// stillAwaited lists up to limit items that a suspended job waits for. If it finds none in time, it lists the wait's patterns.
+func stillAwaited(b *state.Board, l *boardpb.Lease, limit int) (keys []string) {
+	if l.GetWait() == "" || limit == 0 {
+		return nil
+	}
+	scanned := 0
+	b.AwaitedItems(l.Key, l.Wait, "", func(a *boardpb.Awaited) bool {
+		if scanned++; a.Status == boardpb.Awaited_STATUS_UNSPECIFIED && b.Scope().Reaches(a.Item) {
+			keys = append(keys, a.Item)
+		}
+		return len(keys) < limit && scanned < awaitedScan
+	})
+	if patterns := b.JobWait(l.Key, l.Wait).GetPatterns(); len(keys) == 0 {
+		return patterns[:min(limit, len(patterns))]
+	}
+	return keys
+}

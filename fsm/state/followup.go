@@ -13,7 +13,7 @@ import (
 
 // While a change of many items lasts, other boards go on between its entries. On its own board:
 //   - Renewals, completions, failures, plain posts and writes outside the queue go on.
-//   - Claims of items, waits of jobs, steering, queue open and finish, purges, deletions of items and results, and posts with --needs or --after
+//   - Claims of items, waits of jobs, steering, queue open and finish, purges, deletions of items and results, and posts with --needs, --after or --child
 //     wait. So do forking, closing and changing settings. A call whose time is up first answers unavailable, and has done nothing.
 //   - Claims that already wait keep their places, and are served when the change has ended. During steering, so are requests for locks.
 //   - A claim that follows a completion in one command or batch gets nothing, and the worker claims again. A batch says so

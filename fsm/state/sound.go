@@ -144,12 +144,12 @@ func (s *soundness) lease(key string, stored storedLease) bool {
 		s.must(isSoundRetries(l.Retries), "the retries of %q are not valid", key)
 		s.must(isSoundRepeatedStep(l), "the repeated step of %q is not valid", key)
 		s.must(isSoundFinished(l), "the host with the finished work of %q is not valid", key)
-		s.suspension(l)
 		s.must(l.DiskLimits <= leaseinfo.AllDiskLimits, "the disk limits of %q are not valid", key)
 		s.must(isSoundLineage(l.Lineage) && (l.Lineage.GetSparedFor() == "" || isDone(l)), "the lineage of %q is not valid", key)
 		s.must(isSoundRounds(l.Rounds), "the rounds of %q are not valid", key)
 		generation, rev = l.Generation, l.Rev
 	}
+	s.suspension(l)
 	s.bytes += leaseOverhead + lockKeyBytes(key) + pastOverhead*uint64(len(rec.past.versions))
 	s.must(l.LockFor == "" && !IsPathLock(key) || IsPathLock(key) && isHeld(l) && !l.Posted && len(rec.past.versions) == 0 &&
 		!strings.Contains(l.Owner+l.Loop, "\x00") && (l.LockFor == "" || CheckKey(l.LockFor) == ""), "the lock %q is not valid", key)

@@ -175,12 +175,19 @@ func (b *board) isAwaited(key string) bool {
 	return b.suspend.waits.pairs.Len() > 0 && b.suspend.waits.has(key)
 }
 
-// AwaitedBy is an item that has a key as a child or in a wait, or "". What this Txn staged does not show.
-func (x *Txn) AwaitedBy(key string) (parent string) {
-	eachPair(&x.b.suspend.waits.pairs, key+"\x00", func(_, id string) bool {
+// KeptFor is an item whose job needs what a key holds, or "". That is a version which a wait has pinned, or the result of
+// a child. What this Txn staged does not show.
+func (x *Txn) KeptFor(key string) (parent string) {
+	if isEmpty(x, awaitedTable) {
+		return ""
+	}
+	first := func(_, id string) bool {
 		parent, _, _ = strings.Cut(id, "\x00")
 		return false
-	})
+	}
+	if eachPair(&x.b.suspend.pins.pairs, key+"@", first); isDone(x.Lease(key)) {
+		eachPair(&x.b.suspend.waits.pairs, key+"\x00", first)
+	}
 	return parent
 }
 

@@ -1,0 +1,224 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"raftboard/fsm/board"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// withParent is a board on which the job of claims/p runs.
+func withParent(t testing.TB, retention string) *queueRig {
+	r := newRoomyQueue(t)
+	r.must("board.set default max_board=%d history=2 claims/* leased %s ; results/*/** owned", 1<<30, retention)
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	return r
+}
+
+func (r *queueRig) leaseOfParent() string {
+	return fmt.Sprintf(`key: "claims/p" generation: %d`, r.board().Lease("claims/p").Generation)
+}
+
+func (r *queueRig) postChild(key, more string) *boardpb.Result {
+	return r.run(`op enqueue {items {key: %q value: "1" %s} children: true fence {%s}}`, key, more, r.leaseOfParent())
+}
+
+func (r *queueRig) finishItem(key string) {
+	r.t.Helper()
+	r.must("complete %s gen=%d result=7", key, r.must("claim %s", key).Generation)
+}
+
+// wantWait runs the job of claims/p up to its wait. want is "suspended", or the answer.
+func (r *queueRig) wantWait(options, want string) {
+	r.t.Helper()
+	r.must("claim claims/p")
+	got := r.must(`op wait_for {%s name: "w" %s}`, r.leaseOfParent(), options).Field
+	if got == leaseinfo.FieldOver {
+		var rows []string
+		r.board().AwaitedItems("claims/p", "w", "", func(a *boardpb.Awaited) bool {
+			status := strings.ToLower(strings.TrimPrefix(a.Status.String(), "STATUS_"))
+			rows = append(rows, fmt.Sprintf("%s:%s%s", strings.TrimPrefix(a.Item, "claims/"), status, r.board().EntryByRef(a.ResultRef).GetValue()))
+			return true
+		})
+		got = strings.Join(rows, " ")
+	}
+	if got != want {
+		r.t.Fatalf("the wait for %s: %s, want %s", options, got, want)
+	}
+}
+
+const allParts = `items: "claims/c*"`
+
+func TestRetentionSparesChildrenUntilTheirParentIsDone(t *testing.T) {
+	r := withParent(t, "keep:1")
+	for _, key := range []string{"claims/c1", "claims/c2", "claims/c3"} {
+		r.postChild(key, "")
+		r.finishItem(key)
+	}
+	r.wantWait(allParts, "c1:done7 c2:done7 c3:done7")
+	r.finishItem("claims/p")
+	if r.settle(); r.board().Counts()[0].Done != 1 {
+		t.Error(r.board().Counts()[0])
+	}
+}
+
+func TestAWaitReportsTheItemsThatWentBeforeItBegan(t *testing.T) {
+	for retention, want := range map[string]string{"keep:1": "c*:removed c2:done7", "": "c*:removed"} {
+		r := withParent(t, retention)
+		for _, key := range []string{"claims/c1", "claims/c2"} {
+			r.must("enqueue %s 1", key)
+			r.finishItem(key)
+		}
+		if retention == "" {
+			r.must("purge claims/* done")
+		}
+		r.wantWait(allParts, want)
+	}
+}
+
+func TestTonightsJobTakesNoResultOfLastNight(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.must("enqueue claims/c1 1")
+	r.finishItem("claims/c1")
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	if got := r.postChild("claims/c1", ""); got.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
+		t.Error(got)
+	}
+	r.postChild("claims/c2", "")
+	r.wantWait(allParts, "suspended")
+	r.finishItem("claims/c2")
+	r.wantWait(allParts, "c2:done7")
+}
+
+func TestAWaitKeepsAResultThatItsItemHasReplaced(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.finishItem("claims/c1")
+	r.wantWait(allParts, "c1:done7")
+	for range 4 {
+		r.must("reopen claims/c1")
+		r.must("complete claims/c1 gen=%d result=8", r.must("claim claims/c1").Generation)
+	}
+	r.compact()
+	r.wantWait(allParts, "c1:done7")
+	if r.finishJob(forkAs("copy", 0)); r.fsm.View().Board("copy").EntryAt("claims/c1", 2) == nil {
+		t.Error("a fork lacks the result")
+	}
+	if r.finishItem("claims/p"); r.board().EntryAt("claims/c1", 2) != nil {
+		t.Error("the result outlives the wait")
+	}
+}
+
+func TestARetriedJobWaitsAnewUnlessItHasUsedTheAnswer(t *testing.T) {
+	for use, want := range map[string]string{
+		`heartbeat {%s}`: "c1:done7",
+		`store_steps {%s steps {name: "s" value: "1"}}`:            "c1:parked",
+		`wait_for {%s name: "w" items: "claims/c*" partial: true}`: "c1:parked",
+	} {
+		r := withParent(t, "")
+		r.postChild("claims/c1", "")
+		r.must("fail claims/c1 gen=%d park", r.must("claim claims/c1").Generation)
+		r.wantWait(allParts, "c1:parked")
+		r.must("op "+use, r.leaseOfParent())
+		r.must("fail claims/p gen=1 park")
+		r.must(`op retry_items {items {pattern: "claims/*"}}`)
+		r.finishItem("claims/c1")
+		r.wantWait(allParts, want)
+	}
+}
+
+func TestAnAnswerCountsOnlyFromThePersonFirstNamed(t *testing.T) {
+	r := withParent(t, "")
+	r.must(`op enqueue {items {key: "claims/c1" value: "1" assignee: "ann"}}`)
+	r.must(`op edit_items {items {pattern: "claims/c1"} assignee: "w1"}`)
+	r.postChild("claims/c2", `assignee: "ann"`)
+	r.must("delete claims/c2")
+	r.must("enqueue claims/c2 1")
+	r.finishItem("claims/c1")
+	r.finishItem("claims/c2")
+	r.wantWait(`items: ["claims/c1", "claims/c2"]`, "c1:wrong_person c2:wrong_person")
+}
+
+func TestAJobIsStuckBehindAChildThatCannotRun(t *testing.T) {
+	for timeout, want := range map[string]uint64{"": 1, "timeout_ms: 9000": 0} {
+		r := withParent(t, "")
+		r.must("enqueue claims/bad 1")
+		r.postChild("claims/c1", `needs: "claims/bad"`)
+		r.wantWait(allParts+timeout, "suspended")
+		r.must("fail claims/bad gen=%d park", r.must("claim claims/bad").Generation)
+		if progress, _ := board.ProgressOf(r.board(), "claims/p"); progress.Stuck != want {
+			t.Errorf("with %q, %d are stuck", timeout, progress.Stuck)
+		}
+	}
+}
+
+func TestAWaitForAPatternThatMayStillGrowIsRefused(t *testing.T) {
+	for _, op := range []string{`queue_set {pattern: "claims/c*" open: true}`, `trigger_add {name: "t" on: "claims/a*" post: "claims/c-" event: TRIGGER_EVENT_DONE}`} {
+		r := withParent(t, "")
+		r.must("op %s", op)
+		r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+	}
+}
+
+func TestARestoreRefusesAWaitThatCouldNeverEnd(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts, "suspended")
+	got := forge(t, r.rig, func(record *boardpb.SnapshotRecord) {
+		if w := record.GetJobWait(); w != nil {
+			w.Pending++
+		}
+	})
+	if !strings.Contains(got.Message, "is not valid") {
+		t.Error(got)
+	}
+	if got = forge(t, r.rig, func(*boardpb.SnapshotRecord) {}); r.fsm.View().Board("forged").Lease("claims/p").GetWait() != "w" {
+		t.Errorf("the unchanged board does not wait: %v", got)
+	}
+}
+
+// largeWait is a job that begins to wait for many items, or that ends afterwards.
+type largeWait struct {
+	items        int
+	byKeys, ends bool
+}
+
+func (f largeWait) entries(r *queueRig) []*raft.Log {
+	keys := r.postMany(f.items, &boardpb.Item{Key: "claims/c%d"})
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	c := r.command(`op wait_for {%s name: "w" %s timeout_ms: 0}`, r.leaseOfParent(), allParts)
+	if f.byKeys {
+		c.GetWaitFor().Items = slices.Sorted(slices.Values(keys))
+	}
+	if f.ends {
+		r.apply(c)
+		r.settle()
+		c = r.command("complete claims/p gen=%d", r.must("claim claims/p").Generation)
+	}
+	return []*raft.Log{r.entry(c)}
+}
+
+// manyWaits is a board on which many jobs wake at once.
+type manyWaits struct {
+	jobs    int
+	options string
+}
+
+func (f manyWaits) entries(r *queueRig) []*raft.Log {
+	r.must("enqueue claims/gate 1")
+	r.must("claim claims/gate")
+	for _, key := range r.postMany(f.jobs, &boardpb.Item{Key: "claims/job-%d"}) {
+		r.must(`op wait_for {key: %q generation: %d name: "w" %s}`, key, r.must("claim %s", key).Generation, f.options)
+	}
+	r.now += 2000
+	return []*raft.Log{r.entry(r.command("complete claims/gate gen=1 result=1"))}
+}
