@@ -27,6 +27,7 @@ type waitWalk struct {
 
 	jobs    map[string]*modelJob
 	results map[string][]string // by key: each result that has stood since the board was last settled
+	marked  map[string]uint64   // by key: the place in the order of posting of the last child
 	asked   map[string]string   // by key: the first assignee of the item
 }
 
@@ -47,7 +48,8 @@ func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
 
 func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	w := &waitWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 85)), inSteps: seed%2 == 1, seen: seen,
-		loops: map[string]string{}, jobs: map[string]*modelJob{}, results: map[string][]string{}, asked: map[string]string{}}
+		loops: map[string]string{}, jobs: map[string]*modelJob{}, results: map[string][]string{}, asked: map[string]string{},
+		marked: map[string]uint64{}}
 	w.do(levelOf(MaxLevel))
 	w.changeSettings()
 	for _, who := range []string{"w1", "ann"} {

@@ -21,6 +21,7 @@ type modelJob struct {
 type modelWait struct {
 	op     *boardpb.WaitFor
 	items  map[string]bool
+	others map[string]uint64 // the children of other jobs when it began, with their places in the order of posting
 	open   []string          // the patterns that do not stand for children
 	answer map[string]string // by key, once it is over
 	isUsed bool              // the job has gone on from the answer
@@ -72,6 +73,7 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	if o := c.GetEnqueue(); o.GetChildren() {
 		job := w.job(o.Fence.Key)
 		job.children = append(job.children, o.Items[0].Key)
+		w.marked[o.Items[0].Key] = w.board().Lease(o.Items[0].Key).PostedPos
 	}
 	if o := c.GetStoreSteps(); o != nil {
 		for _, m := range w.job(o.Key).waits {
@@ -83,7 +85,7 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 		return
 	}
 	job := w.job(o.Key)
-	m := cmp.Or(job.waits[o.Name], &modelWait{op: o, items: map[string]bool{}})
+	m := cmp.Or(job.waits[o.Name], &modelWait{op: o, items: map[string]bool{}, others: maps.Clone(w.marked)})
 	if job.waits[o.Name] = m; m.answer != nil {
 		m.isUsed = m.isUsed || o.Partial
 		return
@@ -105,8 +107,9 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 }
 
 func (m *modelWait) takeIn(items map[string]*boardpb.Lease) {
-	for key := range items {
-		if key != m.op.Key && slices.ContainsFunc(m.open, func(pattern string) bool { return patternMatches(pattern, key) }) {
+	for key, l := range items {
+		isLeftOut := key == m.op.Key || m.others[key] == l.PostedPos
+		if !isLeftOut && slices.ContainsFunc(m.open, func(pattern string) bool { return patternMatches(pattern, key) }) {
 			m.items[key] = true
 		}
 	}

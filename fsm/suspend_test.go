@@ -98,6 +98,15 @@ func TestTonightsJobTakesNoResultOfLastNight(t *testing.T) {
 	r.wantWait(allParts, "c2:done7")
 }
 
+func TestAJobWithoutChildrenDoesNotGetThoseOfAnother(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.finishItem("claims/c1")
+	r.finishItem("claims/p")
+	r.must("reopen claims/p")
+	r.wantWait(allParts, "c*:missing")
+}
+
 func TestAWaitKeepsAResultThatItsItemHasReplaced(t *testing.T) {
 	r := withParent(t, "")
 	r.postChild("claims/c1", "")

@@ -134,6 +134,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/findings.md":        `appended 2 rows`,
 		"docs/triggers.md":        `done 1 `,
 		"docs/pipelines.md":       `3 files`,
+		"docs/waiting.md":         `waiting claims/sum`,
 		"docs/steps.md":           `the step outline has run before`,
 		"docs/attempts.md":        `stopped 1 running item`,
 		"docs/attachments.md":     `done 1 `,

@@ -11869,6 +11869,7 @@ type Lease struct {
 	Wait              string   `protobuf:"bytes,63,opt,name=wait,proto3" json:"wait,omitempty"`                                        // the name of the JobWait that has suspended its job; free_t_ms is the timeout of that
 	Sleeping          bool     `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                               // that wait is a sleep, so the item is delayed and not blocked
 	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
+	Child             bool     `protobuf:"varint,66,opt,name=child,proto3" json:"child,omitempty"`                                     // a job has marked it, so the patterns of other jobs do not stand for it
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12335,6 +12336,13 @@ func (x *Lease) GetFirstAssignee() string {
 		return x.FirstAssignee
 	}
 	return ""
+}
+
+func (x *Lease) GetChild() bool {
+	if x != nil {
+		return x.Child
+	}
+	return false
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -19023,7 +19031,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xc5\x10\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xdb\x10\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -19100,7 +19108,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"diskLimits\x12\x12\n" +
 	"\x04wait\x18? \x01(\tR\x04wait\x12\x1a\n" +
 	"\bsleeping\x18@ \x01(\bR\bsleeping\x12%\n" +
-	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssigneeB\v\n" +
+	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x14\n" +
+	"\x05child\x18B \x01(\bR\x05childB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +

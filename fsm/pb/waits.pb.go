@@ -82,7 +82,7 @@ const (
 	Awaited_STATUS_DONE         Awaited_Status = 1
 	Awaited_STATUS_PARKED       Awaited_Status = 2
 	Awaited_STATUS_CANCELLED    Awaited_Status = 3
-	Awaited_STATUS_MISSING      Awaited_Status = 4 // the board has no such item
+	Awaited_STATUS_MISSING      Awaited_Status = 4 // the board has no such item; or the pattern matches children of other jobs
 	Awaited_STATUS_REMOVED      Awaited_Status = 5 // items of the pattern were removed before the wait began, or may have been
 	Awaited_STATUS_WRONG_PERSON Awaited_Status = 6 // somebody other than the assignee completed it
 )
@@ -146,7 +146,7 @@ type WaitFor struct {
 	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	Name       string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"` // as the name of a step
 	// Keys and patterns, ascending and without repeats. A pattern that matches children of the item stands for those
-	// alone. Any other stands for all items that match, also those that are posted during the wait.
+	// alone. Any other stands for the items that match and are no job's children, and for all that are posted during the wait.
 	Items         []string `protobuf:"bytes,4,rep,name=items,proto3" json:"items,omitempty"`
 	TimeoutMs     *int64   `protobuf:"varint,5,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"` // from the first call on; absent: none
 	Sleep         bool     `protobuf:"varint,6,opt,name=sleep,proto3" json:"sleep,omitempty"`                                // there are no items, and the wait lasts until its timeout
@@ -255,7 +255,8 @@ type JobWait struct {
 	Done       uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`
 	Failed     uint64                 `protobuf:"varint,16,opt,name=failed,proto3" json:"failed,omitempty"`
 	OverRev    uint64                 `protobuf:"varint,17,opt,name=over_rev,json=overRev,proto3" json:"over_rev,omitempty"`
-	Circle     []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"` // it was given up, because each of these items would wait for the next
+	Circle     []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                      // it was given up, because each of these items would wait for the next
+	BeganPos   uint64                 `protobuf:"varint,21,opt,name=began_pos,json=beganPos,proto3" json:"began_pos,omitempty"` // the next place in the order of posting when it began
 	// In the record without a name.
 	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"` // as in JobStep
 	Latest        string `protobuf:"bytes,20,opt,name=latest,proto3" json:"latest,omitempty"`                         // the newest wait, unless the job has stored a step or posted a child since
@@ -417,6 +418,13 @@ func (x *JobWait) GetCircle() []string {
 		return x.Circle
 	}
 	return nil
+}
+
+func (x *JobWait) GetBeganPos() uint64 {
+	if x != nil {
+		return x.BeganPos
+	}
+	return 0
 }
 
 func (x *JobWait) GetInputsRev() uint64 {
@@ -590,7 +598,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"timeout_ms\x18\x05 \x01(\x03H\x00R\ttimeoutMs\x88\x01\x01\x12\x14\n" +
 	"\x05sleep\x18\x06 \x01(\bR\x05sleep\x12\x18\n" +
 	"\apartial\x18\a \x01(\bR\apartialB\r\n" +
-	"\v_timeout_ms\"\xf9\x04\n" +
+	"\v_timeout_ms\"\x96\x05\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -614,7 +622,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x04done\x18\x0f \x01(\x04R\x04done\x12\x16\n" +
 	"\x06failed\x18\x10 \x01(\x04R\x06failed\x12\x19\n" +
 	"\bover_rev\x18\x11 \x01(\x04R\aoverRev\x12\x16\n" +
-	"\x06circle\x18\x12 \x03(\tR\x06circle\x12\x1d\n" +
+	"\x06circle\x18\x12 \x03(\tR\x06circle\x12\x1b\n" +
+	"\tbegan_pos\x18\x15 \x01(\x04R\bbeganPos\x12\x1d\n" +
 	"\n" +
 	"inputs_rev\x18\x13 \x01(\x04R\tinputsRev\x12\x16\n" +
 	"\x06latest\x18\x14 \x01(\tR\x06latest\"V\n" +

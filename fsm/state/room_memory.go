@@ -135,7 +135,7 @@ func (b *board) bookkeepingMemory() int {
 	records := keptTable.on(b).len() + auditTable.on(b).len() + conflictTable.on(b).len() + pairTable.on(b).len() +
 		waitTable.on(b).len() + memberTable.on(b).len() + runsTable.on(b).len()
 	return recordMemory*records + loopMemory*(loopTable.on(b).len()+seenTable.on(b).len()+ruleTable.on(b).len()+triggerTable.on(b).len()) +
-		readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) +
+		readersMemory*readerTable.on(b).len() + turnMemory*turnTable.on(b).len() + stepByteMemory*b.idem.stepBytes + b.firingBytes + int(b.day.memory) + stall.MaxTextBytes*len(b.triggers.stalls) + scheduleMemory*b.triggers.schedules +
 		2*loopMemory*b.budgets + b.logs.unlisted.memory + b.logs.lost.memory +
 		b.countsBytes + loopMemory*streakTable.on(b).len() + b.closedLogMemory() + b.lineage.runs.memory + b.lineage.ancestry.memory
 }

@@ -31,7 +31,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 	w := proto.CloneOf(x.JobWait(l.Key, o.Name))
 	if w == nil {
 		w = &boardpb.JobWait{Key: strings.Clone(l.Key), Name: o.Name, Generation: l.Generation, Rev: x.Head(), WallMs: x.Wall(),
-			ItemsSum: itemsSum, Sleep: o.Sleep}
+			BeganPos: x.NextQueuePos(), ItemsSum: itemsSum, Sleep: o.Sleep}
 	}
 	if w.UntilTMs == 0 && o.TimeoutMs != nil {
 		w.UntilTMs = max(1, x.T()+*o.TimeoutMs)
@@ -68,6 +68,9 @@ func lacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || le
 
 // MarkChild makes an item a child of a held one.
 func (x *Txn) MarkChild(parent *boardpb.Lease, item *boardpb.Item, inputSum []byte) {
+	child := x.CloneLease(x.Lease(item.Key))
+	child.Child = true
+	x.PutLease(child)
 	x.noteLatestWait(parent, "")
 	x.putAwaited(&boardpb.Awaited{Key: x.JobWait(parent.Key, "").Key, Item: item.Key, Generation: parent.Generation, Rev: x.PendingRev(),
 		Assignee: item.Assignee, InputSum: inputSum})
@@ -157,9 +160,7 @@ func (x *Txn) reopenFailedWait(key string) {
 
 // noteFirstAssignee lets a wait that begins later tell who was asked.
 func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
-	if !l.Posted {
-		l.FirstAssignee = ""
-	} else if old.GetAssignee() != l.Assignee && x.AtLevel(Level6) {
+	if old.GetAssignee() != l.Assignee && l.Posted && x.AtLevel(Level6) {
 		l.FirstAssignee = cmp.Or(l.FirstAssignee, old.GetAssignee())
 	}
 }

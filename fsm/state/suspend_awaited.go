@@ -78,8 +78,14 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	x.settleWait(w)
 }
 
+// isOthersChild tells the items that an open pattern leaves out. A job that has no children tonight must not get those
+// of last night. A child that is newer than the wait counts, because it may come from one of the wait's items.
+func isOthersChild(w *boardpb.JobWait, l *boardpb.Lease) bool {
+	return l.GetChild() && l.PostedPos < w.GetBeganPos()
+}
+
 // eachWaitFor visits the waits of other items that had a key, or an open pattern of it, before this Txn.
-// A wait may come twice, and is nil if it has been dropped.
+// A wait may come twice, and is nil if it has been dropped or leaves the item out.
 func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.JobWait) bool) {
 	heads := []string{key}
 	x.b.suspend.patterns.matching(key, func(pattern string) { heads = append(heads, pattern) })
@@ -90,7 +96,11 @@ func (x *Txn) eachWaitFor(key, from string, each func(pair string, w *boardpb.Jo
 			id, found := strings.CutPrefix(pair, prefix)
 			if parent, name, _ := strings.Cut(id, "\x00"); found && parent != key {
 				x.s.budget.Spend(2 * budget.Read)
-				more = each(pair, x.JobWait(parent, name))
+				w := x.JobWait(parent, name)
+				if heads[i] != key && isOthersChild(w, x.Lease(key)) {
+					w = nil
+				}
+				more = each(pair, w)
 			}
 			return found && more
 		})

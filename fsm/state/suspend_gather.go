@@ -107,9 +107,14 @@ func (g *gatherer) takePattern(i int) {
 		if key == w.Key || !p.Match(key) {
 			return true
 		}
-		if x.s.budget.Spend(budget.Read); standsForChildren(w, i) || x.Lease(key).GetPosted() {
+		x.s.budget.Spend(2 * budget.Read)
+		l := x.Lease(key)
+		isOwn := standsForChildren(w, i) || x.Awaited(w.Key, w.Name, key) != nil
+		if isOwn || l.GetPosted() && !isOthersChild(w, l) {
 			g.at.Matched = true
 			g.take(key)
+		} else if l.GetPosted() {
+			g.failPattern(p, boardpb.Awaited_STATUS_MISSING)
 		}
 		return true
 	}
@@ -127,8 +132,10 @@ func (g *gatherer) takePattern(i int) {
 }
 
 func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
-	g.wait.Failed++
-	g.x.putAwaited(g.x.newAwaited(g.wait, p.text, status))
+	if g.x.Awaited(g.wait.Key, g.wait.Name, p.text) == nil {
+		g.wait.Failed++
+		g.x.putAwaited(g.x.newAwaited(g.wait, p.text, status))
+	}
 }
 
 func (g *gatherer) take(key string) {

@@ -238,12 +238,13 @@ func (x *Txn) putAwaited(a *boardpb.Awaited) {
 }
 
 // The fields of a Lease that belong to waits, in its packed form.
-const waitTag, sleepingTag, firstAssigneeTag = 63, 64, 65
+const waitTag, sleepingTag, firstAssigneeTag, childTag = 63, 64, 65, 66
 
 func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(waitTag, l.Wait)
 	e.flagField(sleepingTag, l.Sleeping)
 	e.textField(firstAssigneeTag, l.FirstAssignee)
+	e.flagField(childTag, l.Child)
 }
 
 func (r *reader) suspension(l *boardpb.Lease) {
@@ -255,4 +256,5 @@ func (r *reader) suspension(l *boardpb.Lease) {
 	if r.has(firstAssigneeTag) {
 		l.FirstAssignee = r.str()
 	}
+	l.Child = r.added(childTag) != 0
 }

@@ -40,7 +40,7 @@ func readReach(request *wirepb.ReadRequest) board.Reach {
 	case *wirepb.ReadRequest_Steps:
 		return keys(q.Steps.GetKey())
 	case *wirepb.ReadRequest_Waits:
-		if q.Waits.GetList() == wirepb.WaitsQuery_LIST_ASKED { // it leaves out what the caller may not see
+		if list := q.Waits.GetList(); list == wirepb.WaitsQuery_LIST_ASKED || list == wirepb.WaitsQuery_LIST_LEFT { // these leave out what the caller may not see
 			return keys()
 		}
 		return keys(q.Waits.GetKey())

@@ -3,6 +3,8 @@ package query
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -84,18 +86,53 @@ func (p *waitsPage) listLeft() *boardpb.Result {
 	if why != "" {
 		return refusal.BadField("key", why, "name the cancelled items by a key or a pattern")
 	}
+	b := p.board
 	from, _, _ := strings.Cut(p.query.After, " ")
-	p.board.AllAwaited(from, func(a *boardpb.Awaited) bool {
-		isLeft := parents.Match(a.Key) && p.board.Lease(a.Key).GetCancelled() && p.board.Lease(a.Item).Pending()
-		return !isLeft || p.cursorOf(a) <= max(p.last, p.query.After) || p.addItem(a, false)
+	var keys []string
+	b.ItemsUnder(parents, func(s boardpb.ItemStatus) bool { return s == boardpb.ItemStatus_ITEM_STATUS_CANCELLED }, func(l *boardpb.Lease) bool {
+		if l.Key >= from && b.JobWait(l.Key, "") != nil && b.Scope().Reaches(l.Key) {
+			keys = append(keys, strings.Clone(l.Key))
+		}
+		return true
 	})
+	slices.Sort(keys)
+	for _, key := range keys {
+		if !p.addLeftOf(key) {
+			break
+		}
+	}
 	return nil
+}
+
+// addLeftOf adds each unfinished item of a job once, although it may be a child and in several waits.
+func (p *waitsPage) addLeftOf(key string) (takesMore bool) {
+	b, names, after := p.board, []string{""}, ""
+	if item, resumes := strings.CutPrefix(p.query.After, key+" "); resumes {
+		after = item
+	}
+	b.JobWaits(key, "", func(w *boardpb.JobWait) bool { names = append(names, w.Name); return true })
+	left := map[string]*boardpb.Awaited{}
+	for _, name := range names {
+		found := 0
+		b.AwaitedItems(key, name, after, func(a *boardpb.Awaited) bool {
+			if b.Lease(a.Item).Pending() && b.Scope().Reaches(a.Item) {
+				left[a.Item], found = cmp.Or(left[a.Item], a), found+1
+			}
+			return found <= stepsPerPage
+		})
+	}
+	for _, item := range slices.Sorted(maps.Keys(left)) {
+		if !p.addItem(left[item], false) {
+			return false
+		}
+	}
+	return true
 }
 
 // cursorOf is the place of a row. Only the list of what is left has a row for each parent of an item.
 func (p *waitsPage) cursorOf(a *boardpb.Awaited) string {
 	if p.query.List == wirepb.WaitsQuery_LIST_LEFT {
-		return a.Item + " " + a.Key
+		return a.Key + " " + a.Item
 	}
 	return a.Item
 }

@@ -65,6 +65,9 @@ func lackOf(a *boardpb.Awaited) string {
 	case boardpb.Awaited_STATUS_UNSPECIFIED:
 		return "it had not ended at the timeout"
 	case boardpb.Awaited_STATUS_MISSING:
+		if strings.Contains(a.Item, "*") {
+			return "it matches no item, or children of other jobs"
+		}
 		return "no such item was posted, or it has been removed"
 	case boardpb.Awaited_STATUS_REMOVED:
 		return "keep_done or a purge may have removed some of its items before the wait began"
@@ -75,6 +78,9 @@ func lackOf(a *boardpb.Awaited) string {
 }
 
 func remedyFor(a *boardpb.Awaited) string {
+	if a.Status == boardpb.Awaited_STATUS_MISSING && strings.Contains(a.Item, "*") {
+		return "check the pattern; if a job may have no children, let it wait for the list of their keys"
+	}
 	switch a.Status {
 	case boardpb.Awaited_STATUS_UNSPECIFIED:
 		return "retry " + a.Key + " to wait again, or let the job ask for partial results"
