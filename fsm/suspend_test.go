@@ -10,6 +10,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
 )
 
@@ -154,6 +155,27 @@ func TestAnAnswerCountsOnlyFromThePersonFirstNamed(t *testing.T) {
 	r.finishItem("claims/c1")
 	r.finishItem("claims/c2")
 	r.wantWait(`items: ["claims/c1", "claims/c2"]`, "c1:wrong_person c2:wrong_person")
+}
+
+func TestAPausedQueueTakesAnAnswerButStartsNoJob(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", `assignee: "w1"`)
+	r.wantWait(allParts, "suspended")
+	r.must(`op queue_set {pattern: "claims/*" paused: true}`)
+	if got := r.run("claim claims/c1"); got.Field != boardpb.FieldPaused {
+		t.Error(got)
+	}
+	r.must("txn claim claims/c1 ; complete claims/c1 gen=1 result=7")
+	r.wantStatus("claims/p", "ready")
+}
+
+func TestAJobThatSleepsAfterAFailureIsNotListedAsFailing(t *testing.T) {
+	r := withParent(t, "")
+	r.must(`op fail {%s reason: "boom"}`, r.leaseOfParent())
+	r.wantWait("sleep: true timeout_ms: 9000", "suspended")
+	if l := r.board().Lease("claims/p"); state.Retrying(l) || board.FailureOf(l) != "" {
+		t.Error(l)
+	}
 }
 
 func TestAJobIsStuckBehindAChildThatCannotRun(t *testing.T) {

@@ -14,7 +14,7 @@ func heldBack(x *state.Txn, keys []string) *boardpb.Result {
 	}
 	key, hold := x.HoldOnAll(slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 		l := x.Lease(key)
-		return l != nil && callerOf(x).holds(l)
+		return l != nil && (callerOf(x).holds(l) || isAnswered(x, l))
 	}))
 	if hold.Why == "" {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -116,6 +117,13 @@ func suspend(x *state.Txn, w *boardpb.JobWait) {
 	}
 	x.PutLease(next)
 	emitEnd(x, boardpb.Kind_KIND_RELEASE, next, next.Previous[0])
+}
+
+// isAnswered tells that the command claims a job's question only to complete it at once. No job runs for that, so no
+// queue rule holds it back.
+func isAnswered(x *state.Txn, l *boardpb.Lease) bool {
+	completes := func(op *boardpb.TxnOp) bool { return op.GetComplete().GetKey() == l.Key }
+	return l.Assignee != "" && x.IsAwaited(l.Key) && slices.ContainsFunc(x.Command().GetTxn().GetOps(), completes)
 }
 
 func sumOfTexts(texts ...string) []byte {

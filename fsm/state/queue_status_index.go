@@ -19,8 +19,11 @@ type publishedStatuses [5]*packedMap
 
 const triedSlot, diskSlot = 3, 4
 
-// Retrying tells whether an item is unfinished after an earlier attempt.
+// Retrying tells whether an item is unfinished after an earlier attempt that did not end in a wait.
 func Retrying(l *boardpb.Lease) bool {
+	if len(l.GetPrevious()) > 0 && leaseinfo.Suspension(l.Previous[0]) != "" {
+		return false
+	}
 	return l.Posted && (l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Attempts > 0 || isHeld(l) && l.Attempts > 1)
 }
 

@@ -175,6 +175,9 @@ func (b *board) isAwaited(key string) bool {
 	return b.suspend.waits.pairs.Len() > 0 && b.suspend.waits.has(key)
 }
 
+// IsAwaited tells whether an item was a child or in a wait before this Txn.
+func (x *Txn) IsAwaited(key string) bool { return x.b.isAwaited(key) }
+
 // KeptFor is an item whose job needs what a key holds, or "". That is a version which a wait has pinned, or the result of
 // a child. What this Txn staged does not show.
 func (x *Txn) KeptFor(key string) (parent string) {

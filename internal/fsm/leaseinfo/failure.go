@@ -35,6 +35,8 @@ func FailureBeforeReleases(l *boardpb.Lease) *boardpb.Previous {
 		switch {
 		case sinceRetry <= 0, i == 0 && IsFailure(p.EndedBy):
 			return nil
+		case Suspension(p) != "": // the job has got past that failure
+			return nil
 		case WasRefunded(p):
 		case IsFailure(p.EndedBy):
 			return p

@@ -75,9 +75,8 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 
 func (p *waitsPage) listAsked() {
 	p.board.Asked(p.query.After+"\x01", func(a *boardpb.Awaited) bool {
-		l := p.board.Lease(a.Item)
-		canBeAnswered := l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY && l.Assignee == a.Assignee
-		return !canBeAnswered || a.Item == p.last || p.addItem(a, false)
+		isOpen := p.board.Lease(a.Item).Status() == boardpb.ItemStatus_ITEM_STATUS_READY
+		return !isOpen || a.Item == p.last || p.addItem(a, false)
 	})
 }
 
