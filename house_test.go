@@ -97,7 +97,9 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"fsm/internal":             {},
 		"fsm/pb":                   {},
-		"fsm/state":                {"fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage", "internal/fsm/stall", "internal/fsm/journal", "internal/fsm/values"},
+		"internal/format/duetime":  {},
+		"internal/schedule":        {"fsm/pb", "fsm/state", "fsm/board"},
+		"fsm/state":                {"internal/format/duetime", "fsm/pb", "fsm/internal/budget", "internal/fsm/triggerinput", "internal/fsm/leaseinfo", "internal/fsm/dayhistory", "internal/fsm/attachname", "internal/fsm/lineage", "internal/fsm/stall", "internal/fsm/journal", "internal/fsm/values"},
 		"fsm/board":                {"fsm/pb", "fsm/state", "fsm/internal/budget", "internal/fsm/attachname", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/retryfor", "internal/fsm/leaseinfo", "internal/fsm/lineage", "internal/fsm/stall", "internal/format/marktext", "internal/fsm/triggercause", "internal/format/budgettext"},
 		"fsm/view":                 {"fsm/pb", "fsm/state", "internal/model/fence"},
 		"fsm/phase":                {"fsm/pb", "fsm/state", "fsm/board"},
@@ -106,7 +108,7 @@ func mayImport() map[string][]string {
 		"fsm/transcript":           {"fsm/pb", "fsm/state", "fsm/board", "internal/fsm/inbox", "internal/fsm/leaseinfo"},
 		"fsm/files":                {"fsm/pb", "fsm/state", "fsm/board"},
 		"fsm":                      {"fsm/pb", "fsm/state", "fsm/board", "fsm/phase", "fsm/steer", "fsm/transcript", "fsm/files", "internal/fsm/attempts", "internal/fsm/counts", "internal/fsm/leaseinfo", "internal/fsm/values"},
-		"node":                     {"fsm", "internal/system/platform", "internal/errors/notready", "internal/fsm/values", "internal/system/valuefile"},
+		"node":                     {"fsm", "internal/schedule", "internal/system/platform", "internal/errors/notready", "internal/fsm/values", "internal/system/valuefile"},
 		"node/nodetest":            {"fsm", "node", "internal/testing/memfile"},
 		"transport/pb":             {"fsm/pb"},
 		"transport/certs":          {}, // the client needs it too
@@ -247,7 +249,7 @@ func TestTheStateMachineKnowsNoWorld(t *testing.T) {
 	banned := []string{"time", "math/rand", "math/rand/v2", "os", "net", "log", "log/slog", "context",
 		"github.com/hashicorp/go-hclog", "google.golang.org/grpc"}
 	for _, s := range sources(t) {
-		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/model/fence", hints) {
+		if s.test || !within(s.dir, "fsm", "internal/fsm", "internal/model/fence", "internal/format/duetime", hints) {
 			continue
 		}
 		for _, path := range s.imports() {

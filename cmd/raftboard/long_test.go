@@ -135,6 +135,7 @@ func TestTheFirstPagesCanBePastedIntoAShell(t *testing.T) {
 		"docs/triggers.md":        `done 1 `,
 		"docs/pipelines.md":       `3 files`,
 		"docs/waiting.md":         `waiting claims/sum`,
+		"docs/schedules.md":       `the schedule nightly is paused`,
 		"docs/steps.md":           `the step outline has run before`,
 		"docs/attempts.md":        `stopped 1 running item`,
 		"docs/attachments.md":     `done 1 `,

@@ -21,7 +21,7 @@ func TestToolsShowAWaitingJobAndWhatItsCancelLeaves(t *testing.T) {
 			t.Fatal(err)
 		}
 		ann.call("ok", `claims/a blocked.*, its job waits at "parts"`, `bb_claims {"status":"blocked"}`)
-		ann.call("ok", `claims/a blocked( by claims/b)?\n`, `bb_claims {"keys":["claims/a"]}`)
+		ann.call("ok", `claims/a blocked by claims/b\n`, `bb_claims {"keys":["claims/a"]}`)
 		ann.call("not_ready", `wait`, `bb_claim {"key":"claims/a"}`)
 		ann.call("ok", `left 1 unfinished item .*: claims/b\.`, `bb_steer {"action":"cancel","keys":["claims/a"]}`)
 	})
