@@ -37,7 +37,10 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE {
 		return a.compareWithStored(ctx)
 	}
-	res, err := a.give(ctx, item)
+	res, err := a.give(ctx, item, item.Generation+1)
+	if CodeOf(err) == boardpb.Code_CODE_STALE_LEASE { // generations jump after a restore or a fork
+		res, err = a.give(ctx, item, resultOf(err).Generation)
+	}
 	if errors.Is(err, ErrDone) { // a copy of this call may have been quicker
 		return a.compareWithStored(ctx)
 	}
@@ -83,10 +86,10 @@ func (a ownAnswer) readItem(ctx context.Context) (*boardpb.Lease, error) {
 	return item, nil
 }
 
-func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease) (res *boardpb.Result, err error) {
+func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, generation uint64) (res *boardpb.Result, err error) {
 	txn := &boardpb.Txn{Ops: []*boardpb.TxnOp{
 		{Op: &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: a.key, Takeover: true}}},
-		{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.key, Generation: item.Generation + 1, Result: a.value}}},
+		{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.key, Generation: generation, Result: a.value}}},
 	}}
 	err = a.b.withLoop(ctx, "answer", func(ctx context.Context, loop *Loop) (err error) {
 		res, err = requireOK(loop.Do(ctx, &boardpb.Command{TakesAttachments: item.HasAttachments, Op: &boardpb.Command_Txn{Txn: txn}}))

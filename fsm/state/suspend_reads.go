@@ -45,15 +45,16 @@ func (b *Board) AwaitedItems(key, name, after string, each func(*boardpb.Awaited
 
 // AllAwaited visits the marks and the awaited items of all jobs, by the key of the item, from one key on.
 func (b *Board) AllAwaited(from string, each func(*boardpb.Awaited) bool) {
-	b.awaitedIn(treesOf(b).awaited, from, each)
+	awaitedIn(b, treesOf(b).awaited, from, each)
 }
 
 // Asked is AllAwaited for the items with an assignee that a job is waiting for now.
 func (b *Board) Asked(from string, each func(*boardpb.Awaited) bool) {
-	b.awaitedIn(treesOf(b).asked, from, func(a *boardpb.Awaited) bool { return !isActiveWait(b.JobWait(a.Key, a.Name)) || each(a) })
+	awaitedIn(b, treesOf(b).asked, from, func(a *boardpb.Awaited) bool { return !isActiveWait(b.JobWait(a.Key, a.Name)) || each(a) })
 }
 
-func (b *Board) awaitedIn(pairs *stringSet, from string, each func(*boardpb.Awaited) bool) {
+// awaitedIn is no method, for the reason that view_trees.go gives.
+func awaitedIn(b *Board, pairs *stringSet, from string, each func(*boardpb.Awaited) bool) {
 	if pairs == nil {
 		return
 	}

@@ -2,6 +2,7 @@ package httpapi_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -13,6 +14,7 @@ func TestASchedulePostsIsHeldUpAndPauses(t *testing.T) {
 		c.call(200, "POST /triggers", `{"name":"n","post":"claims/n/","cron":"* * * * *","tz":"Europe/Oslo","value":{"a":1}}`).
 			want(`{"changed":true,"next":["2000-01-01T01:01:00+01:00","2000-01-01T01:02:00+01:00","2000-01-01T01:03:00+01:00"]}`)
 		time.Sleep(130 * time.Second)
+		synctest.Wait()
 		c.call(200, "GET /keys/claims/n/2000-01-01T00-01-00Z", "").want(`{"value":{"due":"2000-01-01T01:01:00+01:00","missed":0,"value":{"a":1}}}`)
 		c.call(200, "GET /triggers", "").want(`{"triggers":[{"event":"schedule","posted":1,"held_up":"last_item",
 			"held_up_since":"2000-01-01T00:02:00.000Z","reason":"~claims/n/2000-01-01T00-01-00Z still waits"}]}`)

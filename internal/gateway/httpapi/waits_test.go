@@ -3,6 +3,7 @@ package httpapi_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -49,6 +50,7 @@ func TestAJobWaitsForItsChildrenAndSleeps(t *testing.T) {
 		c.call(200, "GET /claims?status=delayed", "").want(`{"claims":[{"wait":"nap","sleeping":true}]}`)
 		c.call(409, "GET /results/claims/a?wait_ms=10", "").want(`{"field":"delayed","message":"the job of claims/a sleeps at \"nap\""}`)
 		time.Sleep(4 * time.Second)
+		synctest.Wait()
 		c.call(200, attempt(), `{"name":"nap","sleep_ms":2000}`).want(`{"wait":{"sleep":true}}`)
 	})
 }

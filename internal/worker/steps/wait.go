@@ -72,11 +72,11 @@ func CheckInheritedWait(name string) error {
 
 // checkTree asks the program of a worker with --git, which alone knows what the tree held before the job.
 func checkTree(name string) error {
-	program := os.Getenv("RAFTBOARD_TREE_CHECK")
-	if program == "" {
+	self := os.Getenv("RAFTBOARD_TREE_CHECK") // the raftboard binary, not a user's program
+	if self == "" {
 		return nil
 	}
-	changes, err := exec.Command(program, "tree-changes").Output()
+	changes, err := exec.Command(self, "tree-changes").Output()
 	if failed, is := errors.AsType[*exec.ExitError](err); is {
 		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(failed.Stderr))
 	}

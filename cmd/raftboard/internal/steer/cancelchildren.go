@@ -53,11 +53,13 @@ func (a *app) noteMarkedChildren(ctx context.Context, b *client.Board, s selecti
 		}
 	}
 	if n := uint64(len(children)); n > 0 {
-		command := "{cancel $pattern --status cancelled --children}"
+		count, keys := countOfChildren(n), firstOf(children, n)
 		if s.isKey() {
-			command = "{cancel $key --children}"
+			a.console.Suggest("note: that leaves $count unfinished: $keys; to cancel those too: {cancel $key --children}", count, keys, s.Pattern)
+		} else {
+			a.console.Suggest("note: that leaves $count unfinished: $keys; to cancel those too: {cancel $pattern --status cancelled --children}",
+				count, keys, s.Pattern)
 		}
-		a.console.Suggest("note: that leaves $count unfinished: $keys; to cancel those too: "+command, countOfChildren(n), firstOf(children, n), s.Pattern)
 	}
 	a.noteOthers(others, uint64(len(others)))
 	return true
