@@ -128,3 +128,12 @@ func TestAParentWakesInTimeAndGetsWhatItsChildrenCameTo(t *testing.T) {
 		})
 	}
 }
+
+func TestARepeatedWaitMustSayAgainThatTheJobIsSuspended(t *testing.T) {
+	for field, want := range map[string]string{leaseinfo.FieldSuspended: "", leaseinfo.FieldOver: "S2"} {
+		trace, wait := newTrace().lead(2), &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: &boardpb.WaitFor{Key: waitParent}}}
+		trace.do("w", 1, wait, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Field: leaseinfo.FieldSuspended})
+		trace.do("w", 1, wait, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Field: field, Replayed: true})
+		fires(t, want, check.Answers(nil, trace.agreed(t)))
+	}
+}
