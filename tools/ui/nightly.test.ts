@@ -80,10 +80,8 @@ for (const [language, program] of Object.entries(PROGRAMS)) {
     await eventually(async () => assert.equal((await item()).lease.status, "done"));
     const { value, lease } = await item();
     assert.deepEqual(value, { squares: GOOD_PARTS.map((n) => n * n), failed: [BAD_PART], approved: true, by: "ann" });
-    // The waiting claim of a killed worker may still get the woken item. That lease expires and uses an attempt, which no wait does.
-    const count = async (kind: string) => (await call(`events?pattern=${key}&kind=${kind}&from_rev=1`)).events.length;
-    assert.deepEqual([await count("release"), await count("fail")], [3, 0]);
-    assert.ok(lease.attempts <= 1 + (await count("lease_expired")), JSON.stringify(lease));
+    // Neither a wait nor a grant to the waiting claim of a killed worker uses an attempt.
+    assert.equal(lease.attempts, 1, JSON.stringify(lease));
     const steps = ["plan", "draft", "publish", "report", ...numbered("square", 50).toSpliced(BAD_PART, 1)];
     const ran = printed().flatMap((line) => /^step (.*)/.exec(line)?.[1] ?? []);
     assert.deepEqual(ran.sort(), steps.sort());
