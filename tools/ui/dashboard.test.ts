@@ -180,7 +180,7 @@ test("a token from Connect has only its role, and a key scope still has screens"
     "Cancel claims/compare-pricing",
     "Settle market",
   ]) {
-    assert.ok(await button(page, name).isDisabled(), name);
+    assert.ok(await button(page, name).first().isDisabled(), name);
   }
   for (const screen of CONTENT) await go(page, `research/${screen}`);
   assert.equal(
@@ -305,7 +305,7 @@ test("the leader steps down, and the page reports a lost majority and a lost nod
   await see(await open(t, "research/cluster"), "raftboard recover");
   await kill(nodes[0]);
   await see(page, `The node at ${nodes[0].http} does not answer`);
-  assert.ok(await button(page, "Release claims/compare-pricing").isDisabled());
+  assert.ok(await button(page, "Release claims/compare-pricing").first().isDisabled());
   await audit(page, "gone");
   nodes.forEach(start);
   await untilHealthy();
