@@ -53,8 +53,8 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 			continue
 		}
 		for _, child := range job.children {
-			if before.Lease(child).Status().Word() == "done" && items[child] == nil {
-				w.t.Fatalf("the done child %s of %s was removed", child, key)
+			if items[child] == nil {
+				w.t.Fatalf("the child %s of %s was removed", child, key)
 			}
 		}
 		for _, m := range job.waits {

@@ -150,8 +150,8 @@ func TestAnAnswerCountsOnlyFromThePersonFirstNamed(t *testing.T) {
 	r.must(`op enqueue {items {key: "claims/c1" value: "1" assignee: "ann"}}`)
 	r.must(`op edit_items {items {pattern: "claims/c1"} assignee: "w1"}`)
 	r.postChild("claims/c2", `assignee: "ann"`)
-	r.must("delete claims/c2")
-	r.must("enqueue claims/c2 1")
+	r.refuses(boardpb.Code_CODE_WRONG_STATE, "delete claims/c2")
+	r.must(`op edit_items {items {pattern: "claims/c2"} assignee: ""}`)
 	r.finishItem("claims/c1")
 	r.finishItem("claims/c2")
 	r.wantWait(`items: ["claims/c1", "claims/c2"]`, "c1:wrong_person c2:wrong_person")
@@ -175,6 +175,59 @@ func TestAJobThatSleepsAfterAFailureIsNotListedAsFailing(t *testing.T) {
 	r.wantWait("sleep: true timeout_ms: 9000", "suspended")
 	if l := r.board().Lease("claims/p"); state.Retrying(l) || board.FailureOf(l) != "" {
 		t.Error(l)
+	}
+}
+
+func TestChildrenAreNoNewInputOfAParentThatComesAfterTheirPattern(t *testing.T) {
+	r := newRoomyQueue(t)
+	r.postAndFinish("claims/first")
+	r.postStep("claims/p", "claims/*")
+	r.must("claim claims/p")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts, "suspended")
+	r.finishItem("claims/c1")
+	r.wantWait(allParts, "c1:done7")
+}
+
+func TestAnApprovalDoesNotCarryOverToAnEditedJob(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", `assignee: "w1"`)
+	r.wantWait(allParts, "suspended")
+	r.finishItem("claims/c1")
+	r.must(`op edit_items {items {pattern: "claims/p"} value: "2"}`)
+	r.must("claim claims/p")
+	if got := r.postChild("claims/c1", `assignee: "w1"`); got.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
+		t.Error(got)
+	}
+}
+
+func TestAPatternTakesInWhatItsLastItemPostsAsItCompletes(t *testing.T) {
+	r := withParent(t, "")
+	r.must("enqueue claims/c1 1")
+	r.wantWait(allParts, "suspended")
+	r.must("txn claim claims/c1 ; complete claims/c1 gen=1 result=7 ; set claims/c2 1")
+	r.finishItem("claims/c2")
+	r.wantWait(allParts, "c1:done7 c2:done7")
+}
+
+func TestAnEditLetsAWaitTimeOutNow(t *testing.T) {
+	for _, timeout := range []string{"", "timeout_ms: 9000"} {
+		r := withParent(t, "")
+		r.postChild("claims/c1", "")
+		r.wantWait(allParts+timeout, "suspended")
+		r.must(`op edit_items {items {pattern: "claims/p"} delay_ms: 0}`)
+		r.wantWait(allParts+timeout, "c1:unspecified")
+	}
+}
+
+func TestAWaitNeedsRoomForAllItsItems(t *testing.T) {
+	r := withParent(t, "")
+	r.postMany(1000, &boardpb.Item{Key: "claims/c%d"})
+	r.must("board.set default max_board=%d claims/* leased", r.board().Head().LiveBytes+200_000)
+	r.refuses(boardpb.Code_CODE_LIMIT_BOARD_BYTES, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+	r.wantWait(`items: "claims/c1*"`, "suspended")
+	if !slices.ContainsFunc(r.board().RoomUses(), func(use *state.RoomUse) bool { return use.LargestKey == "claims/p" && use.LargestKeyBytes > 50_000 }) {
+		t.Error("the uses of room leave the wait out")
 	}
 }
 

@@ -89,10 +89,11 @@ func isPostedAgain(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	return parent != nil && x.JobWait(parent.Key, "") != nil && mayBeOwnPost(x, parent, item)
 }
 
-// mayBeOwnPost leaves out an item that is older than the job, such as the one of last night's run.
+// mayBeOwnPost leaves out an item that is older than the job, such as the one of last night's run. It also leaves out
+// a child without this job's mark, so that an approval does not carry over to a job that has started afresh.
 func mayBeOwnPost(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) bool {
 	l := x.Lease(item.Key)
-	return l.PostedPos > parent.PostedPos && isIdentical(x, l, item)
+	return l.PostedPos > parent.PostedPos && !l.Child && isIdentical(x, l, item)
 }
 
 // mayAdopt tells whether an item that is on the board without a mark may become a child.

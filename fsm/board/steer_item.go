@@ -104,7 +104,8 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 // DelayItem gives a copy of a free item a delay from now on. 0 ends its delay.
 func DelayItem(x *state.Txn, l *boardpb.Lease, ms int64) {
 	l.Retries = retryfor.AfterCutPause(l, x.T())
-	if l.FreeTMs, l.DelayMs = 0, 0; ms == 0 {
+	needsTimeout := l.Wait != "" && l.FreeTMs == 0 // only the end of a delay makes a wait time out
+	if l.FreeTMs, l.DelayMs = 0, 0; ms == 0 && !needsTimeout {
 		return
 	}
 	l.FreeTMs = x.T() + ms

@@ -97,9 +97,10 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	case w.GetState() == boardpb.JobWait_STATE_OVER:
 		return w, nil
 	}
-	// Only the end of its wait lets a job finish and make room, so a wait that has begun is not cut short for room.
-	if r := RoomFor(x, o.Key, state.LeaseBytes); r != nil {
-		return nil, r
+	if w == nil { // a wait that has begun is not cut short for room
+		if r := RoomFor(x, o.Key, x.WaitGrowth(o)); r != nil {
+			return nil, r
+		}
 	}
 	w = x.BeginWait(x.Lease(o.Key), o, sum)
 	if pattern := x.UnfinishedPattern(w); pattern != "" {
@@ -145,8 +146,8 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("a job cannot wait for %s, because a trigger or an open queue may still add items to it", r.Key),
 			"wait for keys or for the job's children, or post an item that comes after this pattern and wait for that"
 	case fieldNotOwnChild:
-		return fmt.Sprintf("%s cannot be a child of this job, because an older or different item has that key", r.Key),
-			"post the child without a key, or make the job's own key a part of the child's; {why $key} shows the other item"
+		return fmt.Sprintf("%s cannot be a child of this job, because a different item, or one of an earlier run, has that key", r.Key),
+			"post children without keys, or remove the other item first; {why $key} shows it"
 	}
 	return "", ""
 }

@@ -94,7 +94,7 @@ func stillAwaited(b *state.Board, l *boardpb.Lease, limit int) (keys []string) {
 		}
 		return len(keys) < limit && scanned < awaitedScan
 	})
-	if patterns := b.JobWait(l.Key, l.Wait).GetPatterns(); len(keys) == 0 {
+	if patterns := b.JobWait(l.Key, l.Wait).GetPatterns(); len(keys) == 0 && b.Scope() == nil {
 		return patterns[:min(limit, len(patterns))]
 	}
 	return keys

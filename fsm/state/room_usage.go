@@ -60,12 +60,18 @@ func (b *Board) RoomUses() []*RoomUse {
 		return true
 	})
 	ofItem := map[[2]string]uint64{}
-	jobStepTable.all(b.published, func(v storedStep) bool {
-		use, at := count(v.Author, boardpb.StepsUse, jobStepBytes(v)), [2]string{v.Author, v.Key}
-		if ofItem[at] += jobStepBytes(v); ofItem[at] > use.LargestKeyBytes {
-			use.LargestKey, use.LargestKeyBytes = v.Key, ofItem[at]
+	countStep := func(author, key string, bytes uint64) bool {
+		use, at := count(author, boardpb.StepsUse, bytes), [2]string{author, key}
+		if ofItem[at] += bytes; ofItem[at] > use.LargestKeyBytes {
+			use.LargestKey, use.LargestKeyBytes = key, ofItem[at]
 		}
 		return true
+	}
+	jobStepTable.all(b.published, func(v storedStep) bool { return countStep(v.Author, v.Key, jobStepBytes(v)) })
+	jobWaitTable.all(b.published, func(w *boardpb.JobWait) bool { // a wait goes with the steps, and names no author
+		bytes := jobWaitBytes(w)
+		b.AwaitedItems(w.Key, w.Name, "", func(a *boardpb.Awaited) bool { bytes += awaitedBytes(a); return true })
+		return countStep(b.Key(w.Key).NewestHeader().GetAuthor(), w.Key, bytes)
 	})
 	return slices.SortedFunc(maps.Values(uses), func(x, y *RoomUse) int {
 		return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), cmp.Compare(x.Principal, y.Principal), cmp.Compare(x.Namespace, y.Namespace))

@@ -165,6 +165,13 @@ func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
 	}
 }
 
+// cameDuringWaits tells an item that was posted after a job with waits had begun, such as its child. If that counted as a
+// new input, the job could start afresh after every wait.
+func (x *Txn) cameDuringWaits(job, item *boardpb.Lease) bool {
+	w := x.JobWait(job.Key, "")
+	return w != nil && item.PostedPos > job.PostedPos && x.HeaderAt(item.Key, item.PostedVersion).GetRev() > w.InputsRev
+}
+
 // forgetWaits drops the waits of an item, and the marks of its children.
 func (x *Txn) forgetWaits(l *boardpb.Lease) {
 	if x.JobWait(l.Key, "") != nil {

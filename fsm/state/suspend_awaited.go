@@ -69,8 +69,8 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	if !x.noteAwaited(w, key) {
 		return
 	}
-	// An item that has just been posted may be on its way to this wait. That follow-up has its turn first.
-	mayGetMore := len(openPatterns(w)) > 0 && x.Unsettled()
+	// A txn may go on to post an item, or a follow-up may be bringing one to this wait. Those have their turn first.
+	mayGetMore := len(openPatterns(w)) > 0 && (x.Unsettled() || x.cmd.GetTxn() != nil)
 	if w.State == waitWaiting && w.Pending == 0 && mayGetMore {
 		w.State = waitGathering
 		x.putFollowUp(&boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Pass: passesOf(w)})

@@ -38,9 +38,12 @@ func (f *forking) jobWaits() {
 func (f *forking) awaited() {
 	awaitedTable.walk(f.then, func(a *boardpb.Awaited) bool {
 		w, _ := jobWaitTable.on(f.b).get(jobWaitID(a.Key, a.Name))
-		cameLater := f.isOfThePast() && w.GetState() != waitOver && a.Rev > f.then.Rev()
-		if w == nil || cameLater {
+		mayBeNewer := f.isOfThePast() && w.GetState() != waitOver
+		if w == nil || mayBeNewer && a.Rev > f.then.Rev() {
 			return true
+		}
+		if mayBeNewer { // the next round finds out how the item stands
+			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee, InputSum: a.InputSum}
 		}
 		for _, ref := range pinnedRefs(a) {
 			f.pinned(splitRef(ref))

@@ -166,6 +166,7 @@ func (g *gatherer) findWaiters() {
 	search := CycleSearch{entered: map[string]bool{}}
 	for todo := []*boardpb.Lease{g.x.Lease(g.wait.Key)}; len(todo) > 0; todo = todo[1:] {
 		search.waitersOf(g.x, todo[0], func(l *boardpb.Lease) bool {
+			g.x.s.budget.Spend(2 * budget.Read)
 			if l.Pending() && l.Key != g.wait.Key && g.waitsFor[l.Key] == "" {
 				g.waitsFor[l.Key], todo = todo[0].Key, append(todo, l)
 			}
@@ -193,14 +194,42 @@ func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 	return found
 }
 
+// WaitGrowth estimates the live bytes of a new wait. It counts the items of a pattern only if the board is short of room.
+func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
+	price := func(item string) uint64 {
+		return awaitedBytes(&boardpb.Awaited{Key: o.Key, Name: o.Name, Item: item, ResultRef: item, InputRef: item})
+	}
+	need := 2 * jobWaitBytes(&boardpb.JobWait{Key: o.Key, Name: o.Name})
+	if x.HasRoom(need + uint64(len(o.Items)+leaseTable.on(x.b).len())*price(strings.Repeat("k", MaxKeyBytes))) {
+		return need
+	}
+	for _, item := range o.Items {
+		p, _ := ParsePattern(item)
+		count := func(key string) bool {
+			if x.s.budget.Spend(budget.Key); p.Match(key) {
+				need += price(key)
+			}
+			return strings.HasPrefix(key, p.Prefix())
+		}
+		switch {
+		case p.Literal():
+			count(item)
+		case x.hasChildMatching(o.Key, item):
+			x.eachAwaited(o.Key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool { return count(mark.Item) })
+		default:
+			x.LeaseKeys(p.Prefix(), count)
+		}
+	}
+	return need
+}
+
 // mayHaveRemoved tells whether a job may expect items of a pattern that are gone. Those are the ones that retention has
 // taken from a run which nobody has purged, and any that went after the job was posted. The board counts removed items
 // only by groups of keys, and errs towards yes.
 func (x *Txn) mayHaveRemoved(p Pattern, job *boardpb.Lease) bool {
 	removed, _ := lookup(x, removedTable, removedKey)
 	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {
-		keys := groupPattern(g)
-		return g.DoneWallMs != 0 && p.Covers(keys) || g.RemovedPos > job.PostedPos && p.Overlaps(keys)
+		return (g.DoneWallMs != 0 || g.RemovedPos > job.PostedPos) && p.Overlaps(groupPattern(g))
 	})
 }
 

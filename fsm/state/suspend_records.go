@@ -178,8 +178,8 @@ func (b *board) isAwaited(key string) bool {
 // IsAwaited tells whether an item was a child or in a wait before this Txn.
 func (x *Txn) IsAwaited(key string) bool { return x.b.isAwaited(key) }
 
-// KeptFor is an item whose job needs what a key holds, or "". That is a version which a wait has pinned, or the result of
-// a child. What this Txn staged does not show.
+// KeptFor is an item whose job needs what a key holds, or "". That is a child, a done item in a wait, or a version
+// which a wait has pinned. What this Txn staged does not show.
 func (x *Txn) KeptFor(key string) (parent string) {
 	if isEmpty(x, awaitedTable) {
 		return ""
@@ -188,7 +188,8 @@ func (x *Txn) KeptFor(key string) (parent string) {
 		parent, _, _ = strings.Cut(id, "\x00")
 		return false
 	}
-	if eachPair(&x.b.suspend.pins.pairs, key+"@", first); isDone(x.Lease(key)) {
+	eachPair(&x.b.suspend.pins.pairs, key+"@", first)
+	if l := x.Lease(key); isDone(l) || l.GetChild() {
 		eachPair(&x.b.suspend.waits.pairs, key+"\x00", first)
 	}
 	return parent

@@ -204,17 +204,18 @@ func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 // hasNewerResults tells whether a prerequisite has got or lost a result since the item's steps were made. Every grant
 // asks this, so all of those steps rest on the same results.
 func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
-	inputsRev := cmp.Or(x.firstStep(l.Key).GetInputsRev(), x.JobWait(l.Key, "").GetInputsRev())
 	if !x.HasSteps(l.Key) {
 		return false
 	}
+	inputsRev := cmp.Or(x.JobWait(l.Key, "").GetInputsRev(), x.firstStep(l.Key).GetInputsRev())
 	for _, entry := range slices.Concat(l.Needs, l.After) {
 		p, _ := ParsePattern(entry)
 		leaseTable.on(x.b).index.Ascend(p.Prefix(), func(key string, r *Record[storedLease]) bool {
 			x.s.budget.Spend(budget.Key)
 			if (r.newest().now.Rev > inputsRev || !x.leaseUnchanged(key)) && p.Match(key) && key != l.Key {
 				source := x.Lease(key)
-				newer = source.GetPosted() && (p.Literal() || Covers(p, source)) &&
+				isInput := p.Literal() || Covers(p, source) && !x.cameDuringWaits(l, source)
+				newer = source.GetPosted() && isInput &&
 					(isDone(source) && lineage.StatusRev(source) > inputsRev || source.Retried.GetRev() > inputsRev)
 			}
 			return !newer && !p.Literal() && strings.HasPrefix(key, p.Prefix())

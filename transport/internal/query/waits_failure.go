@@ -4,13 +4,18 @@ import (
 	"fmt"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	wirepb "raftboard/transport/pb"
 )
 
 func presentJobWait(b *state.Board, w *boardpb.JobWait) *wirepb.JobWaitRow {
-	row := &wirepb.JobWaitRow{Wait: w}
+	row := &wirepb.JobWaitRow{Wait: proto.CloneOf(w)}
+	if b.Scope() != nil { // they may lie beyond the reader's keys
+		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
+	}
 	if w.State == boardpb.JobWait_STATE_OVER {
 		row.Failure = failureOfWait(b, w)
 	} else if w.UntilTMs > 0 {
