@@ -248,7 +248,7 @@ type ScheduleDue struct {
 	MarkMs        int64                  `protobuf:"varint,3,opt,name=mark_ms,json=markMs,proto3" json:"mark_ms,omitempty"`               // likewise
 	DueMs         int64                  `protobuf:"varint,4,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`                  // the newest time that is due
 	Missed        uint64                 `protobuf:"varint,5,opt,name=missed,proto3" json:"missed,omitempty"`                             // how many earlier ones its item stands for
-	UtcOffsetS    int32                  `protobuf:"varint,6,opt,name=utc_offset_s,json=utcOffsetS,proto3" json:"utc_offset_s,omitempty"` // of the schedule's zone at that time
+	UtcOffsetS    int64                  `protobuf:"varint,6,opt,name=utc_offset_s,json=utcOffsetS,proto3" json:"utc_offset_s,omitempty"` // of the schedule's zone at that time
 	Rewind        bool                   `protobuf:"varint,7,opt,name=rewind,proto3" json:"rewind,omitempty"`                             // post nothing, and bring a mark that lies in the future back to the present
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -319,7 +319,7 @@ func (x *ScheduleDue) GetMissed() uint64 {
 	return 0
 }
 
-func (x *ScheduleDue) GetUtcOffsetS() int32 {
+func (x *ScheduleDue) GetUtcOffsetS() int64 {
 	if x != nil {
 		return x.UtcOffsetS
 	}
@@ -363,7 +363,7 @@ const file_fsm_pb_schedules_proto_rawDesc = "" +
 	"\amark_ms\x18\x03 \x01(\x03R\x06markMs\x12\x15\n" +
 	"\x06due_ms\x18\x04 \x01(\x03R\x05dueMs\x12\x16\n" +
 	"\x06missed\x18\x05 \x01(\x04R\x06missed\x12 \n" +
-	"\futc_offset_s\x18\x06 \x01(\x05R\n" +
+	"\futc_offset_s\x18\x06 \x01(\x03R\n" +
 	"utcOffsetS\x12\x16\n" +
 	"\x06rewind\x18\a \x01(\bR\x06rewindB\x1aZ\x18raftboard/fsm/pb;boardpbb\x06proto3"
 

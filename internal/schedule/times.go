@@ -21,14 +21,14 @@ const (
 type times interface {
 	next(after int64) int64                                    // or never
 	between(after, through int64) (count uint64, newest int64) // newest means nothing if there is none
-	offsetSeconds(at int64) int32                              // from UTC
+	offsetSeconds(at int64) int64                              // from UTC
 }
 
 // interval is due at its multiples.
 type interval int64
 
 func (i interval) next(after int64) int64  { return (after/int64(i) + 1) * int64(i) }
-func (interval) offsetSeconds(int64) int32 { return 0 }
+func (interval) offsetSeconds(int64) int64 { return 0 }
 
 func (i interval) between(after, through int64) (uint64, int64) {
 	ms := int64(i)
@@ -52,12 +52,12 @@ func nextReading(spec *cron.SpecSchedule, after int64) int64 {
 	return never
 }
 
-func (c calendar) offsetSeconds(at int64) int32 {
+func (c calendar) offsetSeconds(at int64) int64 {
 	_, offset := time.UnixMilli(at).In(c.zone).Zone()
-	return int32(offset)
+	return int64(offset)
 }
 
-func (c calendar) offsetMs(at int64) int64 { return int64(c.offsetSeconds(at)) * 1000 }
+func (c calendar) offsetMs(at int64) int64 { return c.offsetSeconds(at) * 1000 }
 
 // period is a stretch around a time in which the clocks do not change. The end lies outside it.
 func (c calendar) period(at int64) (start, end int64) {

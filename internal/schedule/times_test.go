@@ -57,7 +57,7 @@ func TestADailyJobIsDueOnceOnEveryDay(t *testing.T) {
 		for _, expression := range []string{"@daily", "45 1 * * *", "15 2 * * *", "30 23 * * *"} {
 			due := timesOf(t, expression, zone)
 			at := due.next(time.Date(2040, 1, 5, 0, 0, 0, 0, time.UTC).UnixMilli())
-			dayOf := func(ms int64) int64 { return (ms + int64(due.offsetSeconds(ms))*1000) / dayMs }
+			dayOf := func(ms int64) int64 { return (ms + due.offsetSeconds(ms)*1000) / dayMs }
 			for range 400 {
 				next := due.next(at)
 				if dayOf(next) != dayOf(at)+1 {

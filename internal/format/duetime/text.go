@@ -3,9 +3,9 @@ package duetime
 import "fmt"
 
 // Text is a time in RFC 3339, at an offset from UTC. These bytes are replicated, and the state machine may not import package time.
-func Text(ms int64, offsetSeconds int32) string {
+func Text(ms int64, offsetSeconds int64) string {
 	const day, daysBefore1970 = 86_400, 719_468 // since 1 March of the year 0
-	offset := int64(offsetSeconds / 60)
+	offset := offsetSeconds / 60
 	s := ms/1000 + offset*60 + daysBefore1970*day
 	text := fmt.Sprintf("%sT%02d:%02d:%02d", date(s/day), s%day/3600, s/60%60, s%60)
 	switch {

@@ -21,7 +21,8 @@ func (a *app) answerCommand() *cobra.Command {
 	var value cli.ValueFlags
 	c := cli.Leaf(cli.Verb{Use: "answer [KEY VALUE|-|@FILE]", Short: "Answer what a job has asked you, or list the open questions",
 		Long: `A job asks by posting an item with --for NAME, and waiting for it. Only that name can answer. The answer
-becomes the item's result, and the job learns who gave it. VALUE is JSON, or plain text such as yes.`,
+becomes the item's result, and the job learns who gave it. VALUE is JSON or plain text.
+Without --text, yes and no become true and false, as the dashboard's buttons do.`,
 		Example: `raftboard post claims/approve '"Ship it?"' --for ann
 raftboard answer claims/approve yes --as ann
 raftboard answer`,
@@ -56,6 +57,12 @@ func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
 	}
 	if !value.Text {
 		raw = bytes.TrimSpace(raw)
+		switch string(bytes.ToLower(raw)) { // a job's "if answer:" would take the text "no" for an approval
+		case "yes", "true":
+			return []byte("true"), nil
+		case "no", "false":
+			return []byte("false"), nil
+		}
 		if len(raw) == 0 || json.Valid(raw) || bytes.ContainsAny(raw[:1], `{["`) {
 			return raw, userfile.Value{Field: value.Field, Argument: literal, TextFlag: true}.Check(raw)
 		}
