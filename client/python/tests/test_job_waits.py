@@ -1,6 +1,7 @@
 """A job waits for its children, a person or the clock, and holds no slot meanwhile."""
 
 import asyncio
+import json
 import subprocess
 import sys
 import threading
@@ -362,3 +363,36 @@ def test_a_program_of_work_ends_quietly_and_runs_again(strict, node, options, py
     worker = subprocess.run(command, env=python_environment, check=False, capture_output=True, text=True, timeout=120)
     assert worker.returncode == 0 and "Traceback" not in worker.stderr, worker.stderr
     assert strict.result(PARENT) == "got 1"
+
+
+def test_a_no_cannot_be_taken_for_a_yes(strict, options):
+    strict.post("claims/ask", "May I?", assignee="ann")
+    with raftboard.connect(**options | {"name": "ann"}) as ann:
+        ann.answer("claims/ask", False)
+    strict.post("claims/check", 1)
+    strict.work("claims/check", lambda _: False, until_empty=True)
+    with strict.claim(PARENT) as lease:
+        assert lease.wait_for("list", ["claims/check"])
+        for results in lease.wait_for("person", ["claims/ask"]), lease.wait_for("bare", "claims/check"):
+            with pytest.raises(raftboard.Permanent, match=r"\[key\]"):
+                bool(results)
+            assert "false" in json.dumps(results, indent=1)
+        assert lease.step("keep", dict, results) == {"claims/check": False}
+        lease.complete(results)
+
+
+@pytest.mark.parametrize("drop", [lambda wait: wait.close(), asyncio.create_task])
+def test_a_wait_without_await_parks_its_item(strict, options, drop):
+    async def job(_, lease):
+        drop(lease.sleep("rest", HOUR))
+        return "early"
+
+    with suppress(raftboard.Error):
+        work_async(options, job)
+    with pytest.raises(raftboard.Error, match=r"parked.*'rest' was not over.*await"):
+        strict.result(PARENT, timeout=0)
+
+
+def test_a_refusal_of_the_board_names_the_wait(strict):
+    with pytest.raises(raftboard.Error, match="the wait 'circle' is refused"), strict.claim(PARENT) as lease:
+        lease.wait_for("circle", PARENT)

@@ -166,6 +166,7 @@ export class Attempt {
         throw lease.rejected(unstorable("the result", error));
       });
       if (claim?.lease) this.next = { grant: claim, askedAt };
+      this.waits.warnOfUnreadAnswers();
       return "done";
     } catch (error) {
       const wasEndedByWait = this.waits.ending;

@@ -580,8 +580,13 @@ export class Board {
     return waits;
   }
 
-  #betweenWaits<T>(post: () => Promise<T>): Promise<T> {
-    return this.#waits()?.pass(post) ?? post();
+  async #betweenWaits<T>(post: () => Promise<T>): Promise<T> {
+    try {
+      return await (this.#waits()?.pass(post) ?? post());
+    } catch (error) {
+      this.#attempt()?.waits.excuseLatePost(error);
+      throw error;
+    }
   }
 
   #attempt(): Attempt | undefined {

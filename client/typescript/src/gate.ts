@@ -1,4 +1,4 @@
-// Lets a wait begin only when the steps and posts of its job have finished, and holds back new ones meanwhile.
+// Lets a wait begin only when the steps and posts of its job have finished, and holds back new ones from then on.
 
 type Held = { admit: () => void; reject: (reason: unknown) => void };
 
@@ -7,9 +7,9 @@ export class Gate {
   #held: Held[] | undefined;
   #onIdle: (() => void) | undefined;
 
-  /** A task that `isInStep` is not held back while others run, because its step could then never finish. */
-  async pass<T>(task: () => Promise<T>, isInStep: boolean): Promise<T> {
-    const held = isInStep && this.#running ? undefined : this.#held;
+  /** No task is held back while others run, because one of those may await it. */
+  async pass<T>(task: () => Promise<T>): Promise<T> {
+    const held = this.#running ? undefined : this.#held;
     if (held) await new Promise<void>((admit, reject) => held.push({ admit, reject }));
     else this.#running++;
     try {

@@ -44,6 +44,9 @@ function create(session: Session): Waits {
         throw error;
       }),
   });
+  process.once("exit", (status) => {
+    if (!status && !created.ending) created.warnOfUnreadAnswers();
+  });
   return created;
 }
 

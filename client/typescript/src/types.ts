@@ -314,7 +314,7 @@ export interface ChildOption {
 }
 
 /** A key, a pattern, what a post has returned, or a list of those. */
-export type WaitKeys = string | Posted | { key: string } | Iterable<string | Posted | { key: string }>;
+export type WaitKeys = string | Posted | { key: string } | Promise<WaitKeys> | Iterable<WaitKeys>;
 
 export interface WaitOptions {
   /** Counts from the first attempt that has made the call. The default is no limit. */

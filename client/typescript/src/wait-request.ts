@@ -24,8 +24,10 @@ export function sleepRequest(ms: unknown): Answer {
   return { sleep_ms: milliseconds(ms, SLEEP_EXAMPLE) };
 }
 
-export function waitRequest(items: unknown, options: WaitOptions = {}): Answer {
-  const keys = [...new Set(keysOf(items))];
+export function waitRequest(items: unknown, options: WaitOptions = {}): Answer | Promise<Answer> {
+  const given = flatten(items);
+  if (given.some((one) => one instanceof Promise)) return Promise.all(given).then((posted) => waitRequest(posted, options));
+  const keys = [...new Set(given.flatMap(keysOf))];
   try {
     refuseUnknownOptions("waitFor", options);
   } catch (cause) {
@@ -36,15 +38,16 @@ export function waitRequest(items: unknown, options: WaitOptions = {}): Answer {
   return { keys, partial, timeout_ms: timeoutMs === Infinity ? undefined : milliseconds(timeoutMs, example) };
 }
 
+function flatten(items: unknown): unknown[] {
+  const isList = isObject(items) && !postedKeys.has(items) && Symbol.iterator in items;
+  return isList ? Array.from(items as Iterable<unknown>, flatten).flat() : [items];
+}
+
 function keysOf(items: unknown): string[] {
-  if (items instanceof Promise) {
-    throw new Permanent("a wait takes keys, not promises: await the post, or write `const keys = await Promise.all(posts)`");
-  }
   if (typeof items === "string") return [items];
   if (isObject(items)) {
     const posted = postedKeys.get(items);
     if (posted) return posted;
-    if (Symbol.iterator in items) return Array.from(items as Iterable<unknown>, keysOf).flat();
     const isOfSeveral = items.posted + items.existing > 1;
     if (typeof items.key === "string" && !isOfSeveral) return [items.key];
     if ("posted" in items) {

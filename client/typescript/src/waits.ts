@@ -8,6 +8,7 @@ import { currentStep } from "./steps.js";
 import { Turns } from "./time.js";
 import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
 import { excuse, WatchedPromise } from "./unawaited.js";
+import { UnreadAnswers } from "./unread-answers.js";
 import { SLEEP_EXAMPLE, sleepRequest, WAIT_EXAMPLE, waitRequest } from "./wait-request.js";
 import { asResults, describeMark, inOrderOf, readRows } from "./wait-results.js";
 
@@ -43,6 +44,7 @@ export class Waits {
   readonly #promises = new Map<string, WatchedPromise<unknown>>();
   readonly #pending = new Set<Wait>();
   readonly #turns = new Turns(1);
+  readonly #unread = new UnreadAnswers();
   #asking: Promise<unknown> | undefined;
   #closed = false;
   #lateCalls = 0;
@@ -51,7 +53,19 @@ export class Waits {
 
   /** Runs a step or a post, but not during a wait. */
   pass<T>(task: () => Promise<T>): Promise<T> {
-    return this.ending ? this.refuse() : this.#gate.pass(task, currentStep.getStore() !== undefined);
+    return this.ending ? this.refuse() : this.#gate.pass(task);
+  }
+
+  /** A post that has outlived its attempt may have nobody to await it, and must not end the worker's process. */
+  excuseLatePost(error: unknown): void {
+    const isLate = this.#closed || hasCode(error, "no_lease", "stale_lease");
+    if (!isLate || error === this.ending) return;
+    excuse(error, () => this.host.warn(`a post has failed after its attempt had ended, so await every post: ${error}`));
+  }
+
+  /** Call it once the job's result is encoded, because an answer that the job returns counts as read. */
+  warnOfUnreadAnswers(): void {
+    for (const warning of this.#unread.warnings()) this.host.warn(warning);
   }
 
   end(reason: unknown): void {
@@ -101,7 +115,7 @@ export class Waits {
     if (this.#closed || this.ending) throw this.#tooLate();
   }
 
-  #begin(wait: Wait, request: () => Answer): Promise<unknown> {
+  #begin(wait: Wait, request: () => Answer | Promise<Answer>): Promise<unknown> {
     const isLate = this.#closed || this.ending;
     if (isLate && ++this.#lateCalls > MAX_LATE_CALLS) return new Promise(() => {});
     wait.refusal = this.#misuse(wait);
@@ -136,12 +150,13 @@ export class Waits {
     return refusal;
   }
 
-  async #run(wait: Wait, request: () => Answer): Promise<unknown> {
+  async #run(wait: Wait, request: () => Answer | Promise<Answer>): Promise<unknown> {
     let body: Answer;
     try {
       this.#checkOpen();
       if (wait.refusal) throw wait.refusal;
-      body = { name: wait.name, ...request() };
+      const made = request(); // Without promises, the wait takes its turn before the job's next call.
+      body = { name: wait.name, ...(made instanceof Promise ? await made : made) };
     } catch (error) {
       if (error instanceof Permanent) wait.refusal = error;
       throw await setImmediate(error); // A job that retries for ever must not starve the worker.
@@ -169,7 +184,7 @@ export class Waits {
   }
 
   async #prepare(name: string): Promise<void> {
-    const delayed = `the wait ${name} begins when the running steps have finished, so none of them may await it or a later step`;
+    const delayed = `the wait ${name} begins when the running steps have finished, so none of them may await it`;
     const reminder = setTimeout(() => this.host.journal?.log(delayed), QUIET_MS).unref();
     await this.#gate.close();
     clearTimeout(reminder);
@@ -203,7 +218,9 @@ export class Waits {
 
   #results({ keys }: Answer, rows: WaitRow[]): WaitResults {
     for (const { key, mark } of rows) if (mark) this.host.warn(describeMark(key, mark));
-    return asResults(inOrderOf(keys, rows), this.host.complain);
+    const results = asResults(inOrderOf(keys, rows), this.host.complain);
+    this.#unread.watch(results);
+    return results;
   }
 
   /** A job may go on only after an error that every attempt would get. Otherwise its `catch` would take an outage for a timeout. */

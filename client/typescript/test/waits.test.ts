@@ -59,7 +59,6 @@ const MISTAKES: [string, Parent, RegExp][] = [
   ["no await", (job) => void job.sleep("s", 1), /returned before its wait s was over: await it/],
   ["no name", (job) => job.sleep(1000 as never, undefined as never), /takes its name first/],
   ["no keys", (job) => job.waitFor("claims/a", undefined as never), /undefined names no item/],
-  ["promises for keys", (job) => job.waitFor("w", [Promise.resolve("claims/a")] as never), /await the post/],
   ["a stored list", async (job, board) => job.waitFor("w", await job.step("post", () => board.postAll([]))), /outside the step/],
   ["a text for a duration", (job) => job.sleep("s", "1h" as never), /'1h' is no number of milliseconds/],
   ["an unknown option", (job) => job.waitFor("w", [], { timeout: 1 } as never), /write timeoutMs/],
@@ -187,11 +186,50 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
         order.push("before");
       });
       const first = job.waitFor("first", "claims/a");
-      const after = job.step("after", () => board.post("claims/b", 2, child).then(() => void order.push("after")));
+      const after = before.then(() => job.step("after", () => board.post("claims/b", 2, child).then(() => void order.push("after"))));
       return Promise.all([before, first, after, job.waitFor("second", "claims/b")]);
     });
     assert.deepEqual([result, warnings], [[null, { "claims/a": 2 }, null, { "claims/b": 4 }], []]);
     assert.deepEqual(order, ["top", "before", "top", "after", "top"]);
+  });
+
+  test("takes posts that are still on their way", async () => {
+    const { result, warnings } = await run((job, board) => {
+      const posts = [1, 2].map((n) => board.postTo("claims/part", n, child));
+      return job.waitFor("w", posts).then(Object.values);
+    });
+    assert.deepEqual([result, warnings], [[2, 4], []]);
+  });
+
+  test("admits a later step that a running one awaits", async () => {
+    const { result } = await run((job) => {
+      const later = job.step("a", () => 1).then(() => job.step("b", () => 2));
+      return Promise.all([job.step("c", () => later), job.waitFor("w", [])]);
+    });
+    assert.deepEqual(result, [2, {}]);
+  });
+
+  test("warns of a person's no only if the job has not read it", async () => {
+    const fresh = await freshBoard(node);
+    const ann = await connect({ ...fresh.options, name: "ann" });
+    for (const key of ["claims/ignored", "claims/returned"]) {
+      await fresh.board.post(key, "May I?", { assignee: "ann" });
+      await ann.answer(key, false);
+    }
+    const parent: Parent = async (job) => (await job.waitFor("a", "claims/ignored")) && job.waitFor("b", "claims/returned");
+    const { result, warnings } = await run(parent, {}, fresh);
+    assert.deepEqual([result, warnings.length], [{ "claims/returned": false }, 1]);
+    assert.match(warnings.join(), /ignored was false.*=== true/);
+  });
+
+  test("or a post that outlives its attempt does not end the process", async (t) => {
+    const { board, env } = await freshBoard(node);
+    await board.post(PARENT, 1);
+    const code = `let go;
+      const ended = new Promise((resolve) => (go = resolve));
+      await board.work("claims/*", () => void ended.then(() => board.postTo("claims/part", 1, { child: true })), { untilEmpty: true });
+      go();`;
+    assert.deepEqual(await startProgram(t, env, code).exit, [0, null]);
   });
 
   test("does not hide the failure of a step beside it", async () => {

@@ -31,7 +31,7 @@ from ._strict_locks import LEFT_OUT, holding_strictly
 from ._transfer import Progress
 from ._unseen import Observed, answer_of, mark_seen
 from ._wait_records import Keys, WaitResults
-from ._wait_running import run_sleep, run_wait
+from ._wait_running import noting_wait, refuse_unfinished_waits, run_sleep, run_wait
 
 
 class Grant(Observed, Guiding):
@@ -310,6 +310,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """
         return await run_step(self._held, self._run, name, function, args, returns)
 
+    @noting_wait
     @explaining_arguments
     async def wait_for(
         self, name: str, keys: Keys, timeout: float | timedelta | None = None, partial: bool = False
@@ -327,6 +328,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """
         return await run_wait(self._held, self._run, name, keys, timeout, partial)
 
+    @noting_wait
     @explaining_arguments
     async def sleep(self, name: str, seconds: float | timedelta) -> None:
         """Return once so many seconds have passed since the item's first call with this name.
@@ -363,6 +365,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         Under `work --git` the answer is `offered`, and the item is done once your changes have landed.
         """
         self._held.gate.raise_if_suspended()
+        refuse_unfinished_waits(self._held)
         if fatal := self._held.steps.fatal:
             raise fatal
         completion = {"result": result} | given(results_key=results_key, cites=cites)

@@ -9,6 +9,7 @@ from ._causes import StopWork, is_interruption, is_stray_cancellation, is_suspen
 from ._engine import Runner, engine, first
 from ._holding import Hold
 from ._step_ledger import StepCall, enclosing_calls
+from ._wait_running import refuse_unfinished_waits
 
 FINISHING_TIME = 60.0
 
@@ -19,6 +20,8 @@ async def ending_steps(holds: Callable[[], Sequence[Hold]], run: Runner) -> Asyn
     try:
         async with finishing_steps(holds, run):
             yield
+            for hold in holds():
+                refuse_unfinished_waits(hold)
             _raise_fatal(holds())
     except (Exception, SystemExit) as error:
         if not (isinstance(error, StopWork) or is_interruption(error)):

@@ -16,6 +16,7 @@ class WaitGate:
         self.suspended_at = ""  # The name of the wait that has ended the attempt.
         self.turn = asyncio.Lock()  # Overlapping waits go one after the other.
         self.failed_calls = 0
+        self.unfinished: dict[object, object] = {}  # The name of each wait from its call on, even if never awaited.
         self._key = key
         self._running: set[object] = set()
         self._held_back: dict[object, Future[None]] = {}

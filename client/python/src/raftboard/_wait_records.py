@@ -1,10 +1,12 @@
 """What a job waits for, and what comes of it."""
 
+import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Self
 
 from ._backlog import Item, Posted
+from ._causes import Permanent
 from ._errors import Error
 from ._patterns import KeyFinder
 from ._records import Attachment, Mark, Object, Record, Result, attachments_in
@@ -86,13 +88,15 @@ class WaitResults(dict[str, Any]):
     """The results of the done items by key, in the order in which the wait named them.
 
     `rows` has an Awaited for each key, and `failed` only those of the items that are not done.
+    After a wait for one key or one person, `if results:` raises Permanent: test `results[key]`.
     """
 
     rows: dict[str, Awaited]
     failed: dict[str, Awaited]
+    _is_of_one = False
 
     @classmethod
-    def _of(cls, keys: Sequence[str], rows: Iterable[Object]) -> Self:
+    def _of(cls, keys: Sequence[str], rows: Iterable[Object], *, is_bare_key: bool) -> Self:
         found = {row["key"]: Awaited.parse(row) for row in rows}
         finder = KeyFinder(found, {key for key in keys if "*" in key})
         order = (match for key in keys for match in (sorted(finder.matches(key)) if "*" in key else [key]))
@@ -100,7 +104,18 @@ class WaitResults(dict[str, Any]):
         results = cls((key, row.result) for key, row in ordered.items() if row.status == "done")
         results.rows = ordered
         results.failed = {key: row for key, row in ordered.items() if row.status != "done"}
+        results._is_of_one = len(ordered) == 1 and (is_bare_key or any(row.assignee for row in ordered.values()))
         return results
+
+    def __bool__(self) -> bool:
+        # Modules such as json and logging ask any dict whether it is empty.
+        asker = sys._getframe(1).f_globals.get("__name__", "").partition(".")[0]
+        if self._is_of_one and asker not in sys.stdlib_module_names:
+            raise Permanent(
+                "wait_for returns a dict by key, which would be true even if the answer is no: "
+                "write `results[key] is True`, or `key in results` to see whether there is a result"
+            )
+        return len(self) > 0
 
     def __getitem__(self, key: str | Result | Item) -> Any:
         return super().__getitem__(key.key if isinstance(key, Result | Item) else key)

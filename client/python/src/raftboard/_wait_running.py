@@ -2,12 +2,15 @@
 
 import asyncio
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from datetime import timedelta
+from functools import wraps
+from typing import Any, ParamSpec, cast
 
+from ._backlog import Posted
 from ._config import setting
-from ._engine import PARTING_TIME, Runner, in_thread, log, now
+from ._engine import PARTING_TIME, Coro, Runner, T, in_thread, log, now
 from ._errors import Error, LeaseLost
 from ._holding import Hold
 from ._pools import place_of_caller
@@ -16,6 +19,8 @@ from ._records import Object, millis
 from ._session import Request, get, post
 from ._steps import send_patiently, send_with_counts
 from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
+
+P = ParamSpec("P")
 
 LOOK_EVERY = 0.01
 HOLD_BACK_TIME = 10.0
@@ -27,10 +32,37 @@ MAX_MARK_WARNINGS = 10
 _LASTING_REFUSALS = ("bad_request", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace")
 
 
+def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
+    """Note a lease's wait when it is called, because a coroutine that nobody awaits runs no code."""
+
+    @wraps(method)
+    def call(*args: P.args, **options: P.kwargs) -> Coro[T]:
+        unfinished, token = cast(Any, args[0])._held.gate.unfinished, object()
+        unfinished[token] = args[1] if len(args) > 1 else options.get("name")
+
+        @wraps(method)  # Python's warning of a missing await quotes the name.
+        async def wait() -> T:
+            try:
+                return await method(*args, **options)
+            finally:
+                del unfinished[token]
+
+        return wait()
+
+    return call
+
+
+def refuse_unfinished_waits(hold: Hold) -> None:
+    """Doom an attempt that is about to succeed without having waited."""
+    if not (hold.ended or hold.gate.suspended_at):
+        for name in hold.gate.unfinished.copy().values():
+            _refusal(hold, name, "was not over when the job ended: write `await` before it, or await its task")
+
+
 async def run_wait(
     hold: Hold, run: Runner, name: str, given: Keys, timeout: float | timedelta | None, partial: bool
 ) -> WaitResults:
-    with _parking(hold):
+    with _parking(hold, name):
         keys = keys_in(given)
         timeout_ms = None if timeout in (None, math.inf) else _millis_of(timeout)
     with _under_way(hold, name, is_sleep=False):
@@ -38,7 +70,8 @@ async def run_wait(
             keys = [await run(queue_pattern(hold.session, given))]
         request = post(_route(hold), name=name, keys=keys, timeout_ms=timeout_ms, partial=bool(partial) or None)
         answer = await _ask(hold, run, name, request)
-    results = WaitResults._of(keys, answer["items"])
+    is_list = isinstance(given, Iterable | Posted) and not isinstance(given, str)
+    results = WaitResults._of(keys, answer["items"], is_bare_key=not is_list and "*" not in keys[0])
     _warn_of_marks(hold, results)
     if problem := answer.get("problem"):
         failure = WaitFailed(problem | {"hint": "pass partial=True to go on with the results that there are"})
@@ -49,7 +82,7 @@ async def run_wait(
 
 
 async def run_sleep(hold: Hold, run: Runner, name: str, seconds: float | timedelta) -> None:
-    with _parking(hold):
+    with _parking(hold, name):
         sleep_ms = _millis_of(seconds)
     with _under_way(hold, name, is_sleep=True):
         await _ask(hold, run, name, post(_route(hold), name=name, sleep_ms=sleep_ms))
@@ -68,11 +101,12 @@ def _millis_of(duration: object) -> int | None:
 
 
 @contextmanager
-def _parking(hold: Hold) -> Iterator[None]:
+def _parking(hold: Hold, name: object) -> Iterator[None]:
     """Every attempt would make the same mistake."""
     try:
         yield
     except TypeError as error:
+        error.args = (f"the wait {name!r:.80} is refused: {error}",)
         hold.unfit_values.append(error)
         raise
 
@@ -129,6 +163,7 @@ async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
             return answer | {"items": await _all_rows(hold, name, answer)}
         except Error as error:
             if error.code in _LASTING_REFUSALS:
+                error.message = f"the wait {name!r:.80} is refused: {error.message}"
                 hold.unfit_values.append(error)
             raise
 
