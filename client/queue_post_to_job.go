@@ -74,7 +74,11 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 	if job.Call == nil || !parent.GetPosted() { // the next holder of a lock does not continue this one's work
 		return nil
 	}
-	what := posts.Hash(p.b.name, p.queue, digest())
+	target := p.b.name
+	if target == home.name { // a fork has the job's steps under another name
+		target = ""
+	}
+	what := posts.Hash(target, p.queue, digest())
 	call, err := job.Call(ctx, what)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/stepkey"
 )
 
@@ -50,6 +51,7 @@ type Steered struct {
 	ChildrenUnknown bool   // they are not counted, because the board did not answer, or in a dry run with CancelOptions.Children
 
 	outdatedKeys, childrenLeftKeys [10]string // an array keeps the type comparable
+	mayLeaveChildren               bool
 }
 
 // OutdatedKeys names up to ten of the outdated items. It leaves out those beyond the token's scope.
@@ -81,7 +83,9 @@ func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	ctx = partway.Track(ctx)
 	total, err := b.cancelSelected(ctx, items, opts)
-	if err != nil || items.DryRun {
+	looksForChildren := opts.Children || total.mayLeaveChildren
+	total.mayLeaveChildren = false // callers compare the counts
+	if err != nil || items.DryRun || !looksForChildren {
 		total.ChildrenUnknown = opts.Children
 		return total, err
 	}
@@ -211,6 +215,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 			return total, ofAllSteps(ctx, err)
 		}
 		tally := res.GetTally()
+		total.mayLeaveChildren = total.mayLeaveChildren || res.Field == leaseinfo.FieldHasWaits
 		total.Changed += tally.GetChanged()
 		total.Dependents += tally.GetDependents()
 		total.Held += tally.GetHeld()

@@ -95,26 +95,11 @@ func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.Awaited
 		return b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, parents[0])
 	}
 	rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, "**") // there may be thousands of parents
-	if errors.Is(err, ErrForbidden) {
-		return b.leftByEach(ctx, parents)
-	}
 	sorted := slices.Sorted(slices.Values(parents))
 	return slices.DeleteFunc(rows, func(row *wirepb.AwaitedRow) bool {
 		_, named := slices.BinarySearch(sorted, row.Parent)
 		return row.Parent == "" || !named && !keyset.Match(parents[0], row.Parent)
 	}), err
-}
-
-// leftByEach is leftBy for a credential that covers only some keys.
-func (b *Board) leftByEach(ctx context.Context, parents []string) (left []*wirepb.AwaitedRow, _ error) {
-	for _, parent := range parents {
-		rows, err := b.listAwaited(ctx, wirepb.WaitsQuery_LIST_LEFT, parent)
-		if err != nil {
-			return nil, err
-		}
-		left = append(left, rows...)
-	}
-	return left, nil
 }
 
 // listAwaited reads the unfinished items of a list, without their values.

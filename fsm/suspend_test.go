@@ -223,11 +223,32 @@ func TestAnEditLetsAWaitTimeOutNow(t *testing.T) {
 func TestAWaitNeedsRoomForAllItsItems(t *testing.T) {
 	r := withParent(t, "")
 	r.postMany(1000, &boardpb.Item{Key: "claims/c%d"})
-	r.must("board.set default max_board=%d claims/* leased", r.board().Head().LiveBytes+200_000)
+	r.must("board.set default max_board=%d claims/* leased ; results/*/** owned", r.board().Head().LiveBytes+200_000)
 	r.refuses(boardpb.Code_CODE_LIMIT_BOARD_BYTES, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
 	r.wantWait(`items: "claims/c1*"`, "suspended")
 	if !slices.ContainsFunc(r.board().RoomUses(), func(use *state.RoomUse) bool { return use.LargestKey == "claims/p" && use.LargestKeyBytes > 50_000 }) {
 		t.Error("the uses of room leave the wait out")
+	}
+}
+
+func TestAnAnswerToOneDraftDoesNotPassForAnother(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts, "suspended")
+	r.finishItem("claims/c1")
+	r.must("claim claims/p")
+	r.postChild("claims/c2", "")
+	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+}
+
+func TestAStallNamesAnOpenQuestionAsItsCause(t *testing.T) {
+	r := withParent(t, "")
+	r.must(`op trigger_add {name: "s" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000}`)
+	r.postChild("claims/c1", `assignee: "ann"`)
+	r.wantWait(allParts, "suspended")
+	r.tickAfter(30_000)
+	if stall := slices.Collect(r.board().Triggers)[0].Stall; stall.GetCause() != "unanswered" {
+		t.Error(stall)
 	}
 }
 

@@ -42,7 +42,7 @@ func (s *scale) nodesCPU() (sum time.Duration) {
 	return sum
 }
 
-func numberedItems(prefix string, n int) (items []*boardpb.Item) {
+func plainItems(prefix string, n int) (items []*boardpb.Item) {
 	for i := range n {
 		items = append(items, &boardpb.Item{Key: fmt.Sprint(prefix, i), Value: []byte("1")})
 	}
@@ -56,7 +56,7 @@ func BenchmarkIdleWaits(b *testing.B) {
 	waiting, ready, empty := threeNodes(b), threeNodes(b), threeNodes(b)
 	defer func() { waiting.Close(); ready.Close(); empty.Close() }()
 	for _, s := range []*scale{waiting, ready} {
-		_, err := s.Client.Board("default").PostAll(b.Context(), append(numberedItems("claims/job-", jobs), numberedItems("claims/gate", 1)...), client.PostAllOptions{})
+		_, err := s.Client.Board("default").PostAll(b.Context(), append(plainItems("claims/job-", jobs), plainItems("claims/gate", 1)...), client.PostAllOptions{})
 		s.check(err)
 	}
 	waiting.suspendAll(jobs)
@@ -114,7 +114,7 @@ func costOfParent(b *testing.B, children int) time.Duration {
 	s := threeNodes(b)
 	defer func() { s.Close() }()
 	board, runs, results := s.Client.Board("default"), 0, 0
-	_, err := board.PostAll(b.Context(), numberedItems("claims/parent", 1), client.PostAllOptions{})
+	_, err := board.PostAll(b.Context(), plainItems("claims/parent", 1), client.PostAllOptions{})
 	s.check(err)
 	before := s.nodesCPU() + platform.CPUTime()
 	s.check(board.Work(b.Context(), client.WorkOptions{Pattern: "claims/*", UntilEmpty: true}, func(ctx context.Context, lease *client.Lease) (client.Done, error) {
@@ -122,7 +122,7 @@ func costOfParent(b *testing.B, children int) time.Duration {
 			return client.Done{Result: []byte("1")}, nil
 		}
 		runs++
-		if _, err := board.PostAll(ctx, numberedItems("claims/child-", children), client.PostAllOptions{Child: true}); err != nil {
+		if _, err := board.PostAll(ctx, plainItems("claims/child-", children), client.PostAllOptions{Child: true}); err != nil {
 			return client.Done{}, err
 		}
 		got, err := lease.WaitFor(ctx, "children", []string{"claims/child-*"}, client.WaitOptions{})

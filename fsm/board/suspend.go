@@ -89,12 +89,14 @@ func waitFor(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 
 func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *boardpb.Result) {
 	w, sum := x.JobWait(o.Key, o.Name), sumOfTexts(o.Items...)
+	isOver := w.GetState() == boardpb.JobWait_STATE_OVER
+	isOther := w != nil && (w.Sleep != o.Sleep || !bytes.Equal(w.ItemsSum, sum))
 	switch {
 	case !x.Lease(o.Key).Posted:
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldNotAnItem}
-	case w != nil && (w.Sleep != o.Sleep || !bytes.Equal(w.ItemsSum, sum)):
+	case isOther, isOver && x.HasNewChildFor(w, o.Generation):
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldOtherWait}
-	case w.GetState() == boardpb.JobWait_STATE_OVER:
+	case isOver:
 		return w, nil
 	}
 	if w == nil { // a wait that has begun is not cut short for room
@@ -139,7 +141,8 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return r.Key + " would wait for itself" + cycleText(r), "leave that item out of the wait, or narrow the pattern"
 	case fieldOtherWait:
 		return fmt.Sprintf("the job of %s has waited for something else under this name", r.Key),
-			"give each wait its own name, and make keys that vary inside a step, so that every attempt has the same; see {waits $key}"
+			"every run must post the same children: make a value or key that varies inside a step, let parallel posts differ in their values, " +
+				"and give each wait its own name; see {waits $key}"
 	case fieldNotAnItem:
 		return r.Key + " is only claimed by name, so no worker would run its job again after a wait", "post it as an item first: {post $key}"
 	case fieldMoreToCome:

@@ -52,7 +52,7 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return true
 	})
 	if children > 0 {
-		rows = append(rows, WhyRow{What: "children", About: fmt.Sprintf("%d of %d have not ended", unfinished, children), Wording: hint.New("{waits $key}", l.Key)})
+		rows = append(rows, WhyRow{What: "children", About: fmt.Sprintf("%d of %d have ended", children-unfinished, children), Wording: hint.New("{waits $key}", l.Key)})
 	}
 	parents := Parents(b, l.Key)
 	if len(parents) == 0 {

@@ -17,6 +17,7 @@ func TestEveryFieldOfLevel3IsStrippedFromACopyAndItsDigest(t *testing.T) {
 	setEachLevel3Field(r.ProtoReflect(), nil, func(d protoreflect.FieldDescriptor) {
 		if isOfJob(r) || r.GetFollowUp() != nil || r.GetSteered() != nil || r.GetTrigger() != nil || r.GetFiring() != nil || r.GetUpload() != nil || r.GetStoredFile() != nil ||
 			r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetGroupTurn() != nil || r.GetJobStep() != nil ||
+			r.GetJobWait() != nil || r.GetAwaited() != nil ||
 			r.GetAttemptLog() != nil || r.GetItemCounts() != nil || r.GetFailureStreak() != nil || r.GetItemReview() != nil || r.GetPointer() != nil { // no backup for an older client has these
 			return
 		}

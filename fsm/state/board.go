@@ -22,9 +22,9 @@ type board struct {
 	settSum  Sum
 	meter    *meter
 
-	tables      [maxTables]any // a *Table for each of the list
-	indexes     [maxTables]any // the Index that each published last
-	unpublished tableSet       // changed since then
+	tables      [maxTables]any  // a *Table for each of the list
+	indexes     *[maxTables]any // the Index that each published last, within that publication; nil before the first
+	unpublished tableSet        // changed since then
 	journal     *journal.Journal
 
 	same    map[string]*sameIndex // by append key, as far as it was asked for

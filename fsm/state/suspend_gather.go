@@ -194,6 +194,21 @@ func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 	return found
 }
 
+// HasNewChildFor tells whether an attempt has just posted a child that a finished wait would have covered. The job then
+// differs from the run that began the wait, and would take the old child's result for that of the new one.
+func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
+	for _, text := range w.Patterns {
+		p, _ := ParsePattern(text)
+		x.eachAwaited(w.Key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
+			if x.s.budget.Spend(budget.Key); mark.Generation == generation && p.Match(mark.Item) {
+				found = found || x.Awaited(w.Key, w.Name, mark.Item) == nil
+			}
+			return !found
+		})
+	}
+	return found
+}
+
 // WaitGrowth estimates the live bytes of a new wait. It counts the items of a pattern only if the board is short of room.
 func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	price := func(item string) uint64 {

@@ -175,6 +175,23 @@ func (b *board) isAwaited(key string) bool {
 	return b.suspend.waits.pairs.Len() > 0 && b.suspend.waits.has(key)
 }
 
+// HasJobWaits tells whether any job of the board may have waits or children.
+func (x *Txn) HasJobWaits() bool { return !isEmpty(x, jobWaitTable) }
+
+// questionScan bounds HasOpenQuestion, which only words a notice.
+const questionScan = 256
+
+// HasOpenQuestion tells whether a pattern has a ready item with an assignee that a job has waited for.
+func (x *Txn) HasOpenQuestion(p Pattern) (found bool) {
+	left := questionScan
+	eachPair(&x.b.suspend.asked.pairs, p.Prefix(), func(key, _ string) bool {
+		x.s.budget.Spend(budget.Read)
+		found, left = p.Match(key) && isReady(x.Lease(key)), left-1
+		return !found && left > 0
+	})
+	return found
+}
+
 // IsAwaited tells whether an item was a child or in a wait before this Txn.
 func (x *Txn) IsAwaited(key string) bool { return x.b.isAwaited(key) }
 

@@ -86,11 +86,9 @@ func (s *State) Publish(last *View) *View {
 }
 
 func (b *board) publish(at uint64) *published {
-	b.unpublished.each(func(t anyTable) { t.publish(b) })
-	b.unpublished, b.uncounted = 0, nil
-	return newPublished(published{
+	p := newPublished(published{
 		name: b.name, at: at, journal: b.journal.End(), head: b.head, settings: b.settings, schema: b.schema, sum: b.sum, settSum: b.settSum,
-		indexes: b.indexes, changes: b.changes, notes: b.notes, counts: b.counts, memory: b.memory,
+		changes: b.changes, notes: b.notes, counts: b.counts, memory: b.memory,
 	}, publishedTrees{
 		current: b.current.publish(), authors: b.authors.index.Copy(), citing: b.citations(), said: b.talk(),
 		statuses: b.statuses.publish(), neededBy: b.neededBy.publish(), followers: b.followers.publish(),
@@ -99,6 +97,13 @@ func (b *board) publish(at uint64) *published {
 		owed: b.lineage.owed.publish(), naming: b.lineage.ancestry.naming.publish(), shortcuts: b.publishShortcuts(),
 		awaited: b.suspend.waits.publish(), asked: b.suspend.asked.publish(),
 	})
+	if b.indexes != nil {
+		p.indexes = *b.indexes
+	}
+	b.indexes = &p.indexes
+	b.unpublished.each(func(t anyTable) { t.publish(b) })
+	b.unpublished, b.uncounted = 0, nil
+	return p
 }
 
 // citations are copied only when they changed: most boards cite nothing for long stretches.

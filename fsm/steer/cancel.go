@@ -6,6 +6,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // canceller is one step of a cancel.
@@ -20,9 +21,13 @@ func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 	takesCancelled := len(op.Items.Statuses) == 0 || slices.Contains(c.statuses, cancelled)
 	c.statuses = slices.DeleteFunc(slices.Clone(c.statuses), func(s boardpb.ItemStatus) bool { return s == cancelled })
 	// An item that is cancelled already may have dependents left: from the step before, or from a cancel without them.
-	return c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
+	r := c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
 		return op.Dependents && l.Dependents > 0 && (takesCancelled || l.Key == op.Items.From) && c.mayChange(l)
 	})
+	if r.Outcome == boardpb.Outcome_OUTCOME_OK && x.HasJobWaits() {
+		r.Field = leaseinfo.FieldHasWaits
+	}
+	return r
 }
 
 func (c canceller) visit(l *boardpb.Lease) (finished bool, r *boardpb.Result) {

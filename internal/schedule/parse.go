@@ -52,7 +52,8 @@ func parseExpression(text string) (spec *cron.SpecSchedule, why string) {
 	}
 	parsed, err := cron.NewParser(crontab).Parse("TZ=UTC " + text)
 	if err != nil {
-		return nil, "cannot be read: " + err.Error()
+		cause, _, _ := strings.Cut(err.Error(), ": strconv.")
+		return nil, "cannot be read: " + cause
 	}
 	spec, _ = parsed.(*cron.SpecSchedule)
 	if spec == nil || nextReading(spec, 0) == never {

@@ -24,6 +24,7 @@ const (
 // constant: what a notice says of each cause. These bytes are replicated, so they cannot come from the table of hints.
 var stallAdvice = map[string]string{
 	"no_worker":  "no worker takes its items. Start one: raftboard work $on -- COMMAND",
+	"unanswered": "a job waits for an answer from a person, or from a worker that is not running. See from whom: raftboard answer$board",
 	"outage":     "its attempts fail. See why: raftboard failures $on",
 	"postponed":  "its jobs keep postponing, or its workers rest. See the workers and the items: raftboard who$board; raftboard claims $on",
 	"budget":     "a budget is spent. Raise it: raftboard queue limit $rule --budget $budget",
@@ -89,6 +90,9 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	case (hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget) && !othersRun, hold.Why == boardpb.FieldRateLimit && !tried:
 		return hold.Why, hold
 	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
+		if next == "" && x.HasOpenQuestion(on) {
+			return "unanswered", state.Hold{}
+		}
 		return "no_worker", state.Hold{}
 	case workersRest, failing == 0 && tried && items.Postponed > items.Failed:
 		return "postponed", state.Hold{}

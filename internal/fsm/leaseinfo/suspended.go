@@ -12,6 +12,9 @@ const (
 	FieldSuspended = "suspended"
 )
 
+// FieldHasWaits in the answer to a cancel says that children may be left. Without it, the caller need not look.
+const FieldHasWaits = "has_waits"
+
 // The limits of one WaitFor.
 const (
 	MaxWaitItems    = 20_000

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// confirmWithin is how long a provisional grant keeps an item from others.
-	confirmWithin = 10 * time.Second
+	// confirmWithin is how long a provisional grant keeps an item from others. A grant is provisional only if this
+	// is shorter than its lease, and a default lease can adapt down to 10 s.
+	confirmWithin = 10*time.Second - time.Millisecond
 	// askEvery is how often a waiting claim is repeated, which keeps its loop alive.
 	askEvery = privateTTL / 2
 	// A claim that nobody awaits is cleaned up for cleanUpFor, but delays its answer only by cleanUpWait.

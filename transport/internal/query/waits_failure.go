@@ -39,7 +39,7 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait) string {
 		if a.Status == boardpb.Awaited_STATUS_DONE || !b.Scope().Reaches(a.Item) {
 			return true
 		}
-		text += fmt.Sprintf(": %s is %s (%.160s); %s", a.Item, statusInSentence(a), lackOf(a), remedyFor(a))
+		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedyFor(b, a))
 		return false
 	})
 	return text
@@ -82,7 +82,19 @@ func lackOf(a *boardpb.Awaited) string {
 	return a.Reason
 }
 
-func remedyFor(a *boardpb.Awaited) string {
+// shortened keeps both ends of a reason, because a traceback names its error last.
+func shortened(reason string) string {
+	const each = 80
+	if text := []rune(reason); len(text) > 2*each {
+		return string(text[:each]) + "…" + string(text[len(text)-each:])
+	}
+	return reason
+}
+
+func remedyFor(b *state.Board, a *boardpb.Awaited) string {
+	if a.Status == boardpb.Awaited_STATUS_MISSING && b.FirstItem(a.Item+"/", "", b.Scope().Reaches) != "" {
+		return "to wait for the items of that queue, write " + a.Item + "/*"
+	}
 	if a.Status == boardpb.Awaited_STATUS_MISSING && strings.Contains(a.Item, "*") {
 		return "check the pattern; if a job may have no children, let it wait for the list of their keys"
 	}

@@ -58,9 +58,9 @@ func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
 	if !value.Text {
 		raw = bytes.TrimSpace(raw)
 		switch string(bytes.ToLower(raw)) { // a job's "if answer:" would take the text "no" for an approval
-		case "yes", "true":
+		case "yes", "y", "true":
 			return []byte("true"), nil
-		case "no", "false":
+		case "no", "n", "false":
 			return []byte("false"), nil
 		}
 		if len(raw) == 0 || json.Valid(raw) || bytes.ContainsAny(raw[:1], `{["`) {
