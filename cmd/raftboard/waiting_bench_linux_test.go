@@ -65,9 +65,9 @@ func BenchmarkIdleWaits(b *testing.B) {
 			Schedule: &boardpb.Schedule{Cron: fmt.Sprintf("%d 0 29 2 *", i%60), Tz: "Europe/Oslo"}})
 		waiting.check(err)
 	}
-	waiting.letPass(2 * time.Minute) // the snapshots of the load end
+	waiting.letPass(7 * time.Minute) // the snapshots of the load end, and its garbage is collected
 	w, r, e := waiting.nodesCPU(), ready.nodesCPU(), empty.nodesCPU()
-	waiting.letPass(4 * time.Minute) // Go collects garbage at least every two minutes
+	waiting.letPass(6 * time.Minute)
 	w, r, e = waiting.nodesCPU()-w, ready.nodesCPU()-r, empty.nodesCPU()-e
 	b.ReportMetric(w.Seconds(), "cpu-s")
 	b.ReportMetric(w.Seconds()/r.Seconds(), "x-ready")

@@ -21,6 +21,10 @@ const (
 	busyBytes  = 32 << 20 // a node is busy if it allocates so much within busyWindow
 	busyWindow = 30 * time.Second
 	paceEvery  = 250 * time.Millisecond
+
+	collectorOff   = -1
+	restAfter      = 5 * time.Minute // time for two periodic collections, which free what the last write has replaced
+	largeHeapBytes = 32 << 20
 )
 
 // extraHeap is how much more heap than usual a busy node may take. Call it before fitToMemory sets a limit.
@@ -57,6 +61,23 @@ func (p *pace) percent(now time.Time, allocated, live, boards uint64) int {
 	return max(usualPercent, int(100*goal/live)-100)
 }
 
+// restWatch tells when the collector can be switched off. Go collects every two minutes even if there is hardly any
+// garbage, so an idle node would otherwise use more CPU time the more it stores.
+type restWatch struct {
+	boards     uint64
+	lastActive time.Time
+}
+
+// mayRest takes the bytes that the boards count, those that the last collection found alive, and those of the heap now.
+func (r *restWatch) mayRest(now time.Time, busy bool, boards, live, heap uint64) bool {
+	if busy || boards != r.boards {
+		r.boards, r.lastActive = boards, now
+	}
+	unchanged := now.Sub(r.lastActive) >= restAfter
+	collectionIsDue := heap >= live+live*usualPercent/100
+	return unchanged && live >= largeHeapBytes && !collectionIsDue
+}
+
 // paceCollector sets the collector's percentage until stop is called, unless the user has set GOGC. Until started is
 // called, extra does not apply: nearly all that a start allocates is state, so a collection would free little.
 func paceCollector(extra uint64) (started func(boards func() uint64), stop func()) {
@@ -75,11 +96,19 @@ func paceCollector(extra uint64) (started func(boards func() uint64), stop func(
 }
 
 func (p *pace) follow(ctx context.Context, boards func() uint64) {
-	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}}
+	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"}}
+	rest := restWatch{lastActive: time.Now()}
 	tick := time.Tick(paceEvery)
 	for set := rarePercent; ; {
 		metrics.Read(s)
-		if want := p.percent(time.Now(), s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64(), boards()); want != set {
+		allocated, live, heap := s[0].Value.Uint64(), s[1].Value.Uint64()+s[2].Value.Uint64(), s[3].Value.Uint64()
+		now, stored := time.Now(), boards()
+		want := p.percent(now, allocated, live, stored)
+		if rest.mayRest(now, p.busy, stored, live, heap) {
+			want = collectorOff
+		}
+		if want != set {
 			set = want
 			debug.SetGCPercent(set) // it stops the world
 		}

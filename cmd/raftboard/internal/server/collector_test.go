@@ -79,3 +79,30 @@ func TestTheCollectorFollowsTheLoadUnlessGOGCIsSet(t *testing.T) {
 		})
 	}
 }
+
+func TestTheCollectorRestsOnlyWhileALargeHeapIsUnchanged(t *testing.T) {
+	const large = 10 * largeHeapBytes
+	now := time.Now()
+	rest := restWatch{lastActive: now}
+	for _, c := range []struct {
+		when               string
+		after              time.Duration
+		busy               bool
+		boards, live, heap uint64
+		want               bool
+	}{
+		{"at the start", 0, false, 1, large, large, false},
+		{"too early", restAfter - time.Second, false, 1, large, large, false},
+		{"unchanged", time.Second, false, 1, large, large, true},
+		{"with as much garbage as data", time.Hour, false, 1, large, 2 * large, false},
+		{"after that collection", time.Second, false, 1, large, large, true},
+		{"after a write", time.Second, false, 2, large, large, false},
+		{"busy with reads", restAfter, true, 2, large, large, false},
+		{"with a small heap", restAfter, false, 2, 1 << 20, 1 << 20, false},
+	} {
+		now = now.Add(c.after)
+		if got := rest.mayRest(now, c.busy, c.boards, c.live, c.heap); got != c.want {
+			t.Errorf("%s: got %v", c.when, got)
+		}
+	}
+}
