@@ -134,3 +134,14 @@ def test_a_connection_that_is_reset_logs_no_traceback(caplog):
         with pytest.raises(raftboard.NotDone):
             raftboard.Board(f"http://127.0.0.1:{server.getsockname()[1]}", timeout=1).get("draft")
     assert "Traceback" not in caplog.text
+
+
+def test_a_signal_that_wakes_no_thread_still_ends_a_wait(start_script):
+    """`interrupt_main` only sets Python's flag, as a signal does that comes just before the thread blocks."""
+    program = start_script(
+        "import _thread, signal, threading\nsignal.signal(signal.SIGINT, signal.default_int_handler)\n"
+        "def interrupt():\n    board.post('claims/b', 2)\n    _thread.interrupt_main()\n"
+        "board.post('claims/a', 1)\nlease = board.claim('claims/a')\n"
+        "threading.Thread(target=interrupt).start()\nlease.wait_lost()"
+    )
+    assert "KeyboardInterrupt" in program.communicate(timeout=60)[1]

@@ -205,7 +205,9 @@ class BlockingRunner(Runner):
             future.cancel()  # Ctrl-C ends the request too.
 
     async def wait_for(self, future: concurrent.futures.Future[T]) -> T:
-        while sys.platform == "win32" and not future.done():  # There, Ctrl-C does not end a wait.
+        # A signal that comes just before a wait does not end it, and on Windows no signal does.
+        may_miss_signal = sys.platform == "win32" or threading.current_thread() is threading.main_thread()
+        while may_miss_signal and not future.done():
             with suppress(TimeoutError):
                 future.exception(0.25)
         return future.result()
