@@ -16,7 +16,7 @@ func TestReadingIntoAUsedMessageLeavesNothingAndChangesNoCopy(t *testing.T) {
 		n, entry, lease := 0, new(boardpb.Entry), new(boardpb.Lease)
 		fill(entry.ProtoReflect(), &n)
 		fill(lease.ProtoReflect(), &n)
-		lease.Previous = lease.Previous[:1]
+		lease.Previous, lease.PartialRefs = lease.Previous[:1], lease.PartialRefs[:1] // so that it is not large by itself
 		entry.Summary, lease.Reason = reason, reason
 		fullEntry, fullLease := e.packEntry("b", entry), e.packLease("b", lease)
 		if want := len(reason) > largeLeaseBytes; (fullEntry.large() != nil) != want || (fullLease.large() != nil) != want {

@@ -50,7 +50,7 @@ func parseExpression(text string) (spec *cron.SpecSchedule, why string) {
 	case fields != 5 && !strings.HasPrefix(text, "@"):
 		return nil, fmt.Sprintf("must have 5 fields, and has %d", fields)
 	}
-	parsed, err := cron.NewParser(crontab).Parse("TZ=UTC " + text)
+	parsed, err := cron.MustNewParser(crontab).Parse("TZ=UTC " + text)
 	if err != nil {
 		cause, _, _ := strings.Cut(err.Error(), ": strconv.")
 		return nil, "cannot be read: " + cause

@@ -87,7 +87,7 @@ class TriggerCalls(Client):
         *,
         on: str | None = None,
         post: str,
-        event: Literal["write", "done", "parked", "invalidated", "question", "stalled", "schedule"] | None = None,
+        event: Literal["write", "done", "parked", "invalidated", "question", "stalled", "schedule"] = "write",
         existing: bool = False,
         max_depth: int | None = None,
         stalled_for: float | None = None,
@@ -99,7 +99,6 @@ class TriggerCalls(Client):
     ) -> TriggerChange:
         """Make the board post one item under the prefix `post` for each event that matches the pattern `on`.
 
-        The default event is "write".
         The item's input has `ref`, `key`, `author` and, unless it is too large or hidden from the worker, `value`.
         `existing` also covers what is there already. An item that more than `max_depth` triggers in a row have led
         to is parked; the default is 8. Adding the same trigger again changes only its `max_depth`, if you give one.
@@ -115,7 +114,8 @@ class TriggerCalls(Client):
         is_schedule = cron is not None or every is not None
         if on is None and not is_schedule:
             raise TypeError("add_trigger needs on='findings/*', or for a schedule cron='0 22 * * *' or every=600")
-        event = event or (None if is_schedule else "write")
+        if is_schedule and event == "write":
+            event = "schedule"
         body: Object = dict(name=name, on=on, post=post, event=event, existing=existing, max_depth=max_depth)
         body["stalled_for_ms"] = None if stalled_for is None else millis(stalled_for) or -1  # 0 is not the default.
         body |= dict(cron=cron, tz=tz, every_ms=_period_ms(every), value=value, paused=paused or None)
