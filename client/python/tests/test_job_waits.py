@@ -396,3 +396,20 @@ def test_a_wait_without_await_parks_its_item(strict, options, drop):
 def test_a_refusal_of_the_board_names_the_wait(strict):
     with pytest.raises(raftboard.Error, match="the wait 'circle' is refused"), strict.claim(PARENT) as lease:
         lease.wait_for("circle", PARENT)
+
+
+def test_a_question_without_an_answer_is_false(strict):
+    strict.post("claims/ask", "May I?", assignee="ann")
+    with strict.claim(PARENT) as lease:
+        assert not lease.wait_for("person", "claims/ask", timeout=0, partial=True)
+        lease.complete(1)
+
+
+def test_a_job_may_catch_the_first_failure_of_waits_that_overlap(strict, options):
+    async def job(_, lease):
+        with suppress(raftboard.WaitFailed):
+            await asyncio.gather(*(lease.wait_for(f"w{i}", f"claims/none{i}") for i in range(3)))
+        return "fallback"
+
+    work_async(options, job)
+    assert strict.result(PARENT, timeout=0) == "fallback"

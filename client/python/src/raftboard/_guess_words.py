@@ -13,6 +13,7 @@ _EXPIRY = (
 )
 _LOCK = "write `with board.lock(key): ...`, which waits for the lock, and holds it until the block ends"
 _ENTRIES = "write `{entry.key: entry.value for entry in board.entries(pattern)}`, with a pattern such as 'user/**'"
+_ADOPT = "a program that raftboard work runs gets its lease from board.adopt()"
 _WAIT = "lease.wait_for(name, keys) and lease.sleep(name, seconds) wait without holding the job's slot"
 _SCHEDULE = "write `board.add_trigger('nightly', cron='0 22 * * *', post='claims/nightly/')`, or every=SECONDS"
 _TASK = "a task is a plain function of a lease: run it with `board.work(queue, function, until_empty=True)`"
@@ -41,12 +42,13 @@ ATTRIBUTES = {
             "`board.delete_all(pattern)` deletes a key, or all that match a pattern such as 'cache/**'"
         ),
         "purge": "`board.request('POST', 'purge', {'pattern': pattern})` removes the done items",
-        "expire setex ttl persist lease": _EXPIRY,
+        "expire setex ttl persist": _EXPIRY,
+        "lease": f"{_EXPIRY}; {_ADOPT}",
         "enqueue delay apply_async send_task submit push lpush rpush add add_job queue": _POST,
         "post_many enqueue_many post_batch": "write `[board.post_to(queue, value) for value in values]`",
         "wait_result wait_for_result get_result call apply AsyncResult": _CALL,
-        "wait wait_for": f"{_CALL}; in a job, {_WAIT}",
-        "sleep": _WAIT,
+        "wait wait_for": f"{_CALL}; in a job, {_WAIT}; {_ADOPT}",
+        "sleep": f"{_WAIT}; {_ADOPT}",
         "schedule add_schedule create_schedule cron every add_periodic_task": _SCHEDULE,
         "schedules list_schedules": "`board.triggers()` lists the schedules too",
         "remove_schedule delete_schedule unschedule": "board.remove_trigger(name) ends a schedule",

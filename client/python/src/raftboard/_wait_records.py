@@ -88,7 +88,7 @@ class WaitResults(dict[str, Any]):
     """The results of the done items by key, in the order in which the wait named them.
 
     `rows` has an Awaited for each key, and `failed` only those of the items that are not done.
-    After a wait for one key or one person, `if results:` raises Permanent: test `results[key]`.
+    With the result of a single key, or only a person's no, `if results:` raises Permanent: test `results[key]`.
     """
 
     rows: dict[str, Awaited]
@@ -104,7 +104,8 @@ class WaitResults(dict[str, Any]):
         results = cls((key, row.result) for key, row in ordered.items() if row.status == "done")
         results.rows = ordered
         results.failed = {key: row for key, row in ordered.items() if row.status != "done"}
-        results._is_of_one = len(ordered) == 1 and (is_bare_key or any(row.assignee for row in ordered.values()))
+        is_a_no = any(row.assignee and row.result is False for row in ordered.values())
+        results._is_of_one = len(ordered) == len(results) == 1 and (is_bare_key or is_a_no)
         return results
 
     def __bool__(self) -> bool:

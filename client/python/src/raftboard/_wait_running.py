@@ -44,8 +44,11 @@ def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
         async def wait() -> T:
             try:
                 return await method(*args, **options)
+            except WaitFailed:
+                unfinished.clear()  # asyncio.gather raises the first failure, and leaves the other waits running.
+                raise
             finally:
-                del unfinished[token]
+                unfinished.pop(token, None)
 
         return wait()
 
