@@ -245,6 +245,8 @@ func (w *waitWalk) interfere() {
 		w.changeSettings()
 	case 13:
 		w.sendCommand("", &boardpb.Command{Actor: systemActor(), Op: &boardpb.Command_Lead{Lead: &boardpb.Lead{NodeId: "n1"}}})
+	case 14:
+		w.send("w1", `op retry_items {items {pattern: %q %s} dependents: true}`, w.oneOf(w.pattern(), w.key("done")), ended)
 	default:
 		w.send("w1", `op retry_items {items {pattern: %q %s}}`, w.oneOf(w.pattern(), w.key("parked", "cancelled"), w.key("done")), ended)
 	}

@@ -123,8 +123,11 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 	}
 	isEdited := old.PostedVersion != l.PostedVersion || !slices.Equal(old.Needs, l.Needs)
 	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && old.Generation != l.Generation
-	if !isEdited && !mayHaveNewInputs && !c.GetRetryItems().GetForgetSteps() {
-		w.t.Fatalf("%s has lost its waits", l.Key)
+	gotNewNote := l.Rev != old.Rev && strings.HasSuffix(l.Retried.GetNote(), "was sent back")
+	wasStopped := old.State != l.State && l.Previous[0].Stopped
+	startsAfresh := c.GetRetryItems().GetForgetSteps() || gotNewNote || wasStopped
+	if !isEdited && !mayHaveNewInputs && !startsAfresh {
+		w.t.Fatalf("%v has made %s lose its waits", c, l.Key)
 	}
 }
 

@@ -239,6 +239,70 @@ func TestAnAnswerToOneDraftDoesNotPassForAnother(t *testing.T) {
 	r.must("claim claims/p")
 	r.postChild("claims/c2", "")
 	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+	r.must(`op release {%s}`, r.leaseOfParent())
+	r.must("claim claims/p")
+	r.postChild("claims/c2", "")
+	r.refuses(boardpb.Code_CODE_WRONG_STATE, `op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts)
+}
+
+// pastItsChild is a board on which claims/p has got the result of claims/c1.
+func pastItsChild(t *testing.T) *queueRig {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts, "suspended")
+	r.finishItem("claims/c1")
+	r.wantWait(allParts, "c1:done7")
+	return r
+}
+
+func TestALoopMayPostMoreChildrenOfAPatternAfterItsWait(t *testing.T) {
+	r := pastItsChild(t)
+	r.postChild("claims/c2", "")
+	r.must(`op release {%s}`, r.leaseOfParent())
+	r.wantWait(allParts, "c1:done7")
+}
+
+func TestARetryNamesAndRedoesAJobThatKeepsTheOldResult(t *testing.T) {
+	for _, sleeps := range []bool{false, true} {
+		r := pastItsChild(t)
+		if sleeps {
+			r.must(`op wait_for {%s name: "rest" sleep: true timeout_ms: 9000}`, r.leaseOfParent())
+		}
+		retryFromOutside := func(op string) *boardpb.Tally {
+			c := r.command("op retry_items {%s}", op)
+			c.Loop = ""
+			return r.apply(c).Tally
+		}
+		tally := retryFromOutside(`items {pattern: "claims/c1" statuses: ITEM_STATUS_DONE}`)
+		if !slices.Equal(tally.OutdatedKeys, []string{"claims/p"}) {
+			t.Error(tally)
+		}
+		r.finishItem("claims/c1")
+		r.wantWhyOfParent("its job keeps a result of claims/c1 that was sent back")
+		for _, want := range []uint64{1, 0} {
+			if tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`); tally.GetDependents() != want {
+				t.Error(tally)
+			}
+		}
+		if l := r.board().Lease("claims/p"); l.Status().Word() != "ready" || r.board().JobWait("claims/p", "w") != nil {
+			t.Error(l)
+		}
+	}
+}
+
+func TestWhyNamesTheChildToRetryFirst(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts, "suspended")
+	r.must(`op cancel_items {items {pattern: "claims/*"}}`)
+	r.wantWhyOfParent("claims/c1 is cancelled, so retry that first")
+}
+
+func (r *queueRig) wantWhyOfParent(about string) {
+	r.t.Helper()
+	if rows, _ := board.Why(r.board(), "claims/p"); !slices.ContainsFunc(rows, func(row board.WhyRow) bool { return row.About == about }) {
+		r.t.Error(rows)
+	}
 }
 
 func TestAStallNamesAnOpenQuestionAsItsCause(t *testing.T) {

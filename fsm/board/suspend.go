@@ -80,9 +80,7 @@ func waitFor(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
 		r.Field = leaseinfo.FieldSuspended
 		return r
 	}
-	if o.Partial {
-		x.AcceptPartial(w)
-	}
+	x.NoteAnswer(w, o)
 	renew(x, x.Lease(o.Key), nil)
 	return r
 }
@@ -142,7 +140,7 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 	case fieldOtherWait:
 		return fmt.Sprintf("the job of %s has waited for something else under this name", r.Key),
 			"every run must post the same children: make a value or key that varies inside a step, let parallel posts differ in their values, " +
-				"and give each wait its own name; see {waits $key}"
+				"and give each wait its own name; then start it afresh: {retry-afresh $key}"
 	case fieldNotAnItem:
 		return r.Key + " is only claimed by name, so no worker would run its job again after a wait", "post it as an item first: {post $key}"
 	case fieldMoreToCome:
@@ -150,7 +148,7 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 			"wait for keys or for the job's children, or post an item that comes after this pattern and wait for that"
 	case fieldNotOwnChild:
 		return fmt.Sprintf("%s cannot be a child of this job, because a different item, or one of an earlier run, has that key", r.Key),
-			"post children without keys, or remove the other item first; {why $key} shows it"
+			"post children without keys, accept an identical item, or remove the other one first; {why $key} shows it"
 	}
 	return "", ""
 }

@@ -29,7 +29,9 @@ func isSchedule(o *boardpb.TriggerAdd) bool {
 // checkSchedule leaves the meaning of the expression and the zone to the leader, because nodes may know different zones.
 func checkSchedule(o *boardpb.TriggerAdd) *boardpb.Result {
 	switch s := o.Schedule; {
-	case (s.GetCron() == "") == (s.GetEveryMs() == 0):
+	case s.GetCron() == "" && s.GetEveryMs() == 0:
+		return bad("cron", "a schedule needs either an expression, such as '0 22 * * *', or an interval")
+	case s.Cron != "" && s.EveryMs != 0:
 		return bad("cron", "a schedule needs either an expression, such as '0 22 * * *', or an interval, but not both")
 	case o.Event != 0 && o.Event != scheduleEvent:
 		return bad("event", "leave it out, because only the clock fires a schedule")

@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // whySuspended says what the job of an item waits for.
@@ -40,6 +41,34 @@ func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
 		return WhyRow{What: "awaits", Who: l.Assignee, About: a.Item + " has no answer yet", Wording: hint.New("{why $key}", a.Item)}
 	}
 	return WhyRow{What: "awaits", Who: l.Owner, About: a.Item + " is " + l.Status().Word(), Wording: hint.New("{why $key}", a.Item)}
+}
+
+// whyAnswers names the items that a job needs back before a retry can help it, and those whose old results it keeps.
+func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
+		if w.Name == l.Wait {
+			return true
+		}
+		mayWaitAnew := !w.Partial && w.Name == b.JobWait(l.Key, "").GetLatest()
+		keepsAnswer := w.State == boardpb.JobWait_STATE_OVER && (!mayWaitAnew || w.Pending+w.Failed == 0)
+		b.AwaitedItems(l.Key, w.Name, "", func(a *boardpb.Awaited) bool {
+			item := b.Lease(a.Item)
+			wasSentBack := a.Status == boardpb.Awaited_STATUS_DONE && !leaseinfo.HasResult(item, a.ResultRef)
+			switch {
+			case item == nil || !b.Scope().Reaches(a.Item):
+			case keepsAnswer && wasSentBack:
+				rows = append(rows, WhyRow{What: "outdated", About: "its job keeps a result of " + a.Item + " that was sent back",
+					Wording: hint.New("{retry-afresh $key}", l.Key)})
+			case mayWaitAnew && item.Cancelled:
+				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled, so retry that first", Wording: hint.New("{retry-cancelled $key}", a.Item)})
+			case mayWaitAnew && item.State == parked:
+				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is parked, so retry that first", Wording: bringBack(b, item)})
+			}
+			return len(rows) < whyWaiting
+		})
+		return len(rows) < whyWaiting
+	})
+	return rows
 }
 
 // whyFamily leads from an item to its children, and to the jobs that have it as a child or in a wait.

@@ -237,26 +237,27 @@ func (x *WaitFor) GetPartial() bool {
 // JobWait is the record of a wait. It goes when the steps of its item go.
 // An item that has waits or children also has a record without a name.
 type JobWait struct {
-	state      protoimpl.MessageState `protogen:"open.v1"`
-	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Name       string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Generation uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that began it
-	Rev        uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`               // of the board then
-	WallMs     int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	ItemsSum   []byte                 `protobuf:"bytes,6,opt,name=items_sum,json=itemsSum,proto3" json:"items_sum,omitempty"`        // a hash of WaitFor.items
-	Patterns   []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
-	OfChildren uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
-	Sleep      bool                   `protobuf:"varint,9,opt,name=sleep,proto3" json:"sleep,omitempty"`
-	Partial    bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has gone on although results are missing
-	UntilTMs   int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // 0: it has no timeout
-	State      JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`
-	Round      uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`     // how often the board has looked for its items; the counts are of this round
-	Pending    uint64                 `protobuf:"varint,14,opt,name=pending,proto3" json:"pending,omitempty"` // once it is over: the items that had not ended by the timeout
-	Done       uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`
-	Failed     uint64                 `protobuf:"varint,16,opt,name=failed,proto3" json:"failed,omitempty"`
-	OverRev    uint64                 `protobuf:"varint,17,opt,name=over_rev,json=overRev,proto3" json:"over_rev,omitempty"`
-	Circle     []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                      // it was given up, because each of these items would wait for the next
-	BeganPos   uint64                 `protobuf:"varint,21,opt,name=began_pos,json=beganPos,proto3" json:"began_pos,omitempty"` // the next place in the order of posting when it began
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Key                string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Name               string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that began it
+	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`               // of the board then
+	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	ItemsSum           []byte                 `protobuf:"bytes,6,opt,name=items_sum,json=itemsSum,proto3" json:"items_sum,omitempty"`        // a hash of WaitFor.items
+	Patterns           []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
+	OfChildren         uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
+	Sleep              bool                   `protobuf:"varint,9,opt,name=sleep,proto3" json:"sleep,omitempty"`
+	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has gone on although results are missing
+	UntilTMs           int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // 0: it has no timeout
+	State              JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`
+	Round              uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`     // how often the board has looked for its items; the counts are of this round
+	Pending            uint64                 `protobuf:"varint,14,opt,name=pending,proto3" json:"pending,omitempty"` // once it is over: the items that had not ended by the timeout
+	Done               uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`
+	Failed             uint64                 `protobuf:"varint,16,opt,name=failed,proto3" json:"failed,omitempty"`
+	OverRev            uint64                 `protobuf:"varint,17,opt,name=over_rev,json=overRev,proto3" json:"over_rev,omitempty"`
+	Circle             []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                                                    // it was given up, because each of these items would wait for the next
+	BeganPos           uint64                 `protobuf:"varint,21,opt,name=began_pos,json=beganPos,proto3" json:"began_pos,omitempty"`                               // the next place in the order of posting when it began
+	AnsweredGeneration uint64                 `protobuf:"varint,22,opt,name=answered_generation,json=answeredGeneration,proto3" json:"answered_generation,omitempty"` // of a wait for patterns: the newest attempt that got its answer
 	// In the record without a name.
 	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"` // as in JobStep
 	Latest        string `protobuf:"bytes,20,opt,name=latest,proto3" json:"latest,omitempty"`                         // the newest wait, unless the job has stored a step or posted a child since
@@ -423,6 +424,13 @@ func (x *JobWait) GetCircle() []string {
 func (x *JobWait) GetBeganPos() uint64 {
 	if x != nil {
 		return x.BeganPos
+	}
+	return 0
+}
+
+func (x *JobWait) GetAnsweredGeneration() uint64 {
+	if x != nil {
+		return x.AnsweredGeneration
 	}
 	return 0
 }
@@ -598,7 +606,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"timeout_ms\x18\x05 \x01(\x03H\x00R\ttimeoutMs\x88\x01\x01\x12\x14\n" +
 	"\x05sleep\x18\x06 \x01(\bR\x05sleep\x12\x18\n" +
 	"\apartial\x18\a \x01(\bR\apartialB\r\n" +
-	"\v_timeout_ms\"\x96\x05\n" +
+	"\v_timeout_ms\"\xc7\x05\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -623,7 +631,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x06failed\x18\x10 \x01(\x04R\x06failed\x12\x19\n" +
 	"\bover_rev\x18\x11 \x01(\x04R\aoverRev\x12\x16\n" +
 	"\x06circle\x18\x12 \x03(\tR\x06circle\x12\x1b\n" +
-	"\tbegan_pos\x18\x15 \x01(\x04R\bbeganPos\x12\x1d\n" +
+	"\tbegan_pos\x18\x15 \x01(\x04R\bbeganPos\x12/\n" +
+	"\x13answered_generation\x18\x16 \x01(\x04R\x12answeredGeneration\x12\x1d\n" +
 	"\n" +
 	"inputs_rev\x18\x13 \x01(\x04R\tinputsRev\x12\x16\n" +
 	"\x06latest\x18\x14 \x01(\tR\x06latest\"V\n" +

@@ -55,12 +55,17 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 	return w
 }
 
-// AcceptPartial notes that a job goes on with a wait that lacks results, so that no retry changes the answer.
-func (x *Txn) AcceptPartial(w *boardpb.JobWait) {
-	if !w.Partial && lacksResults(w) {
-		w = proto.CloneOf(w)
-		w.Partial = true
-		x.putJobWait(w)
+// NoteAnswer notes that an attempt gets the answer of a wait. If it goes on with partial results, no retry changes them.
+func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
+	next := proto.CloneOf(w)
+	if o.Partial && lacksResults(w) {
+		next.Partial = true
+	}
+	if len(w.Patterns) > 0 {
+		next.AnsweredGeneration = o.Generation
+	}
+	if !proto.Equal(next, w) {
+		x.putJobWait(next)
 	}
 }
 

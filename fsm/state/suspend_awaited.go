@@ -187,3 +187,41 @@ func (x *Txn) eachLoosenedPin(each func(key string, version uint64)) {
 		}
 	}
 }
+
+// NextJobWithOldResult finds an unfinished job whose wait has answered with a result of l that is or was sent back.
+// from is "" at first, and then what the last call has returned as next. The job is nil if there is no further one.
+func (x *Txn) NextJobWithOldResult(l *boardpb.Lease, goesBack bool, from string) (job *boardpb.Lease, next string) {
+	if isEmpty(x, jobWaitTable) {
+		return nil, ""
+	}
+	next = from
+	x.eachWaitFor(l.Key, from, func(pair string, w *boardpb.JobWait) bool {
+		next = pair + "\x00"
+		if w.GetState() != waitOver || !x.Lease(w.Key).Pending() {
+			return true
+		}
+		a := x.Awaited(w.Key, w.Name, l.Key)
+		if a.GetStatus() == awaitedDone && (goesBack || !leaseinfo.HasResult(l, a.ResultRef)) {
+			job = x.Lease(w.Key)
+		}
+		return job == nil
+	})
+	return job, next
+}
+
+// HasAnswerFrom tells whether a finished wait of a job has the result of an item that passes a test.
+func (x *Txn) HasAnswerFrom(job string, test func(item string) bool) (found bool) {
+	if isEmpty(x, awaitedTable) {
+		return false
+	}
+	afterMarks := job + "\x00\x01"
+	awaitedTable.on(x.b).index.Ascend(afterMarks, func(_ string, r *Record[*boardpb.Awaited]) bool {
+		a := r.newest()
+		if a.Key != job {
+			return false
+		}
+		found = a.Status == awaitedDone && x.JobWait(job, a.Name).GetState() == waitOver && test(a.Item)
+		return !found
+	})
+	return found
+}

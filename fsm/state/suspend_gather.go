@@ -194,13 +194,16 @@ func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 	return found
 }
 
-// HasNewChildFor tells whether an attempt has just posted a child that a finished wait would have covered. The job then
-// differs from the run that began the wait, and would take the old child's result for that of the new one.
+// HasNewChildFor tells whether an attempt, on its way to a finished wait, has posted a child that the wait would have covered.
+// The job then differs from the run that began the wait, and would take the old child's result for that of the new one.
+// An attempt that got the answer may post more children of the pattern, as a loop does.
 func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
 	for _, text := range w.Patterns {
 		p, _ := ParsePattern(text)
 		x.eachAwaited(w.Key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
-			if x.s.budget.Spend(budget.Key); mark.Generation == generation && p.Match(mark.Item) {
+			x.s.budget.Spend(budget.Key)
+			cameBeforeWait := mark.Generation == generation || mark.Generation > w.AnsweredGeneration
+			if cameBeforeWait && p.Match(mark.Item) {
 				found = found || x.Awaited(w.Key, w.Name, mark.Item) == nil
 			}
 			return !found

@@ -21,7 +21,8 @@ type source struct {
 	item     *boardpb.Lease
 	goesBack bool // this command sends its present result back
 	walks    []state.Waiters
-	passed   bool // the first walk has passed an item that another source may make outdated
+	passed   bool   // the first walk has passed an item that another source may make outdated
+	nextWait string // where the search for jobs that have waited for it goes on
 }
 
 func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
@@ -59,7 +60,20 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 		}
 		r.exhausted[walk.Rewound()] = !s.passed
 	}
-	return nil
+	return r.nextOutdatedJob(s)
+}
+
+// nextOutdatedJob does the same for the jobs that have waited for a source. A job that sends its own child back goes on.
+func (r retrier) nextOutdatedJob(s *source) (job *boardpb.Lease) {
+	for {
+		if job, s.nextWait = r.x.NextJobWithOldResult(s.item, s.goesBack, s.nextWait); job == nil {
+			return nil
+		}
+		if r.descended++; !r.found[job.Key] && job.Key != r.ownItem {
+			r.found[job.Key] = true
+			return job
+		}
+	}
 }
 
 // isStale tells whether a trigger has posted an item for a result of the source that does not stand. A reviewer who
@@ -117,14 +131,20 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 	if r.items.UpToRev == 0 { // it is the first
 		return false
 	}
-	wentBack := func(key string, isAfter bool) bool {
+	wasSentBack := func(key string) bool {
 		r.descended++
 		l := r.x.LeaseBefore(key)
 		went := l.GetRetried().GetRev() > r.upToRev && (len(r.items.Keys) > 0 || r.items.From != "" && r.names(key))
 		if r.items.DryRun {
 			went = key < r.items.From && r.selects(l) && l.Status() == done && r.mayChange(l)
 		}
-		return went && attempts.Outdates(l, user, true, isAfter)
+		return went
+	}
+	if r.x.HasAnswerFrom(user.Key, wasSentBack) {
+		return true
+	}
+	wentBack := func(key string, isAfter bool) bool {
+		return wasSentBack(key) && attempts.Outdates(r.x.LeaseBefore(key), user, true, isAfter)
 	}
 	return slices.ContainsFunc(user.Needs, func(key string) bool { return wentBack(key, false) }) ||
 		slices.ContainsFunc(user.After, func(entry string) bool {
@@ -197,8 +217,14 @@ func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	if l.Status() == held {
 		r.tally.Held++
 	}
-	if !r.items.DryRun {
-		r.changes += weight(len(l.Needs) + len(l.After))
+	if r.items.DryRun {
+		return true
+	}
+	r.changes += weight(len(l.Needs) + len(l.After))
+	if isBetweenRuns := l.State == boardpb.LeaseState_LEASE_STATE_FREE && r.x.JobWait(l.Key, "") != nil; isBetweenRuns {
+		r.x.ForgetSteps(l)
+		board.Requeue(r.x, l, note)
+	} else {
 		board.Redo(r.x, l, note)
 	}
 	return true

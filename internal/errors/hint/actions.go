@@ -78,6 +78,7 @@ var Actions = map[string]Action{
 	"cancel":            {"cancel", "$1", onBoard, `POST /items/cancel with {"key":$1}`},
 	"cancel-dependents": {"cancel", "$1 --dependents", onBoard, `POST /items/cancel with {"key":$1,"dependents":true}`},
 	"retry":             {"retry", "$1", onBoard, `POST /items/retry with {"key":$1,"status":"parked"}`},
+	"retry-afresh":      {"retry", "$1 --forget-steps", onBoard, `POST /items/retry with {"key":$1,"forget_steps":true}`},
 	"retry-cancelled":   {"retry", "$1 --status cancelled", onBoard, `POST /items/retry with {"key":$1,"status":"cancelled"}`},
 	"retry-delayed":     {"retry", "$1 --status delayed", onBoard, `POST /items/retry with {"key":$1,"status":"delayed"}`},
 	"retry-dependents":  {"retry", "$1 --dependents", onBoard, `POST /items/retry with {"key":$1,"dependents":true}`},

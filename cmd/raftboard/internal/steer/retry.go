@@ -28,6 +28,7 @@ and the earlier result of an item that was done. --status delayed ends the items
 Done and running items that used a result which is sent back keep it, and retry names them.
 --dependents redoes them, and what used theirs in turn. It withdraws the items that triggers posted for
 that result, which are otherwise only marked as outdated. To do that later, leave out --status done.
+A job that has waited for the result counts until it is done, and --dependents starts it afresh.
 
 ` + whoMay,
 		Example: `raftboard post claims/fetch 1

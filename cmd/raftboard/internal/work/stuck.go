@@ -51,6 +51,9 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		pattern := e.Pattern
 		if slices.ContainsFunc(parked, func(key string) bool { return !keyset.Match(e.Pattern, key) }) { // a prerequisite from another queue
 			pattern = "PATTERN"
+			if len(parked) == 1 && e.Parked == 0 {
+				pattern = parked[0]
+			}
 		}
 		retry := pattern
 		if len(parked) == 1 && e.Parked <= 1 {
