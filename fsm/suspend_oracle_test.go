@@ -124,7 +124,7 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 	isEdited := old.PostedVersion != l.PostedVersion || !slices.Equal(old.Needs, l.Needs)
 	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && old.Generation != l.Generation
 	gotNewNote := l.Rev != old.Rev && strings.HasSuffix(l.Retried.GetNote(), "was sent back")
-	wasStopped := old.State != l.State && l.Previous[0].Stopped
+	wasStopped := old.Status().Word() == "held" && old.State != l.State && l.Previous[0].Stopped
 	startsAfresh := c.GetRetryItems().GetForgetSteps() || gotNewNote || wasStopped
 	if !isEdited && !mayHaveNewInputs && !startsAfresh {
 		w.t.Fatalf("%v has made %s lose its waits", c, l.Key)
@@ -173,7 +173,7 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait) {
 		m.answer = answer
 		isComplete := stored.Pending == 0 && len(stored.Circle) == 0
 		for key := range m.items {
-			if answer[key] == "" && isComplete {
+			if answer[key] == "" && isComplete && !w.isReportedAsRemoved(m, key) {
 				w.t.Fatalf("%v has left out %s", stored, key)
 			}
 		}
@@ -184,6 +184,13 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait) {
 	if !maps.Equal(m.answer, answer) {
 		w.t.Fatalf("the answer of %v was %v, and is %v", stored, m.answer, answer)
 	}
+}
+
+// isReportedAsRemoved covers an item that retention took while the wait was still looking for its items.
+func (w *waitWalk) isReportedAsRemoved(m *modelWait, key string) bool {
+	return !w.board().Lease(key).GetPosted() && slices.ContainsFunc(m.open, func(pattern string) bool {
+		return patternMatches(pattern, key) && w.board().Awaited(m.op.Key, m.op.Name, pattern).GetStatus() == boardpb.Awaited_STATUS_REMOVED
+	})
 }
 
 func (w *waitWalk) checkNewRow(a *boardpb.Awaited, stored *boardpb.JobWait, result string) {
