@@ -101,8 +101,7 @@ func (p *nightProvider) respond(w http.ResponseWriter, slot, text string, call *
 	}
 	call.tokens = 9800 + len(p.bill)
 	p.bill = append(p.bill, call)
-	if isSecond && p.killAt[call.prompt] {
-		delete(p.killAt, call.prompt)
+	if isSecond && p.reachesKill(call.prompt) {
 		return true
 	}
 	call.answer = fmt.Sprintf("%s #%d.", text, len(p.bill))
@@ -111,6 +110,17 @@ func (p *nightProvider) respond(w http.ResponseWriter, slot, text string, call *
 		content = `null,"refusal":"filtered"`
 	}
 	_, _ = fmt.Fprintf(w, `{"choices":[{"message":{"content":%s}}],"usage":{"total_tokens":%d}}`, content, call.tokens)
+	return false
+}
+
+// reachesKill also takes a later row, because a row that has failed may not run again before its budget is spent.
+func (p *nightProvider) reachesKill(prompt nightPrompt) bool {
+	for ; prompt.row > 0; prompt.row-- {
+		if p.killAt[prompt] {
+			delete(p.killAt, prompt)
+			return true
+		}
+	}
 	return false
 }
 

@@ -44,6 +44,10 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	calls["needs"] = "needs claims/a"
 	calls["failures"] = "failures"
 	calls["steps"] = "steps claims/a"
+	calls["answer"] = "answer claims/a yes"
+	calls["waits"] = "waits claims/a"
+	calls["trigger pause"] = "trigger pause nightly"
+	calls["trigger resume"] = "trigger resume nightly"
 	base := t.TempDir()
 	dirs := []string{filepath.Join(base, "a"), filepath.Join(base, "b", "deep"), filepath.Join(base, "c")}
 	for _, dir := range dirs {
@@ -55,6 +59,9 @@ func TestT88EveryVerbSaysThatNoNodeIsReachableAndWritesNothing(t *testing.T) {
 	for _, c := range leaves(testApp().root()) {
 		name := strings.TrimPrefix(c.CommandPath(), "raftboard ")
 		if offline(name) || name == "progress" || name == "step" { // they warn or wait, so that an outage fails no job
+			continue
+		}
+		if name == "tree-changes" { // it asks only git
 			continue
 		}
 		line, known := calls[name]
