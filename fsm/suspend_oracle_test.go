@@ -123,9 +123,8 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 	}
 	isEdited := old.PostedVersion != l.PostedVersion || !slices.Equal(old.Needs, l.Needs)
 	mayHaveNewInputs := len(l.Needs)+len(l.After) > 0 && old.Generation != l.Generation
-	gotNewNote := l.Rev != old.Rev && strings.HasSuffix(l.Retried.GetNote(), "was sent back")
 	wasStopped := old.Status().Word() == "held" && old.State != l.State && l.Previous[0].Stopped
-	startsAfresh := c.GetRetryItems().GetForgetSteps() || gotNewNote || wasStopped
+	startsAfresh := c.GetRetryItems().GetForgetSteps() || wasStopped
 	if !isEdited && !mayHaveNewInputs && !startsAfresh {
 		w.t.Fatalf("%v has made %s lose its waits", c, l.Key)
 	}
@@ -189,7 +188,7 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait) {
 // isReportedAsRemoved covers an item that retention took while the wait was still looking for its items.
 func (w *waitWalk) isReportedAsRemoved(m *modelWait, key string) bool {
 	return !w.board().Lease(key).GetPosted() && slices.ContainsFunc(m.open, func(pattern string) bool {
-		return patternMatches(pattern, key) && w.board().Awaited(m.op.Key, m.op.Name, pattern).GetStatus() == boardpb.Awaited_STATUS_REMOVED
+		return patternMatches(pattern, key) && w.board().Awaited(m.op.Key, m.op.Name, pattern) != nil // only a pattern that has failed gets a record
 	})
 }
 

@@ -262,10 +262,13 @@ func TestALoopMayPostMoreChildrenOfAPatternAfterItsWait(t *testing.T) {
 	r.wantWait(allParts, "c1:done7")
 }
 
-func TestARetryNamesAndRedoesAJobThatKeepsTheOldResult(t *testing.T) {
-	for _, sleeps := range []bool{false, true} {
+func TestARetryNamesAJobThatKeepsTheOldResult(t *testing.T) {
+	for _, then := range []string{"runs", "sleeps", "is cancelled"} {
 		r := pastItsChild(t)
-		if sleeps {
+		switch then {
+		case "is cancelled":
+			r.must(`op cancel_items {items {pattern: "claims/p"}}`)
+		case "sleeps":
 			r.must(`op wait_for {%s name: "rest" sleep: true timeout_ms: 9000}`, r.leaseOfParent())
 		}
 		retryFromOutside := func(op string) *boardpb.Tally {
@@ -278,14 +281,9 @@ func TestARetryNamesAndRedoesAJobThatKeepsTheOldResult(t *testing.T) {
 			t.Error(tally)
 		}
 		r.finishItem("claims/c1")
-		r.wantWhyOfParent("its job keeps a result of claims/c1 that was sent back")
-		for _, want := range []uint64{1, 0} {
-			if tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`); tally.GetDependents() != want {
-				t.Error(tally)
-			}
-		}
-		if l := r.board().Lease("claims/p"); l.Status().Word() != "ready" || r.board().JobWait("claims/p", "w") != nil {
-			t.Error(l)
+		r.wantWhyOfParent(`its wait "w" keeps a result of claims/c1 that was sent back`)
+		if tally = retryFromOutside(`items {pattern: "claims/c1"} dependents: true`); tally.Outdated != 1 || tally.Dependents != 0 {
+			t.Error(tally)
 		}
 	}
 }

@@ -49,16 +49,15 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		if w.Name == l.Wait {
 			return true
 		}
-		mayWaitAnew := !w.Partial && w.Name == b.JobWait(l.Key, "").GetLatest()
-		keepsAnswer := w.State == boardpb.JobWait_STATE_OVER && (!mayWaitAnew || w.Pending+w.Failed == 0)
+		keepsAnswer := leaseinfo.KeepsAnswer(w, b.JobWait(l.Key, "").GetLatest())
+		mayWaitAnew := !keepsAnswer && l.State == parked
 		b.AwaitedItems(l.Key, w.Name, "", func(a *boardpb.Awaited) bool {
 			item := b.Lease(a.Item)
-			wasSentBack := a.Status == boardpb.Awaited_STATUS_DONE && !leaseinfo.HasResult(item, a.ResultRef)
+			wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
 			switch {
 			case item == nil || !b.Scope().Reaches(a.Item):
 			case keepsAnswer && wasSentBack:
-				rows = append(rows, WhyRow{What: "outdated", About: "its job keeps a result of " + a.Item + " that was sent back",
-					Wording: hint.New("{retry-afresh $key}", l.Key)})
+				rows = append(rows, whyOldResult(l, a))
 			case mayWaitAnew && item.Cancelled:
 				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled, so retry that first", Wording: hint.New("{retry-cancelled $key}", a.Item)})
 			case mayWaitAnew && item.State == parked:
@@ -69,6 +68,14 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return len(rows) < whyWaiting
 	})
 	return rows
+}
+
+func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
+	row := WhyRow{What: "outdated", About: fmt.Sprintf("its wait %q keeps a result of %s that was sent back", a.Name, a.Item)}
+	if l.State != held && !l.Cancelled { // the command would be refused
+		row.Wording = hint.New("{retry-afresh $key}", l.Key)
+	}
+	return row
 }
 
 // whyFamily leads from an item to its children, and to the jobs that have it as a child or in a wait.

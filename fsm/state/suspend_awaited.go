@@ -188,26 +188,26 @@ func (x *Txn) eachLoosenedPin(each func(key string, version uint64)) {
 	}
 }
 
-// NextJobWithOldResult finds an unfinished job whose wait has answered with a result of l that is or was sent back.
-// from is "" at first, and then what the last call has returned as next. The job is nil if there is no further one.
-func (x *Txn) NextJobWithOldResult(l *boardpb.Lease, goesBack bool, from string) (job *boardpb.Lease, next string) {
+// JobsWithOldResult calls each for the jobs whose waits keep a result of l that is or was sent back. A job may come twice.
+func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, each func(job *boardpb.Lease)) {
 	if isEmpty(x, jobWaitTable) {
-		return nil, ""
+		return
 	}
-	next = from
-	x.eachWaitFor(l.Key, from, func(pair string, w *boardpb.JobWait) bool {
-		next = pair + "\x00"
-		if w.GetState() != waitOver || !x.Lease(w.Key).Pending() {
-			return true
+	left := outdatedJobScan
+	x.eachWaitFor(l.Key, "", func(_ string, w *boardpb.JobWait) bool {
+		if w != nil && leaseinfo.KeepsAnswer(w, x.JobWait(w.Key, "").GetLatest()) {
+			ref := x.Awaited(w.Key, w.Name, l.Key).GetResultRef()
+			if ref != "" && (goesBack || ref != l.ResultRef) {
+				each(x.Lease(w.Key))
+			}
 		}
-		a := x.Awaited(w.Key, w.Name, l.Key)
-		if a.GetStatus() == awaitedDone && (goesBack || !leaseinfo.HasResult(l, a.ResultRef)) {
-			job = x.Lease(w.Key)
-		}
-		return job == nil
+		left--
+		return left > 0
 	})
-	return job, next
 }
+
+// outdatedJobScan bounds JobsWithOldResult, which only words a notice, and has to fit into one log entry.
+const outdatedJobScan = 4096
 
 // HasAnswerFrom tells whether a finished wait of a job has the result of an item that passes a test.
 func (x *Txn) HasAnswerFrom(job string, test func(item string) bool) (found bool) {

@@ -21,8 +21,7 @@ type source struct {
 	item     *boardpb.Lease
 	goesBack bool // this command sends its present result back
 	walks    []state.Waiters
-	passed   bool   // the first walk has passed an item that another source may make outdated
-	nextWait string // where the search for jobs that have waited for it goes on
+	passed   bool // the first walk has passed an item that another source may make outdated
 }
 
 func (r retrier) sourceOf(l *boardpb.Lease, goesBack bool) source {
@@ -60,20 +59,7 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 		}
 		r.exhausted[walk.Rewound()] = !s.passed
 	}
-	return r.nextOutdatedJob(s)
-}
-
-// nextOutdatedJob does the same for the jobs that have waited for a source. A job that sends its own child back goes on.
-func (r retrier) nextOutdatedJob(s *source) (job *boardpb.Lease) {
-	for {
-		if job, s.nextWait = r.x.NextJobWithOldResult(s.item, s.goesBack, s.nextWait); job == nil {
-			return nil
-		}
-		if r.descended++; !r.found[job.Key] && job.Key != r.ownItem {
-			r.found[job.Key] = true
-			return job
-		}
-	}
+	return nil
 }
 
 // isStale tells whether a trigger has posted an item for a result of the source that does not stand. A reviewer who
@@ -114,9 +100,29 @@ func (r retrier) countOutdated(l *boardpb.Lease) {
 		if r.selects(user) && r.mayChange(user) || r.countedEarlier(user) {
 			continue
 		}
-		if r.tally.Outdated++; r.inScope(user) {
-			r.tally.OutdatedKeys = firstKeys(append(r.tally.OutdatedKeys, strings.Clone(user.Key)))
+		r.nameOutdated(user)
+	}
+}
+
+// countOutdatedJobs does the same for the jobs that have waited for l. No retry redoes those: the answer of a wait
+// never changes, and a job that started afresh would post and pay for all its children again.
+func (r retrier) countOutdatedJobs(l *boardpb.Lease, goesBack bool) {
+	r.x.JobsWithOldResult(l, goesBack, func(job *boardpb.Lease) {
+		r.scanned++
+		if !r.counted[job.Key] && job.Key != r.ownItem && !r.countedEarlier(job) {
+			r.nameOutdated(job)
 		}
+		r.counted[job.Key] = true
+	})
+}
+
+func (r retrier) nameOutdated(user *boardpb.Lease) {
+	if r.counted[user.Key] {
+		return
+	}
+	r.counted[user.Key] = true
+	if r.tally.Outdated++; r.inScope(user) {
+		r.tally.OutdatedKeys = firstKeys(append(r.tally.OutdatedKeys, strings.Clone(user.Key)))
 	}
 }
 
@@ -207,6 +213,7 @@ func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	if l.Status() == done && r.check(l) != nil {
 		return false
 	}
+	r.countOutdatedJobs(l, true)
 	switch {
 	case !selected:
 		r.tally.Dependents++
@@ -217,14 +224,8 @@ func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	if l.Status() == held {
 		r.tally.Held++
 	}
-	if r.items.DryRun {
-		return true
-	}
-	r.changes += weight(len(l.Needs) + len(l.After))
-	if isBetweenRuns := l.State == boardpb.LeaseState_LEASE_STATE_FREE && r.x.JobWait(l.Key, "") != nil; isBetweenRuns {
-		r.x.ForgetSteps(l)
-		board.Requeue(r.x, l, note)
-	} else {
+	if !r.items.DryRun {
+		r.changes += weight(len(l.Needs) + len(l.After))
 		board.Redo(r.x, l, note)
 	}
 	return true

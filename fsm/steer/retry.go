@@ -20,13 +20,15 @@ type retrier struct {
 	dependents bool
 	ownItem    string                 // under which the command runs
 	found      map[string]bool        // the outdated items that this step has met
+	counted    map[string]bool        // the items that are in the tally as outdated
 	exhausted  map[state.Waiters]bool // the walks that can find no more of them
 	witness    map[string]string      // by pattern of after: an item that an earlier step has sent back, or "" if there is none
 }
 
 func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	r := retrier{step: newStep(x, op.Items, parked), note: op.Note, afresh: op.ForgetSteps, entered: map[string]bool{},
-		dependents: op.Dependents, found: map[string]bool{}, exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
+		dependents: op.Dependents, found: map[string]bool{}, counted: map[string]bool{},
+		exhausted: map[state.Waiters]bool{}, witness: map[string]string{}}
 	r.anyStatus = op.Dependents // an earlier step or command may have sent the result back
 	if r.afresh && (!r.single() || r.onlyForgets(x.Lease(op.Items.Pattern))) {
 		r.anyStatus = true
@@ -72,6 +74,9 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 	if !r.dependents {
 		return true, nil
 	}
+	if isFirstStep := r.items.UpToRev == 0; isFirstStep && r.single() {
+		r.countOutdatedJobs(l, goesBack) // an earlier command may have sent the result back
+	}
 	defer r.scanSince(r.descended)
 	return r.redoOutdated(r.sourceOf(r.x.Lease(l.Key), goesBack)), nil
 }
@@ -102,6 +107,9 @@ func (r retrier) retryOne(l *boardpb.Lease) *boardpb.Result {
 	if l.Status() == done && !r.dependents && r.x.AtLevel(state.Level4) {
 		defer r.scanSince(r.descended)
 		r.countOutdated(l)
+	}
+	if l.Status() == done {
+		r.countOutdatedJobs(l, true)
 	}
 	if r.tally.Changed++; !r.items.DryRun {
 		r.changes += weight(len(l.Needs) + len(l.After))

@@ -365,10 +365,11 @@ def test_a_program_of_work_ends_quietly_and_runs_again(strict, node, options, py
     assert strict.result(PARENT) == "got 1"
 
 
-def test_a_no_cannot_be_taken_for_a_yes(strict, options):
+@pytest.mark.parametrize("no", [False, "false start"])
+def test_a_no_cannot_be_taken_for_a_yes(strict, options, no):
     strict.post("claims/ask", "May I?", assignee="ann")
     with raftboard.connect(**options | {"name": "ann"}) as ann:
-        ann.answer("claims/ask", False)
+        ann.answer("claims/ask", no)
     strict.post("claims/check", 1)
     strict.work("claims/check", lambda _: False, until_empty=True)
     with strict.claim(PARENT) as lease:

@@ -88,7 +88,8 @@ class WaitResults(dict[str, Any]):
     """The results of the done items by key, in the order in which the wait named them.
 
     `rows` has an Awaited for each key, and `failed` only those of the items that are not done.
-    With the result of a single key, or only a person's no, `if results:` raises Permanent: test `results[key]`.
+    With the result of a single key, or one person's answer other than True, `if results:` raises Permanent:
+    test `results[key]`.
     """
 
     rows: dict[str, Awaited]
@@ -104,8 +105,8 @@ class WaitResults(dict[str, Any]):
         results = cls((key, row.result) for key, row in ordered.items() if row.status == "done")
         results.rows = ordered
         results.failed = {key: row for key, row in ordered.items() if row.status != "done"}
-        is_a_no = any(row.assignee and row.result is False for row in ordered.values())
-        results._is_of_one = len(ordered) == len(results) == 1 and (is_bare_key or is_a_no)
+        may_be_no = any(row.assignee and row.result is not True for row in ordered.values())
+        results._is_of_one = len(ordered) == len(results) == 1 and (is_bare_key or may_be_no)
         return results
 
     def __bool__(self) -> bool:

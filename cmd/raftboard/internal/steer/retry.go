@@ -28,7 +28,7 @@ and the earlier result of an item that was done. --status delayed ends the items
 Done and running items that used a result which is sent back keep it, and retry names them.
 --dependents redoes them, and what used theirs in turn. It withdraws the items that triggers posted for
 that result, which are otherwise only marked as outdated. To do that later, leave out --status done.
-A job that has waited for the result counts until it is done, and --dependents starts it afresh.
+A job that has waited for the result is named until it is done. Only --forget-steps redoes it.
 
 ` + whoMay,
 		Example: `raftboard post claims/fetch 1
@@ -46,7 +46,11 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 				}
 				return b.Retry(ctx, items, opts)
 			},
-			remarks: stoppedItems, afterwards: a.afterRetry,
+			remarks: stoppedItems,
+			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+				a.noteOutdated(s, total, opts.Dependents)
+				a.notePausingSlots(ctx, b, s)
+			},
 			belowLevel3: func(s selection) string {
 				if opts.Dependents || opts.ForgetSteps || failure != "" {
 					return ""
@@ -71,8 +75,7 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 	return c
 }
 
-func (a *app) afterRetry(ctx context.Context, b *client.Board, s selection, total client.Steered) {
-	a.noteOutdated(s, total)
+func (a *app) notePausingSlots(ctx context.Context, b *client.Board, s selection) {
 	if !slices.Contains(s.Statuses, delayed) {
 		return
 	}
@@ -84,15 +87,18 @@ func (a *app) afterRetry(ctx context.Context, b *client.Board, s selection, tota
 }
 
 // noteOutdated names the items that keep a result which the retry has sent back.
-func (a *app) noteOutdated(s selection, total client.Steered) {
+func (a *app) noteOutdated(s selection, total client.Steered, withDependents bool) {
 	if total.Outdated == 0 {
 		return
 	}
 	a.console.Warn("note: the old result %s in %s: %s", s.tense("stays", "would stay"), cli.CountOf(total.Outdated, "dependent"),
 		board.SomeOf(total.OutdatedKeys(), total.Outdated))
-	if s.DryRun {
+	switch {
+	case withDependents:
+		a.console.Suggest("hint: a job keeps the results that it has waited for; to start it afresh, with new children: {retry-afresh KEY}")
+	case s.DryRun:
 		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
-	} else {
+	default:
 		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
 		a.console.Warn("hint: if a trigger posted any of them, that command withdraws those instead, and the trigger posts new ones for the new result")
 	}

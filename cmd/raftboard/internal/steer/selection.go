@@ -231,7 +231,7 @@ func (a *app) explainNothing(ctx context.Context, b *client.Board, act action, s
 		a.console.Warn("note: %s is %s already", s.Pattern, act.past)
 	case s.isKey() && act.verb == "retry": // only --dependents takes a key of any status
 		a.console.Warn("note: no item keeps an earlier result of %s", s.Pattern)
-		a.console.Warn("note: that leaves out a job that has waited for it and has ended since")
+		a.console.Warn("note: that leaves out a job that has waited for it and is done")
 		if others := act.others.present(counts); len(others) > 0 {
 			a.console.Warn("hint: to retry the item itself, repeat the command with --status %v", others)
 		}

@@ -127,7 +127,7 @@ export const retryQuestion = (target, session) =>
         ${textField("Note for the next worker", "note")}
         ${notice("Unless you redo them too, these stay as they are:", outdatedItems(counts))}
         ${Boolean(counts.outdated) && checkbox("Also redo the dependents, and stop those that are running", "dependents")}
-        ${Boolean(counts.outdated) && html`<small>That withdraws the items that triggers posted for the old result.</small>`}`,
+        ${Boolean(counts.outdated) && html`<small>That withdraws the items that triggers posted for the old result. A job that has waited for it keeps it.</small>`}`,
       fields: (form) => ({ note: typed(form, "note"), dependents: form.has("dependents") || undefined }),
     },
     target,
