@@ -174,8 +174,7 @@ func unless[T any](blank bool, value *T) *T {
 
 // describeSteering says what a cancel, a retry or an edit did besides, and what it left undone.
 func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.Steered) (out lines) {
-	withDependents := in.Dependents != nil && *in.Dependents
-	if keys := n.OutdatedKeys(); n.Outdated > 0 && withDependents {
+	if keys := n.OutdatedKeys(); n.Outdated > 0 && in.withDependents() {
 		out.add("The old result stays in the jobs that have waited for it: %s. If that matters, cancel them with bb_steer, and post them anew.",
 			someOf(keys, len(keys), n.Outdated-uint64(len(keys))))
 	} else if n.Outdated > 0 {
