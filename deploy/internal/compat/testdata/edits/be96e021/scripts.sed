@@ -18,3 +18,12 @@ s/knows the feature levels 1 to 5, not 99/knows the feature levels 1 to \\d, not
 /^# A restore that has no room beside the board/,/^exec /s/^dev$/& --max-feature-level 5/
 /^# A board without room for an output takes no attempt/,/^exec /s/^dev .*/& --max-feature-level 5/
 }
+
+# A check that meets the job while it runs posts a second notice, as it did in 0.5.0. So the count is read before that job.
+/-- grep 'Start one: raftboard work'$/{
+n
+a\
+exec raftboard trigger list\
+stdout ' 1 +stalled since'
+}
+s/^stdout ' 1 +fires after 1s'$/stdout 'fires after 1s'/
