@@ -176,11 +176,15 @@ func (s *stage) learn(recorded, here *boardpb.Result) {
 // timeAgo is a difference of stamps in the words of an answer.
 var timeAgo = regexp.MustCompile(`[0-9][0-9.m]* ?m?s ago`)
 
+// jobKey is the random idempotency key that a job gets if its command has none.
+var jobKey = regexp.MustCompile(`job:[0-9a-f]{16}`)
+
 // text is a message without stamps and with names in place of random ids.
 func (s *stage) text(m proto.Message) string {
 	m = proto.Clone(m)
 	unstamp(m.ProtoReflect())
 	text := timeAgo.ReplaceAllString(fmt.Sprint(m), "some time ago")
+	text = jobKey.ReplaceAllString(text, "<job>")
 	for id, name := range s.names {
 		text = strings.ReplaceAll(text, id, name)
 	}

@@ -40,7 +40,10 @@ func loadsOfEachRecord() map[string]func(r budgetRig) {
 			each(func(i int) { r.must(`set {key: "plan/%d" value: "1" overwrite: true}`, i%100) })
 		},
 		"deleted keys": func(r budgetRig) {
-			each(func(i int) { r.must(`append {key: "facts/%d" value: "1"}`, i); r.must(`delete {key: "facts/%d"}`, i) })
+			for i := range 3 * n { // they are so small that buffers of a fixed size would decide
+				r.must(`append {key: "facts/%d" value: "1"}`, i)
+				r.must(`delete {key: "facts/%d"}`, i)
+			}
 		},
 		"failed attempts": func(r budgetRig) {
 			loop := r.must(`loop_open {}`).Loop

@@ -25,13 +25,15 @@ const (
 	// With longer names than this, those states may be messages instead, which cost more than the usual price.
 	longNamesBytes  = 192
 	longNamesMemory = 1024
+
+	retrySurcharge = 128 // on retryMemory, because the discount on events leaves such a state no margin
 )
 
 // leaseTotals is what the leases of a board add up to under a disk budget. It is kept without one too, so that a
 // change of the prices needs no walk.
 type leaseTotals struct {
 	discount     int
-	surcharge    int // for long names
+	surcharge    int // for long names, and for states with several attempts
 	lostDiscount int // by items that were sent back, which is never refused
 	lastStates   int // earlier states that the leases keep even at a budget
 }
@@ -40,6 +42,7 @@ type leaseTotals struct {
 func (t *leaseTotals) follow(rec storedLease, l *boardpb.Lease, sign int) {
 	states := min(rec.earlier(), statesAtBudget)
 	t.lastStates += sign * states
+	t.surcharge += sign * retrySurcharge * retriedStates(rec, l)
 	switch isDoneAtOnce := isDone(l) && len(l.Previous) == 1; {
 	case !l.GetPosted():
 	case isDoneAtOnce && nameBytes(l) > longNamesBytes:
