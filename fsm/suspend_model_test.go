@@ -16,7 +16,7 @@ import (
 var waitWalks = flag.Uint64("wait-walks", 6, "seeds of the random model of waiting jobs")
 
 // waitWalk lets jobs post children and wait, on a small board with retention, a short history, rules, triggers,
-// prerequisites and an operator who interferes. suspend_oracle_test.go says what must hold.
+// a schedule, files, prerequisites and an operator who interferes. suspend_oracle_test.go says what must hold.
 type waitWalk struct {
 	*queueRig
 	dice    *rand.Rand
@@ -24,6 +24,9 @@ type waitWalk struct {
 	counter int
 	inSteps bool // a log entry takes only about two records
 	seen    map[string]int
+
+	clock     scheduleRig
+	scheduled []string // the keys that the schedule has posted
 
 	jobs    map[string]*modelJob
 	results map[string][]string // by key: each result that has stood since the board was last settled
@@ -38,7 +41,8 @@ func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { walkWaits(t, seed, seen) })
 	}
 	for _, what := range []string{"suspended", "over", "circle", "fenced", "replaced result", "reopened", "STATUS_DONE", "STATUS_PARKED",
-		"STATUS_CANCELLED", "STATUS_MISSING", "STATUS_REMOVED", "STATUS_UNSPECIFIED", "STATUS_WRONG_PERSON", "KIND_AWAITED", "KIND_GATHER", "KIND_JOB_WAITS"} {
+		"STATUS_CANCELLED", "STATUS_MISSING", "STATUS_REMOVED", "STATUS_UNSPECIFIED", "STATUS_WRONG_PERSON", "KIND_AWAITED", "KIND_GATHER", "KIND_JOB_WAITS",
+		"scheduled", "file"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -58,6 +62,9 @@ func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	w.must(`op trigger_add {name: "log" on: "claims/a1" post: "notes/" event: TRIGGER_EVENT_DONE}`)
 	w.must(`op trigger_add {name: "stall" on: "claims/*" post: "notes/s-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 20000}`)
 	w.must(`op queue_set {pattern: "claims/*" max_running: 6 fair: true budgets {name: "usd" limit: 100}}`)
+	w.must(`op trigger_add {name: "often" post: "claims/b-" schedule {every_ms: 3000}}`)
+	w.must("op cluster_set {attachment_grace_ms: 1000}")
+	w.clock.queueRig = w.queueRig
 	w.paced(w.fsm)
 	for step := range 1000 {
 		if step%100 == 99 || w.board().Unsettled() && step%15 == 0 {
@@ -91,6 +98,9 @@ func (w *waitWalk) oneOf(options ...string) string { return options[w.dice.IntN(
 func (w *waitWalk) key(statuses ...string) (key string) {
 	for range 20 {
 		key = fmt.Sprintf("claims/%c%d", 'a'+w.dice.IntN(4), w.dice.IntN(4))
+		if len(w.scheduled) > 0 && w.dice.IntN(12) == 0 {
+			key = w.scheduled[len(w.scheduled)-1]
+		}
 		if slices.Contains(statuses, w.board().Lease(key).Status().Word()) {
 			break
 		}
@@ -112,7 +122,8 @@ func (w *waitWalk) send(who, format string, args ...any) *boardpb.Result {
 }
 
 func (w *waitWalk) sendCommand(who string, c *boardpb.Command) *boardpb.Result {
-	if !isCluster(c) {
+	if !isCluster(c) && c.GetScheduleDue() == nil {
+		c.TakesAttachments = true
 		c.Board, c.Loop, c.Actor = "default", w.loops[who], everyRole()
 		c.Actor.Principal, c.IdempotencyKey = who, fmt.Sprint("k", w.value())
 	}
@@ -151,6 +162,22 @@ func (w *waitWalk) step() {
 	default:
 		w.now += 1000
 		w.sendCommand("", tickCommand())
+		w.postWhatIsDue()
+	}
+}
+
+// postWhatIsDue sends each command twice, as two leaders might.
+func (w *waitWalk) postWhatIsDue() {
+	for _, c := range slices.Repeat(w.clock.due(), 2) {
+		got := w.sendCommand("", c)
+		if got.Outcome != boardpb.Outcome_OUTCOME_OK || got.Key == "" {
+			continue
+		}
+		if slices.Contains(w.scheduled, got.Key) {
+			w.t.Fatalf("%s was posted twice", got.Key)
+		}
+		w.seen["scheduled"]++
+		w.scheduled = append(w.scheduled, got.Key)
 	}
 }
 
@@ -185,7 +212,11 @@ func (w *waitWalk) work() {
 	case n < 9:
 		w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", w.newItem(), lease)
 	case n < 12:
-		w.send(l.Owner, "complete %s gen=%d result=%d "+w.oneOf("", "to=results/"+l.Owner+"/all"), l.Key, l.Generation, w.value())
+		c := w.command("complete %s gen=%d result=%d "+w.oneOf("", "to=results/"+l.Owner+"/all"), l.Key, l.Generation, w.value())
+		if !w.board().Unsettled() { // the oracle does not see the entries of an upload, which would carry on a follow-up
+			c.GetComplete().Attachments = []*boardpb.Attachment{w.storeFile(w.value())}
+		}
+		w.sendCommand(l.Owner, c)
 	case n < 15:
 		w.send(l.Owner, `op work_batch {steps {complete {%s result: "%d"}} steps {claim_next {pattern: "claims/*" duration_ms: 9000}}}`, lease, w.value())
 	case n < 17:

@@ -160,6 +160,7 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait) {
 	b.AwaitedItems(stored.Key, stored.Name, "", func(a *boardpb.Awaited) bool {
 		result := string(b.EntryByRef(a.ResultRef).GetValue())
 		answer[a.Item] = fmt.Sprintf("%v by %s: %s from %s", a.Status, a.By, result, b.EntryByRef(a.InputRef).GetValue())
+		w.checkFilesOf(a.ResultRef)
 		if m.answer == nil && len(stored.Circle) == 0 {
 			w.checkNewRow(a, stored, result)
 		}
@@ -182,6 +183,18 @@ func (w *waitWalk) checkAnswer(m *modelWait, stored *boardpb.JobWait) {
 	}
 	if !maps.Equal(m.answer, answer) {
 		w.t.Fatalf("the answer of %v was %v, and is %v", stored, m.answer, answer)
+	}
+}
+
+func (w *waitWalk) checkFilesOf(ref string) {
+	for _, file := range w.board().EntryByRef(ref).GetAttachments() {
+		isStored := false
+		for stored := range w.fsm.View().StoredFiles() {
+			isStored = isStored || stored.Sha256 == file.Sha256
+		}
+		if w.seen["file"]++; !isStored {
+			w.t.Fatalf("the store has given up the file of %s, which a wait keeps", ref)
+		}
 	}
 }
 
