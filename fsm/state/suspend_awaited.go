@@ -189,11 +189,11 @@ func (x *Txn) eachLoosenedPin(each func(key string, version uint64)) {
 }
 
 // JobsWithOldResult calls each for the jobs whose waits keep a result of l that is or was sent back. A job may come twice.
-func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, each func(job *boardpb.Lease)) {
-	if isEmpty(x, jobWaitTable) {
-		return
+// It visits at most limit waits.
+func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each func(job *boardpb.Lease)) (visited int) {
+	if isEmpty(x, jobWaitTable) || limit == 0 {
+		return 0
 	}
-	left := outdatedJobScan
 	x.eachWaitFor(l.Key, "", func(_ string, w *boardpb.JobWait) bool {
 		if w != nil && leaseinfo.KeepsAnswer(w, x.JobWait(w.Key, "").GetLatest()) {
 			ref := x.Awaited(w.Key, w.Name, l.Key).GetResultRef()
@@ -201,13 +201,11 @@ func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, each func(job *
 				each(x.Lease(w.Key))
 			}
 		}
-		left--
-		return left > 0
+		visited++
+		return visited < limit
 	})
+	return visited
 }
-
-// outdatedJobScan bounds JobsWithOldResult, which only words a notice, and has to fit into one log entry.
-const outdatedJobScan = 4096
 
 // HasAnswerFrom tells whether a finished wait of a job has the result of an item that passes a test.
 func (x *Txn) HasAnswerFrom(job string, test func(item string) bool) (found bool) {

@@ -107,14 +107,22 @@ func (r retrier) countOutdated(l *boardpb.Lease) {
 // countOutdatedJobs does the same for the jobs that have waited for l. No retry redoes those: the answer of a wait
 // never changes, and a job that started afresh would post and pay for all its children again.
 func (r retrier) countOutdatedJobs(l *boardpb.Lease, goesBack bool) {
-	r.x.JobsWithOldResult(l, goesBack, func(job *boardpb.Lease) {
-		r.scanned++
-		if !r.counted[job.Key] && job.Key != r.ownItem && !r.countedEarlier(job) {
+	visited := r.x.JobsWithOldResult(l, goesBack, waitsPerStep-r.waitsVisited, func(job *boardpb.Lease) {
+		isStoppedForNeed := r.dependents && job.Status() == held && slices.Contains(job.Needs, l.Key)
+		if isStoppedForNeed || job.Key == r.ownItem {
+			return
+		}
+		if !r.counted[job.Key] && !r.countedEarlier(job) {
 			r.nameOutdated(job)
 		}
 		r.counted[job.Key] = true
 	})
+	r.waitsVisited += visited
+	r.scanned += visited
 }
+
+// waitsPerStep bounds that search, which only words a notice, so that it fits into one log entry.
+const waitsPerStep = 2 * state.SteerScan
 
 func (r retrier) nameOutdated(user *boardpb.Lease) {
 	if r.counted[user.Key] {
@@ -207,6 +215,7 @@ func (r retrier) redoOutdated(root source) (finished bool) {
 func (r retrier) redoOne(l *boardpb.Lease, cause string) bool {
 	selected, note := r.selects(l), "it used a result of "+cause+" that was sent back"
 	if l = r.x.Lease(l.Key); l.Lineage.GetCauseItem() == cause {
+		r.countOutdatedJobs(l, true)
 		r.withdraw(l, cause)
 		return true
 	}

@@ -57,11 +57,12 @@ type step struct {
 	isAdmin  bool
 	tally    *boardpb.Tally
 
-	scanned   int  // items of the selection, and the work that they took
-	changes   int  // of at most SteerPerStep; a large change counts several times
-	descended int  // items that were passed on the way to prerequisites or dependents
-	unbounded bool // the step must run to the end of the selection
-	anyStatus bool // it also visits the items that the selection names and does not select
+	scanned      int  // items of the selection, and the work that they took
+	waitsVisited int  // by a retry
+	changes      int  // of at most SteerPerStep; a large change counts several times
+	descended    int  // items that were passed on the way to prerequisites or dependents
+	unbounded    bool // the step must run to the end of the selection
+	anyStatus    bool // it also visits the items that the selection names and does not select
 }
 
 func newStep(x *state.Txn, items *boardpb.Selection, byDefault ...boardpb.ItemStatus) *step {

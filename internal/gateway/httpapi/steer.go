@@ -139,7 +139,8 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 		o.Add("hint", `an item that is done keeps its result; to run it again, send its key to POST /items/retry with "status":"done"`)
 	}
 	if total.Outdated > 0 && !in.DryRun {
-		o.Add("hint", `the outdated items keep the old result; to redo them, or withdraw those that a trigger posted, send the same keys with "dependents":true and no status`)
+		o.Add("hint", `the outdated items keep the old result; to redo them, or withdraw those that a trigger posted, send the same keys with "dependents":true and no status; `+
+			`a job that has waited for the result keeps it until you send its own key with "forget_steps":true`)
 	}
 	o.AddSet("replayed", replayed || q.replay.Happened())
 	return o, nil

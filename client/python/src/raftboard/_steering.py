@@ -175,6 +175,8 @@ class SteeringCalls(Client):
                 log.warning("cancelling %s may leave children: list them with board.children(key)", selected)
             if steered.outdated:
                 redo = "to redo or withdraw them, call retry again with dependents=True and no status"
+                if body.get("dependents"):
+                    redo = "they have waited for it; to start one afresh, retry it with forget_steps=True"
                 log.warning("%d items keep the old result (%s): %s", steered.outdated, steered.outdated_keys, redo)
             if steered and not any((steered.changed, steered.dependents, steered.withdrawn, steered.children)):
                 log.warning("%s found no item to change in %s: check the keys and their status", verb, selected)

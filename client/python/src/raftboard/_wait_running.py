@@ -32,20 +32,27 @@ MAX_MARK_WARNINGS = 10
 _LASTING_REFUSALS = ("bad_request", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace")
 
 
+class _WaitCall:
+    has_started = False
+
+
 def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
     """Note a lease's wait when it is called, because a coroutine that nobody awaits runs no code."""
 
     @wraps(method)
     def call(*args: P.args, **options: P.kwargs) -> Coro[T]:
-        unfinished, token = cast(Any, args[0])._held.gate.unfinished, object()
+        unfinished, token = cast(Any, args[0])._held.gate.unfinished, _WaitCall()
         unfinished[token] = args[1] if len(args) > 1 else options.get("name")
 
         @wraps(method)  # Python's warning of a missing await quotes the name.
         async def wait() -> T:
+            token.has_started = True
             try:
                 return await method(*args, **options)
-            except WaitFailed:
-                unfinished.clear()  # asyncio.gather raises the first failure, and leaves the other waits running.
+            except WaitFailed:  # asyncio.gather raises the first failure, and leaves the other waits running.
+                for other in list(unfinished):
+                    if other.has_started:
+                        unfinished.pop(other, None)
                 raise
             finally:
                 unfinished.pop(token, None)

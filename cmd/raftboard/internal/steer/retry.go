@@ -101,6 +101,7 @@ func (a *app) noteOutdated(s selection, total client.Steered, withDependents boo
 	default:
 		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
 		a.console.Warn("hint: if a trigger posted any of them, that command withdraws those instead, and the trigger posts new ones for the new result")
+		a.console.Warn("hint: a job that has waited for the result keeps it until you retry that job with --forget-steps")
 	}
 }
 
