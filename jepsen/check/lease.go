@@ -408,60 +408,6 @@ func (acc *account) sameEnd(w *Window, r *boardpb.Result) {
 	}
 }
 
-// guarded finds the live window that an accepted command names, or says what is wrong.
-func (acc *account) guarded(c *boardpb.Command, key string, generation uint64, checker, what string) *Window {
-	s, me := slot{c.Board, key}, c.Actor.GetPrincipal()
-	w := acc.live[s]
-	switch {
-	case generation < acc.top[s]:
-		acc.say(checker, "a %s of %s under generation %d was accepted after generation %d was granted", what, key, generation, acc.top[s])
-	case w == nil:
-		acc.say(checker, "a %s of %s under generation %d was accepted, and nobody holds it", what, key, generation)
-	case w.Generation != generation || w.Owner != me || w.Loop != c.Loop:
-		acc.say(checker, "a %s of %s by %s under generation %d was accepted, and %s holds generation %d", what, key, me, generation, w.Owner, w.Generation)
-	default:
-		return w
-	}
-	return nil
-}
-
-func (acc *account) written(c *boardpb.Command, key string, generation uint64, partOf *boardpb.LeaseRef, r *boardpb.Result) {
-	if partOf != nil {
-		if w := acc.live[slot{c.Board, partOf.Key}]; w != nil && w.Generation == partOf.Generation {
-			w.partial = append(w.partial, fmt.Sprintf("%s@%d", key, r.Version))
-		}
-	}
-	if generation == 0 {
-		return
-	}
-	if w := acc.guarded(c, key, generation, "L2", "write"); w != nil {
-		acc.renew(w, nil)
-	}
-}
-
-// fenced: what depends on a lease elsewhere is done only under the live one. It renews nothing.
-func (acc *account) fenced(c *boardpb.Command, on *boardpb.LeaseRef) {
-	if on != nil {
-		acc.guarded(c, on.Key, on.Generation, "L2", "write elsewhere")
-	}
-}
-
-// refused looks at what a fence turned away: the live holder must never be.
-func (acc *account) refused(c *boardpb.Command, r *boardpb.Result) {
-	acc.saidParked(slot{c.Board, r.Key}, r)
-	switch r.Code {
-	case boardpb.Code_CODE_STALE_LEASE, boardpb.Code_CODE_LEASE_EXPIRED, boardpb.Code_CODE_NO_LEASE, boardpb.Code_CODE_NOT_HOLDER:
-	default:
-		return
-	}
-	w := acc.live[slot{c.Board, r.Key}]
-	if w == nil || w.Generation != r.YourGeneration || w.Owner != c.Actor.GetPrincipal() || w.Loop != c.Loop {
-		return
-	}
-	acc.say("L7", "%s holds generation %d of %s until %d (grace until %d) and was answered %s at %d",
-		w.Owner, w.Generation, w.Key, acc.until(w), acc.graceUntil, name(r), acc.t)
-}
-
 // plainOp is the operation of a command, without its arm.
 func plainOp(c *boardpb.Command) any {
 	switch o := c.Op.(type) {
