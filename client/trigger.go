@@ -13,8 +13,8 @@ import (
 // feature level 5 on, a MaxDepth or StalledForMs other than 0 replaces that of the same trigger.
 // [Board.TriggerWarning] finds circles.
 //
-// With a Schedule in place of On, the board posts one item for each due time. Adding it again replaces its times and
-// its value, and does not resume it. [Board.Triggers] tells its next times.
+// With a Schedule in place of On, the board posts one item for each due time. Adding it again changes its times. Its zone,
+// its value and a pause stay unless you give them. [Board.Triggers] tells its next times.
 //
 // The caller must be an orchestrator or an operator, and the cluster must be at feature level 4, or 5 for the event stalled,
 // or 6 for a schedule.

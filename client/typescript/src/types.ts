@@ -358,11 +358,11 @@ export interface TriggerOptions {
   post: string;
   /** Five fields, such as "0 22 * * *", or a word such as "@daily". */
   cron?: string;
-  /** The time zone of `cron`, such as "Europe/Oslo". The default is UTC. */
+  /** The time zone of `cron`, such as "Europe/Oslo". Without it, a new schedule has UTC, and one that exists keeps its zone. */
   tz?: string;
   /** A multiple of 1000. */
   everyMs?: number;
-  /** A schedule's jobs find this in `job.input.value`. */
+  /** A schedule's jobs find this in `job.input.value`. Without it, a schedule that exists keeps its value. */
   value?: unknown;
   paused?: boolean;
   /** A pattern of keys. */

@@ -15,8 +15,8 @@ import (
 
 const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
 
-// addSchedule adds a schedule, or gives the one of that name other times or another value. It resumes one only if asked
-// to, because a program may add its schedules at every start.
+// addSchedule adds a schedule, or changes the one of that name. What the command leaves out stays, so new times do not
+// move it to another zone, and a program that adds its schedules at every start does not resume one.
 func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *boardpb.Result {
 	s, old := o.Schedule, x.Trigger(t.Name)
 	if old != nil && (old.Event != onSchedule || old.Post != t.Post) {
@@ -28,7 +28,10 @@ func addSchedule(x *state.Txn, t *boardpb.Trigger, o *boardpb.TriggerAdd) *board
 	}
 	was, now := t.Schedule, proto.CloneOf(s)
 	if now.Paused = nil; now.Cron != "" {
-		now.Tz = cmp.Or(now.Tz, "UTC")
+		now.Tz = cmp.Or(now.Tz, was.GetTz(), "UTC")
+	}
+	if len(now.Value) == 0 {
+		now.Value = was.GetValue()
 	}
 	if t.Schedule = now; was.GetCron() != now.Cron || was.GetTz() != now.Tz || was.GetEveryMs() != now.EveryMs {
 		beginNow(x, t.Progress)

@@ -42,8 +42,8 @@ func addTrigger(q *request, in *struct {
 	MaxDepth uint32 `json:"max_depth" doc:"Park an item that more triggers in a row have led to. The default is 8. Adding a trigger again can change it."`
 	Stalled  int64  `json:"stalled_for_ms" doc:"For the event stalled: how long the pattern may have work but no completion. The default is 15 minutes."`
 
-	Cron    string       `json:"cron" doc:"Makes it a schedule: the minute, hour, day, month and weekday, such as 0 22 * * *. Adding it again can change its times and value."`
-	Tz      string       `json:"tz" doc:"The time zone of cron, such as Europe/Oslo. The default is UTC."`
+	Cron    string       `json:"cron" doc:"Makes it a schedule: the minute, hour, day, month and weekday, such as 0 22 * * *. Adding it again changes its times, and keeps what you leave out."`
+	Tz      string       `json:"tz" doc:"The time zone of cron, such as Europe/Oslo. A new schedule has UTC by default."`
 	EveryMs int64        `json:"every_ms" doc:"Makes it a schedule that is due at each multiple of this interval, which must be whole seconds."`
 	Value   jsonform.Raw `json:"value" doc:"For a schedule: any JSON value, which each item's input has as value."`
 	Paused  *bool        `json:"paused" doc:"For a schedule: post nothing until it is resumed. Without it, a schedule that exists stays paused or running."`

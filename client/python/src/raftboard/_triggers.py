@@ -109,7 +109,7 @@ class TriggerCalls(Client):
 
         With `cron` or `every` in place of `on`, it is a schedule, which posts one item for each due time. `cron` is
         an expression such as "0 22 * * *" in the zone `tz`, by default UTC, and `every` is in whole seconds. The input
-        has `due`, `missed` and your `value`. Adding it again can change its times and value, but does not resume it.
+        has `due`, `missed` and your `value`. Adding it again keeps the zone, value and pause that you leave out.
         """
         is_schedule = cron is not None or every is not None
         if on is None and not is_schedule:

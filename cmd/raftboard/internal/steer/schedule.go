@@ -32,7 +32,7 @@ type scheduleFlags struct {
 
 func (f *scheduleFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.cron, "cron", "", "post at the times of this `expression`: minute, hour, day, month and weekday")
-	fs.StringVar(&f.tz, "tz", "", "read --cron in this time `zone`, such as Europe/Oslo (default UTC)")
+	fs.StringVar(&f.tz, "tz", "", "read --cron in this time `zone`, such as Europe/Oslo (default: as before, or else UTC)")
 	fs.Func("every", "post at each multiple of this `duration`, such as 10m", func(text string) error {
 		d, err := units.ParseDuration(text)
 		f.everyMs = max(1, d.Milliseconds()) // 0 must be refused as too short
@@ -71,16 +71,29 @@ func (a *app) addSchedule(ctx context.Context, op *boardpb.TriggerAdd, f *schedu
 	if err != nil {
 		return err
 	}
-	text := "added the schedule " + op.Name
+	text, row := "added the schedule "+op.Name, triggertext.Named(rows, op.Name)
 	if r.GetTally().GetChanged() == 0 {
 		text = "the schedule " + op.Name + " exists already"
-	} else if row := triggertext.Named(rows, op.Name); row != nil && row.Trigger.Rev < r.GetRev() {
+	} else if row != nil && row.Trigger.Rev < r.GetRev() {
 		text = "changed the schedule " + op.Name
 	}
-	if _, offset := time.Now().Zone(); f.cron != "" && f.tz == "" && offset != 0 {
-		defer a.console.Warn("note: these times are in UTC; for your own time zone, repeat the command with --tz, such as --tz Europe/Oslo")
-	}
+	defer a.noteOmitted(f, row.GetTrigger().GetSchedule(), given("value"))
 	return a.printSchedule(op.Name, r, rows, text+"; its items are "+r.GetKey())
+}
+
+// noteOmitted says what a schedule has in place of the flags that were left out.
+func (a *app) noteOmitted(f *scheduleFlags, stored *boardpb.Schedule, hasValue bool) {
+	_, localOffset := time.Now().Zone()
+	switch zone := stored.GetTz(); {
+	case zone == "" || f.tz != "":
+	case zone != "UTC":
+		a.console.Warn("note: the schedule keeps its time zone %s; to change that, give --tz", zone)
+	case localOffset != 0:
+		a.console.Warn("note: these times are in UTC; for your own time zone, repeat the command with --tz, such as --tz Europe/Oslo")
+	}
+	if !hasValue && len(stored.GetValue()) > 0 {
+		a.console.Warn("note: the schedule keeps its value; to change that, give --value")
+	}
 }
 
 func (a *app) printSchedule(name string, r *boardpb.Result, rows []*wirepb.TriggerRow, text string) error {
