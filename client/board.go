@@ -160,7 +160,8 @@ func (b *Board) submitKeyed(ctx context.Context, cmd *boardpb.Command) (answer, 
 func keepsOrEnds(cmd *boardpb.Command) bool {
 	switch cmd.Op.(type) {
 	case *boardpb.Command_Heartbeat, *boardpb.Command_Complete, *boardpb.Command_Fail, *boardpb.Command_Release, *boardpb.Command_ForceRelease,
-		*boardpb.Command_LoopClose, *boardpb.Command_Review, *boardpb.Command_StoreSteps, *boardpb.Command_WaitFor:
+		*boardpb.Command_LoopClose, *boardpb.Command_Review, *boardpb.Command_StoreSteps, *boardpb.Command_WaitFor,
+		*boardpb.Command_RepeatChildren:
 		return !grants(cmd) // only its identity finds a grant whose answer was lost
 	}
 	return false

@@ -18,8 +18,10 @@ import (
 // One commit claims and completes the item, so a refusal leaves it as it was. Giving the same answer again changes
 // nothing, and sets Result.Replayed.
 //
-// The error is ErrForbidden if the item is for somebody else, ErrWrongState if it has another answer or is for nobody,
-// and ErrNotReady if it cannot be claimed now.
+// If the job that asked is parked, cancelled or past its timeout, the answer is stored, and Result.Message and Hint say so.
+//
+// The error is ErrForbidden if the item is for somebody else, and ErrNotReady if it cannot be claimed now. It is ErrWrongState
+// if the item has another answer or is for nobody, or if the job that asked has ended or started afresh.
 func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
 	if !json.Valid(value) {
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Key: key, Field: "value",
@@ -37,12 +39,19 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE {
 		return a.compareWithStored(ctx)
 	}
+	unawaited, err := a.readUnawaited(ctx)
+	if err != nil {
+		return nil, err
+	}
 	res, err := a.give(ctx, item, item.Generation+1)
 	if CodeOf(err) == boardpb.Code_CODE_STALE_LEASE { // generations jump after a restore or a fork
 		res, err = a.give(ctx, item, resultOf(err).Generation)
 	}
 	if errors.Is(err, ErrDone) { // a copy of this call may have been quicker
 		return a.compareWithStored(ctx)
+	}
+	if err == nil && unawaited != nil {
+		res.Field, res.Message, res.Hint, res.HintWording = unawaited.Field, unawaited.Message, unawaited.Hint, unawaited.HintWording
 	}
 	return res, err
 }
@@ -84,6 +93,15 @@ func (a ownAnswer) readItem(ctx context.Context) (*boardpb.Lease, error) {
 			hint.New("assign it to that person again, or cancel it"))
 	}
 	return item, nil
+}
+
+// readUnawaited says why no job is going to use the answer, or returns nil. It refuses one that no job ever can.
+func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
+	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
+	if why := waits.GetUnawaited(); why.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
+		return nil, &Error{Result: why}
+	}
+	return waits.GetUnawaited(), err
 }
 
 func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, generation uint64) (res *boardpb.Result, err error) {

@@ -84,10 +84,13 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	defer leave()
 	var holder *Loop
 	var parent *boardpb.LeaseRef
+	var step string
 	if opts.Child {
-		if holder, parent, err = b.findParent(ctx); err != nil {
+		loop, job, err := b.findParent(ctx)
+		if err != nil {
 			return total, err
 		}
+		holder, parent, step = loop, job.Lease, job.Step(ctx)
 		opts.Afresh = true // the board must see every item to mark it
 	}
 	list, err := newBacklog(count, item)
@@ -115,7 +118,7 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 			if err != nil {
 				return err
 			}
-			op := &boardpb.Enqueue{Items: batch, SkipExisting: true, Fence: parent, Children: opts.Child}
+			op := &boardpb.Enqueue{Items: batch, SkipExisting: true, Fence: parent, Children: opts.Child, Step: step}
 			if !opts.Afresh {
 				op.Backlog = &boardpb.Backlog{Id: id, Offset: uint64(offset), Total: uint64(count)}
 			}

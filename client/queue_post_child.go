@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -23,12 +24,12 @@ func (b *Board) Enqueue(ctx context.Context, op *boardpb.Enqueue) (*boardpb.Resu
 		return nil, err
 	}
 	op = proto.CloneOf(op)
-	op.Fence = parent
+	op.Fence, op.Step = parent.Lease, cmp.Or(op.Step, parent.Step(ctx))
 	return loop.Enqueue(ctx, op)
 }
 
-// findParent returns the lease of the job that posts children, and the loop that holds it.
-func (b *Board) findParent(ctx context.Context) (*Loop, *boardpb.LeaseRef, error) {
+// findParent returns the job that posts children, and the loop that holds its lease.
+func (b *Board) findParent(ctx context.Context) (*Loop, *posts.Job, error) {
 	const elsewhere = "a child must be posted to the board of its parent, and through the same client"
 	job, loop, err := b.findJob(ctx)
 	switch {
@@ -38,9 +39,9 @@ func (b *Board) findParent(ctx context.Context) (*Loop, *boardpb.LeaseRef, error
 		return nil, nil, refusePostTo("child", "only a job can post a child, and this post comes from none",
 			"post it from a job, in Go with the job's context, or post it as an ordinary item")
 	case loop == nil && (job.Board == "" || job.Board == b.name):
-		return b.AttachLoop(job.Loop), job.Lease, nil
+		return b.AttachLoop(job.Loop), job, nil
 	case loop != nil && loop.b.c == b.c && loop.b.name == b.name:
-		return loop, job.Lease, nil
+		return loop, job, nil
 	}
 	return nil, nil, refusePostTo("child", elsewhere, "use the job's own board, or post it as an ordinary item")
 }

@@ -42,14 +42,15 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 		return nil, nil, err
 	}
 	defer leave()
-	post, err := b.beginPost(ctx, queue, len(items), func() string { return posts.Digest(slices.All(items)) })
+	post, err := b.beginPost(ctx, queue, len(items), opts, func() string { return posts.Digest(slices.All(items)) })
 	if err != nil {
 		return nil, nil, err
 	}
-	post.child = opts.Child
 	res := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Rev: b.Rev(), Tally: &boardpb.Tally{Existing: uint64(len(items))}}
 	if !post.posted || opts.RepostRemoved {
 		res, err = post.enqueue(ctx, items)
+	} else if err := post.repeatChildren(ctx, len(items)); err != nil {
+		return nil, nil, err
 	}
 	if !errors.Is(err, ErrRequestIDReused) && post.leaveDoneJob(ctx, err) {
 		res, err = post.enqueue(WithIdempotencyKey(ctx, ""), items) // the board may remember the refusal under the caller's key
@@ -71,16 +72,23 @@ func (b *Board) PostTo(ctx context.Context, queue string, items []*boardpb.Item,
 
 // PostToFunc is [Board.PostTo] for a list of any length, which send posts with [Board.PostFunc]. Send gets the key for each
 // index below count, and so does the caller. The digest stands for the list's content. A job that runs again with the
-// same digest gets the same keys, and send is not called once it has succeeded.
-func (b *Board) PostToFunc(ctx context.Context, queue string, count int, digest string, send func(key func(index int) string) error) (func(index int) string, error) {
+// same digest gets the same keys, and send is not called once it has succeeded. With opts.Child, send must post children.
+func (b *Board) PostToFunc(ctx context.Context, queue string, count int, digest string, opts PostToOptions,
+	send func(key func(index int) string) error,
+) (func(index int) string, error) {
 	leave, err := b.c.admitPost(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer leave()
-	post, err := b.beginPost(ctx, queue, count, func() string { return digest })
-	if err == nil && !post.posted {
+	post, err := b.beginPost(ctx, queue, count, opts, func() string { return digest })
+	if err != nil {
+		return nil, err
+	}
+	if !post.posted || opts.RepostRemoved {
 		err = send(post.key)
+	} else {
+		err = post.repeatChildren(ctx, count)
 	}
 	if err != nil {
 		return nil, err
@@ -98,7 +106,9 @@ type namedPost struct {
 	b     *Board
 	queue string
 	first itemname.Name
-	child bool
+
+	child         bool
+	enclosingStep string // of the job, if the items are children
 
 	loop   *Loop // that holds the lease; nil outside a job
 	lease  *boardpb.LeaseRef
@@ -106,13 +116,13 @@ type namedPost struct {
 	posted bool   // the step says that the board has taken the items
 }
 
-func (b *Board) beginPost(ctx context.Context, to string, count int, digest func() string) (*namedPost, error) {
+func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostToOptions, digest func() string) (*namedPost, error) {
 	queue, ok := itemname.Queue(to)
 	if !ok {
 		return nil, refusePostTo("to", fmt.Sprintf("%.256q is not the name of a queue", to),
 			"give what its keys have before the last slash, such as emails or claims/emails")
 	}
-	post := &namedPost{b: b, queue: queue, first: itemname.Reserve(count)}
+	post := &namedPost{b: b, queue: queue, first: itemname.Reserve(count), child: opts.Child}
 	if err := post.joinJob(ctx, digest); err != nil && !post.leaveDoneJob(ctx, err) {
 		return nil, err
 	}
@@ -135,7 +145,7 @@ func (p *namedPost) nameInDoubt(ctx context.Context, err error) error {
 }
 
 func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardpb.Result, error) {
-	op := &boardpb.Enqueue{SkipExisting: p.step != "", Children: p.child}
+	op := &boardpb.Enqueue{SkipExisting: p.step != "", Children: p.child, Step: p.enclosingStep}
 	for i, item := range items {
 		named := proto.CloneOf(item)
 		named.Key = p.key(i)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/keys/itemname"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/worker/posts"
@@ -31,7 +32,7 @@ func (b *Board) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
 		return job, nil, nil
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
-		return &posts.Job{Lease: item.lease.For(), Call: item.lease.posts.Call}, item.lease.loop, nil
+		return &posts.Job{Lease: item.lease.For(), Call: item.lease.posts.Call, Step: item.lease.posts.Step}, item.lease.loop, nil
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")
@@ -71,6 +72,9 @@ func (p *namedPost) joinJob(ctx context.Context, digest func() string) error {
 		loop = home.AttachLoop(job.Loop)
 	}
 	p.loop, p.lease = loop, job.Lease
+	if p.child {
+		p.enclosingStep = job.Step(ctx)
+	}
 	if job.Call == nil || !parent.GetPosted() { // the next holder of a lock does not continue this one's work
 		return nil
 	}
@@ -100,7 +104,7 @@ func (p *namedPost) leaveDoneJob(ctx context.Context, refused error) bool {
 	if got, _, _ := p.loop.b.Get(ctx, p.lease.Key, ReadOptions{}); !isDoneUnder(got, p.lease) {
 		return false
 	}
-	p.loop, p.child = nil, false
+	p.loop, p.child, p.enclosingStep = nil, false, ""
 	return true
 }
 
@@ -144,6 +148,28 @@ func (p *namedPost) store(ctx context.Context) error {
 	op := &boardpb.StoreSteps{Key: p.lease.Key, Generation: p.lease.Generation, Steps: []*boardpb.StepValue{{Name: p.step, Value: value}}}
 	_, err := requireOK(p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}}))
 	return err
+}
+
+// repeatChildren tells the board that this run has come to a post which an earlier one has made.
+func (p *namedPost) repeatChildren(ctx context.Context, count int) error {
+	if !p.child {
+		return nil
+	}
+	ctx = WithIdempotencyKey(inprocess.Patient(ctx), "")
+	for first := 0; first < count; first += leaseinfo.MaxRepeatedChildren {
+		op := &boardpb.RepeatChildren{Key: p.lease.Key, Generation: p.lease.Generation, Step: p.enclosingStep}
+		for i := first; i < min(count, first+leaseinfo.MaxRepeatedChildren); i++ {
+			op.Items = append(op.Items, p.key(i))
+		}
+		_, err := requireOK(p.loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_RepeatChildren{RepeatChildren: op}}))
+		if p.leaveDoneJob(ctx, err) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // finish notes that the board has the items. If that fails, the post has still succeeded, and the next attempt finds them by their keys.

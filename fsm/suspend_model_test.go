@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -31,6 +32,7 @@ type waitWalk struct {
 	jobs    map[string]*modelJob
 	results map[string][]string // by key: each result that has stood since the board was last settled
 	marked  map[string]uint64   // by key: the place in the order of posting of the last child
+	parents map[string]string   // by key: the last job that has posted it as a child
 	asked   map[string]string   // by key: the first assignee of the item
 }
 
@@ -42,7 +44,7 @@ func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
 	}
 	for _, what := range []string{"suspended", "over", "circle", "fenced", "replaced result", "reopened", "STATUS_DONE", "STATUS_PARKED",
 		"STATUS_CANCELLED", "STATUS_MISSING", "STATUS_REMOVED", "STATUS_UNSPECIFIED", "STATUS_WRONG_PERSON", "KIND_AWAITED", "KIND_GATHER", "KIND_JOB_WAITS",
-		"scheduled", "file"} {
+		"scheduled", "file", "redone", "superseded_child"} {
 		if seen[what] == 0 {
 			t.Errorf("the walks never met the case %q", what)
 		}
@@ -53,7 +55,7 @@ func TestJobsWaitRightlyUnderRandomOperations(t *testing.T) {
 func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	w := &waitWalk{queueRig: newQueueRig(t), dice: rand.New(rand.NewPCG(seed, 85)), inSteps: seed%2 == 1, seen: seen,
 		loops: map[string]string{}, jobs: map[string]*modelJob{}, results: map[string][]string{}, asked: map[string]string{},
-		marked: map[string]uint64{}}
+		marked: map[string]uint64{}, parents: map[string]string{}}
 	w.do(levelOf(MaxLevel))
 	w.changeSettings()
 	for _, who := range []string{"w1", "ann"} {
@@ -181,10 +183,12 @@ func (w *waitWalk) postWhatIsDue() {
 	}
 }
 
-func (w *waitWalk) newItem() string {
+func (w *waitWalk) newItem() string { return w.itemUnder(w.key("unposted")) }
+
+func (w *waitWalk) itemUnder(key string) string {
 	other := w.key("held", "blocked")
 	option := w.oneOf("", "", "", "", `assignee: "ann"`, `assignee: "ann"`, fmt.Sprintf("needs: %q", other), fmt.Sprintf("after: %q", other))
-	return fmt.Sprintf(`items {key: %q value: "%d" %s}`, w.key("unposted"), w.value(), option)
+	return fmt.Sprintf(`items {key: %q value: "%d" %s}`, key, w.value(), option)
 }
 
 // claim posts an item if it finds none that is ready.
@@ -204,6 +208,9 @@ func (w *waitWalk) work() {
 		return
 	}
 	lease := fmt.Sprintf("key: %q generation: %d", l.Key, l.Generation)
+	if w.postEarlierChildren(l, lease) {
+		return
+	}
 	switch n := w.dice.IntN(18); {
 	case n < 6:
 		w.wait(l, l.Generation)
@@ -211,6 +218,9 @@ func (w *waitWalk) work() {
 		w.wait(l, l.Generation-1)
 	case n < 9:
 		w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", w.newItem(), lease)
+		if w.dice.IntN(3) == 0 {
+			w.runAgain(l)
+		}
 	case n < 12:
 		c := w.command("complete %s gen=%d result=%d "+w.oneOf("", "to=results/"+l.Owner+"/all"), l.Key, l.Generation, w.value())
 		if !w.board().Unsettled() { // the oracle does not see the entries of an upload, which would carry on a follow-up
@@ -224,6 +234,41 @@ func (w *waitWalk) work() {
 	default:
 		w.send(l.Owner, `op store_steps {%s steps {name: "s" value: "1"}}`, lease)
 	}
+}
+
+// runAgain lets a job fail after a post. Its next run posts one more child, and waits for all.
+func (w *waitWalk) runAgain(l *boardpb.Lease) {
+	w.send(l.Owner, "op release {key: %q generation: %d}", l.Key, l.Generation)
+	grant := w.send(l.Owner, "claim %s 9s", l.Key)
+	if grant.Outcome != boardpb.Outcome_OUTCOME_OK {
+		return
+	}
+	lease := fmt.Sprintf("key: %q generation: %d", l.Key, grant.Generation)
+	w.postEarlierChildren(l, lease)
+	w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", w.newItem(), lease)
+	w.seen[w.send(l.Owner, `op wait_for {%s name: "all" items: "claims/*"}`, lease).Field]++
+}
+
+// postEarlierChildren may come to a post that an earlier run of a job has made, before or after a fresh start.
+func (w *waitWalk) postEarlierChildren(l *boardpb.Lease, lease string) (posted bool) {
+	var keys []string
+	for _, key := range slices.Sorted(maps.Keys(w.parents)) {
+		if w.parents[key] == l.Key && w.dice.IntN(3) == 0 {
+			keys = append(keys, key)
+		}
+	}
+	var items string
+	for _, key := range keys {
+		if slices.Contains(w.job(l.Key).children, key) {
+			w.send(l.Owner, "op repeat_children {%s items: %q}", lease, key)
+			return true
+		}
+		items += w.itemUnder(key) + " "
+	}
+	if items != "" {
+		w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", items, lease)
+	}
+	return items != ""
 }
 
 func (w *waitWalk) wait(l *boardpb.Lease, generation uint64) {

@@ -13,8 +13,9 @@ import (
 
 // modelJob is what the walk has seen the job of one item do.
 type modelJob struct {
-	children []string
-	waits    map[string]*modelWait
+	children    []string
+	first, last map[string]uint64 // by child: the generations that have posted it
+	waits       map[string]*modelWait
 }
 
 // modelWait works out the items of a wait from the commands and the leases alone.
@@ -29,7 +30,7 @@ type modelWait struct {
 
 func (w *waitWalk) job(key string) *modelJob {
 	if w.jobs[key] == nil {
-		w.jobs[key] = &modelJob{waits: map[string]*modelWait{}}
+		w.jobs[key] = &modelJob{waits: map[string]*modelWait{}, first: map[string]uint64{}, last: map[string]uint64{}}
 	}
 	return w.jobs[key]
 }
@@ -71,9 +72,12 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 
 func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	if o := c.GetEnqueue(); o.GetChildren() {
-		job := w.job(o.Fence.Key)
-		job.children = append(job.children, o.Items[0].Key)
-		w.marked[o.Items[0].Key] = w.board().Lease(o.Items[0].Key).PostedPos
+		for _, item := range o.Items {
+			w.learnChild(o.Fence, item, items[item.Key])
+		}
+	}
+	if o := c.GetRepeatChildren(); o != nil {
+		w.job(o.Key).last[o.Items[0]] = o.Generation
 	}
 	if o := c.GetStoreSteps(); o != nil {
 		for _, m := range w.job(o.Key).waits {
@@ -96,6 +100,9 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 		if strings.Contains(entry, "*") {
 			named = slices.DeleteFunc(slices.Clone(job.children), func(child string) bool { return !patternMatches(entry, child) })
 		}
+		if strings.Contains(entry, "*") {
+			w.checkNoneIsSuperseded(o, named)
+		}
 		if len(named) == 0 {
 			m.open = append(m.open, entry)
 		}
@@ -104,6 +111,39 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 		}
 	}
 	m.takeIn(items)
+}
+
+// learnChild expects that a child has yet to run, with what was posted. old is the item that had its key, or nil.
+func (w *waitWalk) learnChild(parent *boardpb.LeaseRef, item *boardpb.Item, old *boardpb.Lease) {
+	b, l := w.board(), w.board().Lease(item.Key)
+	input := b.EntryByRef(fmt.Sprint(l.Key, "@", l.PostedVersion)).GetValue()
+	isAsPosted := string(input) == string(item.Value) && l.Assignee == item.Assignee && slices.Equal(l.Needs, item.Needs)
+	if !l.Pending() || !isAsPosted || b.JobWait(l.Key, "") != nil {
+		w.t.Fatalf("%v was posted, and the board has %v with %s", item, l, input)
+	}
+	if old.GetPostedPos() == l.PostedPos {
+		if w.seen["redone"]++; w.parents[l.Key] != parent.Key {
+			w.t.Fatalf("%s has redone %v, which was not its child", parent.Key, old)
+		}
+		w.asked[l.Key] = item.Assignee
+		delete(w.jobs, l.Key)
+	}
+	job := w.job(parent.Key)
+	job.children = append(job.children, l.Key)
+	job.first[l.Key], job.last[l.Key] = parent.Generation, parent.Generation
+	w.marked[l.Key], w.parents[l.Key] = l.PostedPos, parent.Key
+}
+
+// checkNoneIsSuperseded looks at the children of a pattern for which a wait has begun.
+func (w *waitWalk) checkNoneIsSuperseded(o *boardpb.WaitFor, children []string) {
+	job := w.job(o.Key)
+	for _, child := range children {
+		wasTaken := slices.ContainsFunc(slices.Collect(maps.Values(job.waits)), func(m *modelWait) bool { return m.answer[child] != "" })
+		isNewer := func(other string) bool { return job.first[other] > job.last[child] }
+		if job.last[child] < o.Generation && !wasTaken && slices.ContainsFunc(children, isNewer) {
+			w.t.Fatalf("%v covers %s, and the child that has replaced it", o, child)
+		}
+	}
 }
 
 func (m *modelWait) takeIn(items map[string]*boardpb.Lease) {

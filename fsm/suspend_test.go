@@ -189,18 +189,6 @@ func TestChildrenAreNoNewInputOfAParentThatComesAfterTheirPattern(t *testing.T) 
 	r.wantWait(allParts, "c1:done7")
 }
 
-func TestAnApprovalDoesNotCarryOverToAnEditedJob(t *testing.T) {
-	r := withParent(t, "")
-	r.postChild("claims/c1", `assignee: "w1"`)
-	r.wantWait(allParts, "suspended")
-	r.finishItem("claims/c1")
-	r.must(`op edit_items {items {pattern: "claims/p"} value: "2"}`)
-	r.must("claim claims/p")
-	if got := r.postChild("claims/c1", `assignee: "w1"`); got.Outcome != boardpb.Outcome_OUTCOME_CONFLICT {
-		t.Error(got)
-	}
-}
-
 func TestAPatternTakesInWhatItsLastItemPostsAsItCompletes(t *testing.T) {
 	r := withParent(t, "")
 	r.must("enqueue claims/c1 1")

@@ -3,6 +3,7 @@ package typed
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"raftboard/client"
@@ -73,13 +74,17 @@ func PostChildren[T any](ctx context.Context, b *Board, items []Item[T]) (keys [
 	return keys, nil
 }
 
-// Answer completes an item that was posted for the caller. It is safe to repeat; see [client.Board.Answer].
+// Answer completes an item that was posted for the caller. It logs a warning if no job is going to use the answer.
+// It is safe to repeat; see [client.Board.Answer].
 func Answer[T any](ctx context.Context, b *Board, key string, value T) error {
 	text, loss, err := encodeValue("the answer to "+key, value)
 	if err != nil {
 		return err
 	}
 	warnOfLoss("the answer to "+key, loss)
-	_, err = b.board.Answer(ctx, key, text)
+	res, err := b.board.Answer(ctx, key, text)
+	if err == nil && res.Message != "" {
+		slog.Warn("raftboard: "+res.Message, "item", key)
+	}
 	return err
 }

@@ -2,6 +2,7 @@ package typed_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -37,4 +38,35 @@ func TestAJobWaitsForAChildAPersonAndTheClock(t *testing.T) {
 	result, err := typed.WaitForResult[[]any](ctx, board, "claims/parent")
 	wantError(t, err, nil)
 	wantWords(t, result.Value, "[test 2 2 1]")
+}
+
+func TestAPatternCoversTheChildrenThatARunRepeatsOrSkips(t *testing.T) {
+	t.Parallel()
+	ctx, board := t.Context(), boardtest.New(t)
+	wantError(t, typed.Post(ctx, board, "claims/parent", 0), nil)
+	postTwo := func(ctx context.Context, n int) ([]string, error) {
+		_, err := typed.PostChild(ctx, board, "claims/part", n)
+		wantError(t, err, nil)
+		return typed.PostChildren(ctx, board, []typed.Item[int]{{Key: fmt.Sprint("claims/part/", n), Input: n}})
+	}
+	opts := typed.WorkOptions{Pattern: "claims/**", UntilEmpty: true, Strict: true}
+	wantError(t, typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[int]) (int, error) {
+		if job.Key != "claims/parent" {
+			return job.Input, nil
+		}
+		_, err := postTwo(ctx, 1)
+		wantError(t, err, nil)
+		_, err = typed.Step(ctx, job, "skipped", func() ([]string, error) { return postTwo(ctx, 2) })
+		wantError(t, err, nil)
+		if err := typed.Sleep(ctx, job, "nap", 50*time.Millisecond); err != nil {
+			return 0, err
+		}
+		_, err = postTwo(ctx, 3)
+		wantError(t, err, nil)
+		got, err := typed.WaitFor[int](ctx, job, "parts", []string{"claims/part/*"}, typed.WaitOptions{})
+		return len(got.Results), err
+	}), nil)
+	result, err := typed.WaitForResult[int](ctx, board, "claims/parent")
+	wantError(t, err, nil)
+	wantWords(t, result.Value, "6")
 }

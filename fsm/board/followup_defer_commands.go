@@ -26,7 +26,7 @@ func BusyWithItems(board string) *boardpb.Result {
 func changesManyItems(c *boardpb.Command) bool {
 	switch o := c.Op.(type) {
 	case *boardpb.Command_CancelItems, *boardpb.Command_RetryItems, *boardpb.Command_EditItems, *boardpb.Command_Purge,
-		*boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_WaitFor:
+		*boardpb.Command_Reopen, *boardpb.Command_Unpark, *boardpb.Command_WaitFor, *boardpb.Command_RepeatChildren:
 		return true
 	case *boardpb.Command_QueueSet:
 		return o.QueueSet != nil && o.QueueSet.Open != nil

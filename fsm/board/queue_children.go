@@ -1,7 +1,6 @@
 package board
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -66,57 +65,4 @@ func parentOf(x *state.Txn, w write) (parent *boardpb.Lease) {
 	}
 	consider(c.GetUnderItem())
 	return parent
-}
-
-func sumOfChild(item *boardpb.Item) []byte {
-	texts := []string{string(item.Value), item.Assignee}
-	for _, file := range item.Attachments {
-		texts = append(texts, file.Name, file.Sha256)
-	}
-	return sumOfTexts(texts...)
-}
-
-// isPostedAgain tells that a job, which runs from the top after a wait, has made this post before. A child is known
-// by its mark, even if somebody has edited or removed it since.
-func isPostedAgain(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
-	if o.Children {
-		return bytes.Equal(x.Awaited(o.Fence.Key, "", item.Key).GetInputSum(), sumOfChild(item))
-	}
-	if o.SkipExisting || !itemExists(x, item.Key) {
-		return false
-	}
-	parent := parentOf(x, write{})
-	return parent != nil && x.JobWait(parent.Key, "") != nil && mayBeOwnPost(x, parent, item)
-}
-
-// mayBeOwnPost leaves out an item that is older than the job, such as the one of last night's run. It also leaves out
-// a child without this job's mark, so that an approval does not carry over to a job that has started afresh.
-func mayBeOwnPost(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) bool {
-	l := x.Lease(item.Key)
-	return l.PostedPos > parent.PostedPos && !l.Child && isIdentical(x, l, item)
-}
-
-// mayAdopt tells whether an item that is on the board without a mark may become a child.
-func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
-	if o.AcceptIdentical {
-		return item.Key != o.Fence.Key && isIdentical(x, x.Lease(item.Key), item)
-	}
-	return mayBeOwnPost(x, x.Lease(o.Fence.Key), item)
-}
-
-// markChildren runs when all items of an Enqueue are on the board.
-func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
-	if !x.Lease(o.Fence.Key).Posted {
-		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Fence.Key, Field: fieldNotAnItem}
-	}
-	for _, item := range o.Items {
-		if isPostedAgain(x, o, item) {
-			continue
-		}
-		if r := RoomFor(x, item.Key, state.LeaseBytes); r != nil {
-			return r
-		}
-		x.MarkChild(x.Lease(o.Fence.Key), item, sumOfChild(item))
-	}
-	return nil
 }

@@ -39,7 +39,10 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
 		r.NeedsMarks = true
 	}
-	r.NeedsMarks = r.NeedsMarks || x.IsFed(l) // the node counts the feeders
+	r.NeedsMarks = r.NeedsMarks || x.IsFed(l)    // the node counts the feeders
+	if l.GetChildOf() != 0 && l.Assignee != "" { // the node finds out whether a worker takes its own question
+		r.NeedsMarks = true
+	}
 	origin := x.OriginOf(r.Key)
 	if gaps, deleted := lineage.Gaps(l), deletedCause(x, origin); gaps != nil || deleted != "" {
 		r.InputNotes = &boardpb.InputNotes{Gaps: gaps, DeletedCause: deleted}

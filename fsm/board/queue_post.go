@@ -21,7 +21,7 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 	usesLevel5: func(o *boardpb.Enqueue) bool {
 		return o.GetAcceptIdentical() || slices.ContainsFunc(o.GetItems(), attachesProgram)
 	},
-	usesLevel6: (*boardpb.Enqueue).GetChildren,
+	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" },
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
@@ -57,8 +57,8 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			progress.mark(row, true)
 			continue
 		case o.Children && exists:
-			r = existsAlready(x, item.Key)
-			r.Field = fieldNotOwnChild
+			r = postTakenChild(x, x.Lease(o.Fence.Key), item)
+			progress.mark(row, true)
 		case lostInput(x, l):
 			if r = restoreInput(x, item); r.Outcome == boardpb.Outcome_OUTCOME_OK {
 				tally.Restored++
@@ -203,6 +203,12 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 	}
 	if o.Children && o.Fence == nil {
 		return bad("children", "only a job can post children, and it must name its lease")
+	}
+	if o.Step != "" && !o.Children {
+		return bad("step", "only a post of children names its step")
+	}
+	if r := checkStepOfChildren(o.Step); r != nil {
+		return r
 	}
 	if b := o.Backlog; b != nil {
 		if b.Id == "" || b.Total < n || b.Offset > b.Total-n {

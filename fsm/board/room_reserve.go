@@ -66,6 +66,9 @@ func namedLeases(c *boardpb.Command) []*boardpb.LeaseRef {
 	if o := c.GetWaitFor(); o != nil {
 		refs = append(refs, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
 	}
+	if o := c.GetRepeatChildren(); o != nil {
+		refs = append(refs, &boardpb.LeaseRef{Key: o.Key, Generation: o.Generation})
+	}
 	for _, guard := range c.GetTxn().GetGuards() {
 		refs = append(refs, guard.GetLease())
 	}

@@ -73,13 +73,18 @@ func EditInput(x *state.Txn, l *boardpb.Lease, value []byte, files *boardpb.Atta
 	if r := mayPost(x, l.Key); r != nil {
 		return nil, r
 	}
-	poster, replaced := Poster(x, l), inputOf(x, l)
-	w, r := editedInput(x, l.Key, replaced, value, files)
+	w, r := editedInput(x, l.Key, inputOf(x, l), value, files)
 	if r != nil {
 		return nil, r
 	}
+	return storeInput(x, l, w)
+}
+
+// storeInput makes a write the input of an item that nobody holds, and returns a copy of its record that names it.
+func storeInput(x *state.Txn, l *boardpb.Lease, w write) (*boardpb.Lease, *boardpb.Result) {
+	poster, replaced := Poster(x, l), inputOf(x, l)
 	replacedVersion, differs := state.PostedVersion(l, x.Key(l.Key)), !isInput(replaced, w.value, w.files)
-	r = store(x, x.Space(l.Key), w, nil, false)
+	r := store(x, x.Space(l.Key), w, nil, false)
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, r
 	}

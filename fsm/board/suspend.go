@@ -20,11 +20,14 @@ var waitForOp = keyOp(operation[*boardpb.WaitFor]{level: state.Level6, role: wri
 
 // The cases of refusals about waits and children, in Result.Field.
 const (
-	fieldCircle      = "circle"      // bad_request: the job would wait for itself
-	fieldOtherWait   = "other_wait"  // wrong_state: an earlier attempt waited for something else under this name
-	fieldNotAnItem   = "not_an_item" // wrong_state: the key was claimed by name, and nobody posted it
-	fieldMoreToCome  = "more_coming" // wrong_state: a trigger or an open queue feeds the pattern
-	fieldNotOwnChild = "not_child"   // conflict: the key of a child belongs to other work
+	fieldCircle     = "circle"      // bad_request: the job would wait for itself
+	fieldOtherWait  = "other_wait"  // wrong_state: an earlier attempt waited for something else under this name
+	fieldNotAnItem  = "not_an_item" // wrong_state: the key was claimed by name, and nobody posted it
+	fieldMoreToCome = "more_coming" // wrong_state: a trigger or an open queue feeds the pattern
+
+	fieldNotOwnChild     = "not_child"        // conflict: the key of a child belongs to other work
+	fieldChangedChild    = "changed_child"    // conflict: the job has posted that child with another value
+	fieldSupersededChild = "superseded_child" // wrong_state: a pattern matches a child of one run, and its replacement
 )
 
 func checkWaitFor(o *boardpb.WaitFor) *boardpb.Result {
@@ -97,6 +100,9 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	case isOver:
 		return w, nil
 	}
+	if r := refuseSupersededChild(x, o); r != nil {
+		return nil, r
+	}
 	if w == nil { // a wait that has begun is not cut short for room
 		if r := RoomFor(x, o.Key, x.WaitGrowth(o)); r != nil {
 			return nil, r
@@ -107,6 +113,18 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: pattern, Field: fieldMoreToCome}
 	}
 	return w, nil
+}
+
+func refuseSupersededChild(x *state.Txn, o *boardpb.WaitFor) *boardpb.Result {
+	for _, item := range o.Items {
+		if !strings.Contains(item, "*") {
+			continue
+		}
+		if child := x.SupersededChild(x.Lease(o.Key), item); child != "" {
+			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldSupersededChild, Missing: []string{child}}
+		}
+	}
+	return nil
 }
 
 // suspend ends the attempt without counting it, and keeps the item out of the queue until its wait is over.
@@ -139,7 +157,7 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return r.Key + " would wait for itself" + cycleText(r), "leave that item out of the wait, or narrow the pattern"
 	case fieldOtherWait:
 		return fmt.Sprintf("the job of %s has waited for something else under this name", r.Key),
-			"every run must post the same children: make a value or key that varies inside a step, let parallel posts differ in their values, " +
+			"every run must post the same children: make a value or key that varies in a step of its own, let parallel posts differ in their values, " +
 				"and give each wait its own name; then start it afresh: {retry-afresh $key}"
 	case fieldNotAnItem:
 		return r.Key + " is only claimed by name, so no worker would run its job again after a wait", "post it as an item first: {post $key}"
@@ -147,8 +165,16 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("a job cannot wait for %s, because a trigger or an open queue may still add items to it", r.Key),
 			"wait for keys or for the job's children, or post an item that comes after this pattern and wait for that"
 	case fieldNotOwnChild:
-		return fmt.Sprintf("%s cannot be a child of this job, because a different item, or one of an earlier run, has that key", r.Key),
-			"post children without keys, accept an identical item, or remove the other one first; {why $key} shows it"
+		return fmt.Sprintf("%s cannot be a child of this job, because that key is taken by other work", r.Key),
+			"post children without keys, or put the key of the job's own item into theirs; {why $key} shows the item in the way"
+	case fieldChangedChild:
+		return fmt.Sprintf("this job has posted its child %s before, with another value, assignee or file", r.Key),
+			"every run must post the same children: make what varies in a step of its own, and give each child its own key; " +
+				"then start the job afresh: {retry-afresh PARENT}"
+	case fieldSupersededChild:
+		return fmt.Sprintf("an earlier run of %s posted the child %s, and a later run has posted another instead, so the wait would return both",
+				r.Key, strings.Join(r.Missing, "")),
+			"make what varies in a step of its own, and post the children after that step; then start the job afresh: {retry-afresh $key}"
 	}
 	return "", ""
 }

@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/question"
 )
 
 // whySuspended says what the job of an item waits for.
@@ -91,11 +92,14 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, WhyRow{What: "children", About: fmt.Sprintf("%d of %d have ended", children-unfinished, children), Wording: hint.New("{waits $key}", l.Key)})
 	}
 	parents := Parents(b, l.Key)
-	if len(parents) == 0 {
-		return rows
+	if len(parents) > 0 {
+		rows = append(rows, WhyRow{What: "parent", About: "its result is kept for the job of " + strings.Join(parents, ", "), Wording: hint.New("{why $key}", parents[0])})
 	}
-	rows = append(rows, WhyRow{What: "parent", About: "its result is kept for the job of " + strings.Join(parents, ", "), Wording: hint.New("{why $key}", parents[0])})
-	if l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY {
+	if unawaited := question.WhyUnawaited(b, l); unawaited != nil {
+		return append(rows, WhyRow{What: "asked", Who: l.Assignee, About: unawaited.Message, Wording: unawaited.HintWording})
+	}
+	isOpenQuestion := l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY
+	if isOpenQuestion && len(parents) > 0 {
 		rows = append(rows, WhyRow{What: "asked", Who: l.Assignee, About: "the job takes an answer only from the name that it has asked",
 			Wording: hint.New("{answer $key}", l.Key)})
 	}

@@ -1870,6 +1870,7 @@ type Command struct {
 	//	*Command_AddCounts
 	//	*Command_ScheduleDue
 	//	*Command_WaitFor
+	//	*Command_RepeatChildren
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2795,6 +2796,15 @@ func (x *Command) GetWaitFor() *WaitFor {
 	return nil
 }
 
+func (x *Command) GetRepeatChildren() *RepeatChildren {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RepeatChildren); ok {
+			return x.RepeatChildren
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -3169,6 +3179,10 @@ type Command_WaitFor struct {
 	WaitFor *WaitFor `protobuf:"bytes,212,opt,name=wait_for,json=waitFor,proto3,oneof"`
 }
 
+type Command_RepeatChildren struct {
+	RepeatChildren *RepeatChildren `protobuf:"bytes,213,opt,name=repeat_children,json=repeatChildren,proto3,oneof"`
+}
+
 func (*Command_Lead) isCommand_Op() {}
 
 func (*Command_Tick) isCommand_Op() {}
@@ -3344,6 +3358,8 @@ func (*Command_AddCounts) isCommand_Op() {}
 func (*Command_ScheduleDue) isCommand_Op() {}
 
 func (*Command_WaitFor) isCommand_Op() {}
+
+func (*Command_RepeatChildren) isCommand_Op() {}
 
 // Hooked is what an operator's hooks made of a command before it was proposed (SPEC SM-49). It is no
 // part of the command's identity: they may be asked again when the command is sent again.
@@ -6849,8 +6865,10 @@ type Enqueue struct {
 	Fence           *LeaseRef              `protobuf:"bytes,4,opt,name=fence,proto3" json:"fence,omitempty"`                                             // post only while the caller holds this lease (feature level 3)
 	AcceptIdentical bool                   `protobuf:"varint,5,opt,name=accept_identical,json=acceptIdentical,proto3" json:"accept_identical,omitempty"` // leave an item that was posted in the same way as it is; any other is a conflict (feature level 5)
 	// Marks the items as children of the item in fence. Retention spares them while that item keeps its steps,
-	// and its job may post them again without effect (feature level 6).
-	Children      bool `protobuf:"varint,6,opt,name=children,proto3" json:"children,omitempty"`
+	// and its job may post them again without effect. A job that has started afresh makes its earlier children
+	// run again instead, as it posts them now (feature level 6).
+	Children      bool   `protobuf:"varint,6,opt,name=children,proto3" json:"children,omitempty"`
+	Step          string `protobuf:"bytes,7,opt,name=step,proto3" json:"step,omitempty"` // with children: as in RepeatChildren
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6925,6 +6943,13 @@ func (x *Enqueue) GetChildren() bool {
 		return x.Children
 	}
 	return false
+}
+
+func (x *Enqueue) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
 }
 
 type Item struct {
@@ -11509,7 +11534,8 @@ type InputNotes struct {
 	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
 	MoreMarks     uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
 	Gaps          *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
-	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"` // the ref of which its input is a copy, if that key has been deleted since
+	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`    // the ref of which its input is a copy, if that key has been deleted since
+	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant for a person
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11570,6 +11596,13 @@ func (x *InputNotes) GetDeletedCause() string {
 		return x.DeletedCause
 	}
 	return ""
+}
+
+func (x *InputNotes) GetForOwnPoster() bool {
+	if x != nil {
+		return x.ForOwnPoster
+	}
+	return false
 }
 
 // Mark is what a reader must know of a record beside what it says.
@@ -11869,7 +11902,7 @@ type Lease struct {
 	Wait              string   `protobuf:"bytes,63,opt,name=wait,proto3" json:"wait,omitempty"`                                        // the name of the JobWait that has suspended its job; free_t_ms is the timeout of that
 	Sleeping          bool     `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                               // that wait is a sleep, so the item is delayed and not blocked
 	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
-	Child             bool     `protobuf:"varint,66,opt,name=child,proto3" json:"child,omitempty"`                                     // a job has marked it, so the patterns of other jobs do not stand for it
+	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // a hash of the key of the last item whose job has marked it; it outlasts the mark
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12338,11 +12371,11 @@ func (x *Lease) GetFirstAssignee() string {
 	return ""
 }
 
-func (x *Lease) GetChild() bool {
+func (x *Lease) GetChildOf() uint64 {
 	if x != nil {
-		return x.Child
+		return x.ChildOf
 	}
-	return false
+	return 0
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -18073,7 +18106,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05Batch\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.raftboard.board.v1.StampR\x05stamp\x127\n" +
-	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xfc0\n" +
+	"\bcommands\x18\x03 \x03(\v2\x1b.raftboard.board.v1.CommandR\bcommands\"\xcc1\n" +
 	"\aCommand\x12\x14\n" +
 	"\x05board\x18\x01 \x01(\tR\x05board\x12/\n" +
 	"\x05actor\x18\x02 \x01(\v2\x19.raftboard.board.v1.ActorR\x05actor\x12\x12\n" +
@@ -18205,7 +18238,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\n" +
 	"add_counts\x18\xd2\x01 \x01(\v2\x1d.raftboard.board.v1.AddCountsH\x00R\taddCounts\x12E\n" +
 	"\fschedule_due\x18\xd3\x01 \x01(\v2\x1f.raftboard.board.v1.ScheduleDueH\x00R\vscheduleDue\x129\n" +
-	"\bwait_for\x18\xd4\x01 \x01(\v2\x1b.raftboard.board.v1.WaitForH\x00R\awaitForB\x04\n" +
+	"\bwait_for\x18\xd4\x01 \x01(\v2\x1b.raftboard.board.v1.WaitForH\x00R\awaitFor\x12N\n" +
+	"\x0frepeat_children\x18\xd5\x01 \x01(\v2\".raftboard.board.v1.RepeatChildrenH\x00R\x0erepeatChildrenB\x04\n" +
 	"\x02op\"\x8b\x01\n" +
 	"\x06Hooked\x12\x1a\n" +
 	"\brejected\x18\x01 \x01(\tR\brejected\x12\x14\n" +
@@ -18504,14 +18538,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12(\n" +
 	"\rif_generation\x18\x02 \x01(\x04H\x00R\fifGeneration\x88\x01\x01\x12\x18\n" +
 	"\adelayed\x18\x03 \x01(\bR\adelayedB\x10\n" +
-	"\x0e_if_generation\"\x90\x02\n" +
+	"\x0e_if_generation\"\xa4\x02\n" +
 	"\aEnqueue\x12.\n" +
 	"\x05items\x18\x01 \x03(\v2\x18.raftboard.board.v1.ItemR\x05items\x12#\n" +
 	"\rskip_existing\x18\x02 \x01(\bR\fskipExisting\x125\n" +
 	"\abacklog\x18\x03 \x01(\v2\x1b.raftboard.board.v1.BacklogR\abacklog\x122\n" +
 	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12)\n" +
 	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\x12\x1a\n" +
-	"\bchildren\x18\x06 \x01(\bR\bchildren\"\xfa\x02\n" +
+	"\bchildren\x18\x06 \x01(\bR\bchildren\x12\x12\n" +
+	"\x04step\x18\a \x01(\tR\x04step\"\xfa\x02\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -18998,14 +19033,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bReadPair\x12\x16\n" +
 	"\x06reader\x18\x01 \x01(\tR\x06reader\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"\xb3\x01\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\xd9\x01\n" +
 	"\n" +
 	"InputNotes\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1d\n" +
 	"\n" +
 	"more_marks\x18\x02 \x01(\x04R\tmoreMarks\x121\n" +
 	"\x04gaps\x18\x03 \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12#\n" +
-	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\"\x8d\x01\n" +
+	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\x12$\n" +
+	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
@@ -19031,7 +19067,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xdb\x10\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xe0\x10\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -19108,8 +19144,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"diskLimits\x12\x12\n" +
 	"\x04wait\x18? \x01(\tR\x04wait\x12\x1a\n" +
 	"\bsleeping\x18@ \x01(\bR\bsleeping\x12%\n" +
-	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x14\n" +
-	"\x05child\x18B \x01(\bR\x05childB\v\n" +
+	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x19\n" +
+	"\bchild_of\x18B \x01(\x04R\achildOfB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +
@@ -20192,34 +20228,35 @@ var file_fsm_pb_board_proto_goTypes = []any{
 	(*AddCounts)(nil),        // 189: raftboard.board.v1.AddCounts
 	(*ScheduleDue)(nil),      // 190: raftboard.board.v1.ScheduleDue
 	(*WaitFor)(nil),          // 191: raftboard.board.v1.WaitFor
-	(*Process)(nil),          // 192: raftboard.board.v1.Process
-	(*Attachment)(nil),       // 193: raftboard.board.v1.Attachment
-	(DiskLimit)(0),           // 194: raftboard.board.v1.DiskLimit
-	(FailureKind)(0),         // 195: raftboard.board.v1.FailureKind
-	(*AttachmentList)(nil),   // 196: raftboard.board.v1.AttachmentList
-	(*Count)(nil),            // 197: raftboard.board.v1.Count
-	(*Schedule)(nil),         // 198: raftboard.board.v1.Schedule
-	(*ScheduleProgress)(nil), // 199: raftboard.board.v1.ScheduleProgress
-	(*FileSettings)(nil),     // 200: raftboard.board.v1.FileSettings
-	(*Retries)(nil),          // 201: raftboard.board.v1.Retries
-	(*FileAnswer)(nil),       // 202: raftboard.board.v1.FileAnswer
-	(*FileHead)(nil),         // 203: raftboard.board.v1.FileHead
-	(*Posted)(nil),           // 204: raftboard.board.v1.Posted
-	(*Watermark)(nil),        // 205: raftboard.board.v1.Watermark
-	(*File)(nil),             // 206: raftboard.board.v1.File
-	(*FileChange)(nil),       // 207: raftboard.board.v1.FileChange
-	(*FileSeen)(nil),         // 208: raftboard.board.v1.FileSeen
-	(*Member)(nil),           // 209: raftboard.board.v1.Member
-	(*AttemptLog)(nil),       // 210: raftboard.board.v1.AttemptLog
-	(*ItemCounts)(nil),       // 211: raftboard.board.v1.ItemCounts
-	(*FailureStreak)(nil),    // 212: raftboard.board.v1.FailureStreak
-	(*ItemReview)(nil),       // 213: raftboard.board.v1.ItemReview
-	(*Pointer)(nil),          // 214: raftboard.board.v1.Pointer
-	(*Upload)(nil),           // 215: raftboard.board.v1.Upload
-	(*StoredFile)(nil),       // 216: raftboard.board.v1.StoredFile
-	(*JobStep)(nil),          // 217: raftboard.board.v1.JobStep
-	(*JobWait)(nil),          // 218: raftboard.board.v1.JobWait
-	(*Awaited)(nil),          // 219: raftboard.board.v1.Awaited
+	(*RepeatChildren)(nil),   // 192: raftboard.board.v1.RepeatChildren
+	(*Process)(nil),          // 193: raftboard.board.v1.Process
+	(*Attachment)(nil),       // 194: raftboard.board.v1.Attachment
+	(DiskLimit)(0),           // 195: raftboard.board.v1.DiskLimit
+	(FailureKind)(0),         // 196: raftboard.board.v1.FailureKind
+	(*AttachmentList)(nil),   // 197: raftboard.board.v1.AttachmentList
+	(*Count)(nil),            // 198: raftboard.board.v1.Count
+	(*Schedule)(nil),         // 199: raftboard.board.v1.Schedule
+	(*ScheduleProgress)(nil), // 200: raftboard.board.v1.ScheduleProgress
+	(*FileSettings)(nil),     // 201: raftboard.board.v1.FileSettings
+	(*Retries)(nil),          // 202: raftboard.board.v1.Retries
+	(*FileAnswer)(nil),       // 203: raftboard.board.v1.FileAnswer
+	(*FileHead)(nil),         // 204: raftboard.board.v1.FileHead
+	(*Posted)(nil),           // 205: raftboard.board.v1.Posted
+	(*Watermark)(nil),        // 206: raftboard.board.v1.Watermark
+	(*File)(nil),             // 207: raftboard.board.v1.File
+	(*FileChange)(nil),       // 208: raftboard.board.v1.FileChange
+	(*FileSeen)(nil),         // 209: raftboard.board.v1.FileSeen
+	(*Member)(nil),           // 210: raftboard.board.v1.Member
+	(*AttemptLog)(nil),       // 211: raftboard.board.v1.AttemptLog
+	(*ItemCounts)(nil),       // 212: raftboard.board.v1.ItemCounts
+	(*FailureStreak)(nil),    // 213: raftboard.board.v1.FailureStreak
+	(*ItemReview)(nil),       // 214: raftboard.board.v1.ItemReview
+	(*Pointer)(nil),          // 215: raftboard.board.v1.Pointer
+	(*Upload)(nil),           // 216: raftboard.board.v1.Upload
+	(*StoredFile)(nil),       // 217: raftboard.board.v1.StoredFile
+	(*JobStep)(nil),          // 218: raftboard.board.v1.JobStep
+	(*JobWait)(nil),          // 219: raftboard.board.v1.JobWait
+	(*Awaited)(nil),          // 220: raftboard.board.v1.Awaited
 }
 var file_fsm_pb_board_proto_depIdxs = []int32{
 	0,   // 0: raftboard.board.v1.Actor.roles:type_name -> raftboard.board.v1.Role
@@ -20317,223 +20354,224 @@ var file_fsm_pb_board_proto_depIdxs = []int32{
 	189, // 92: raftboard.board.v1.Command.add_counts:type_name -> raftboard.board.v1.AddCounts
 	190, // 93: raftboard.board.v1.Command.schedule_due:type_name -> raftboard.board.v1.ScheduleDue
 	191, // 94: raftboard.board.v1.Command.wait_for:type_name -> raftboard.board.v1.WaitFor
-	133, // 95: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
-	18,  // 96: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
-	112, // 97: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
-	112, // 98: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
-	192, // 99: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
-	42,  // 100: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
-	43,  // 101: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 102: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 103: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
-	193, // 104: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
-	43,  // 105: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	43,  // 106: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
-	193, // 107: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
-	50,  // 108: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
-	43,  // 109: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
-	46,  // 110: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
-	47,  // 111: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
-	48,  // 112: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
-	57,  // 113: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
-	61,  // 114: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
-	62,  // 115: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 116: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
-	103, // 117: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
-	163, // 118: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
-	171, // 119: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
-	172, // 120: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
-	173, // 121: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
-	174, // 122: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
-	175, // 123: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
-	176, // 124: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
-	183, // 125: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
-	184, // 126: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
-	49,  // 127: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
-	51,  // 128: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
-	55,  // 129: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
-	194, // 130: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
-	58,  // 131: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
-	193, // 132: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
-	195, // 133: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
-	65,  // 134: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
-	62,  // 135: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
-	63,  // 136: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
-	61,  // 137: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
-	58,  // 138: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
-	70,  // 139: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
-	71,  // 140: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
-	43,  // 141: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
-	193, // 142: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
-	5,   // 143: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
-	7,   // 144: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
-	73,  // 145: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 146: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
-	73,  // 147: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
-	77,  // 148: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
-	77,  // 149: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
-	196, // 150: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
-	80,  // 151: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
-	82,  // 152: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
-	197, // 153: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
-	80,  // 154: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
-	85,  // 155: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
-	83,  // 156: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
-	82,  // 157: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
-	84,  // 158: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
-	1,   // 159: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
-	198, // 160: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
-	1,   // 161: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
-	90,  // 162: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
-	198, // 163: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
-	199, // 164: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
-	91,  // 165: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
-	89,  // 166: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
-	193, // 167: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
-	123, // 168: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
-	43,  // 169: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	97,  // 170: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
-	98,  // 171: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 172: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
-	43,  // 173: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
-	99,  // 174: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
-	2,   // 175: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
-	3,   // 176: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
-	98,  // 177: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
-	99,  // 178: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
-	4,   // 179: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
-	111, // 180: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
-	200, // 181: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
-	10,  // 182: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
-	43,  // 183: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
-	193, // 184: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
-	116, // 185: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
-	119, // 186: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
-	124, // 187: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
-	114, // 188: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
-	6,   // 189: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
-	5,   // 190: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
-	6,   // 191: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
-	120, // 192: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
-	86,  // 193: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
-	123, // 194: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
-	201, // 195: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
-	122, // 196: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
-	1,   // 197: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
-	124, // 198: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
-	126, // 199: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
-	6,   // 200: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
-	8,   // 201: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
-	128, // 202: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
-	192, // 203: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
-	57,  // 204: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
-	58,  // 205: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
-	179, // 206: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
-	93,  // 207: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
-	11,  // 208: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 209: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
-	9,   // 210: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
-	10,  // 211: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
-	6,   // 212: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
-	12,  // 213: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
-	134, // 214: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
-	133, // 215: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
-	18,  // 216: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
-	71,  // 217: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
-	138, // 218: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
-	141, // 219: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
-	140, // 220: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
-	16,  // 221: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
-	21,  // 222: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
-	120, // 223: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
-	146, // 224: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
-	11,  // 225: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
-	12,  // 226: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
-	161, // 227: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
-	120, // 228: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
-	144, // 229: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
-	128, // 230: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
-	148, // 231: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
-	145, // 232: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
-	13,  // 233: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
-	146, // 234: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
-	147, // 235: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
-	128, // 236: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
-	7,   // 237: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
-	86,  // 238: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
-	95,  // 239: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
-	193, // 240: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
-	119, // 241: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
-	118, // 242: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
-	202, // 243: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
-	12,  // 244: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
-	8,   // 245: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
-	135, // 246: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	112, // 247: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
-	136, // 248: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
-	203, // 249: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
-	108, // 250: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
-	109, // 251: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
-	14,  // 252: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
-	15,  // 253: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
-	156, // 254: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
-	150, // 255: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
-	113, // 256: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
-	121, // 257: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
-	129, // 258: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
-	131, // 259: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
-	132, // 260: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
-	155, // 261: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
-	160, // 262: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
-	154, // 263: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
-	114, // 264: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
-	115, // 265: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
-	117, // 266: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
-	137, // 267: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
-	159, // 268: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
-	38,  // 269: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
-	108, // 270: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
-	109, // 271: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
-	110, // 272: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
-	153, // 273: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
-	152, // 274: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
-	108, // 275: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
-	151, // 276: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
-	130, // 277: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
-	204, // 278: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
-	205, // 279: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
-	206, // 280: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
-	207, // 281: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
-	208, // 282: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
-	209, // 283: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
-	158, // 284: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
-	113, // 285: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
-	139, // 286: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
-	81,  // 287: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
-	142, // 288: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
-	143, // 289: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
-	89,  // 290: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
-	92,  // 291: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
-	210, // 292: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
-	211, // 293: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
-	212, // 294: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
-	213, // 295: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
-	214, // 296: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
-	215, // 297: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
-	216, // 298: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
-	125, // 299: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
-	127, // 300: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
-	78,  // 301: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
-	217, // 302: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
-	218, // 303: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
-	219, // 304: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
-	21,  // 305: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
-	135, // 306: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
-	307, // [307:307] is the sub-list for method output_type
-	307, // [307:307] is the sub-list for method input_type
-	307, // [307:307] is the sub-list for extension type_name
-	307, // [307:307] is the sub-list for extension extendee
-	0,   // [0:307] is the sub-list for field type_name
+	192, // 95: raftboard.board.v1.Command.repeat_children:type_name -> raftboard.board.v1.RepeatChildren
+	133, // 96: raftboard.board.v1.NodePut.node:type_name -> raftboard.board.v1.Node
+	18,  // 97: raftboard.board.v1.CredentialPut.credential:type_name -> raftboard.board.v1.Credential
+	112, // 98: raftboard.board.v1.BoardCreate.settings:type_name -> raftboard.board.v1.BoardSettings
+	112, // 99: raftboard.board.v1.BoardSet.settings:type_name -> raftboard.board.v1.BoardSettings
+	193, // 100: raftboard.board.v1.LoopOpen.process:type_name -> raftboard.board.v1.Process
+	42,  // 101: raftboard.board.v1.LoopKeepalive.loops:type_name -> raftboard.board.v1.LoopRenewal
+	43,  // 102: raftboard.board.v1.LoopKeepalive.let_go:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 103: raftboard.board.v1.Set.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 104: raftboard.board.v1.Set.fence:type_name -> raftboard.board.v1.LeaseRef
+	194, // 105: raftboard.board.v1.Set.attachments:type_name -> raftboard.board.v1.Attachment
+	43,  // 106: raftboard.board.v1.Append.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	43,  // 107: raftboard.board.v1.Append.fence:type_name -> raftboard.board.v1.LeaseRef
+	194, // 108: raftboard.board.v1.Append.attachments:type_name -> raftboard.board.v1.Attachment
+	50,  // 109: raftboard.board.v1.Guard.version:type_name -> raftboard.board.v1.VersionIs
+	43,  // 110: raftboard.board.v1.Guard.lease:type_name -> raftboard.board.v1.LeaseRef
+	46,  // 111: raftboard.board.v1.TxnOp.set:type_name -> raftboard.board.v1.Set
+	47,  // 112: raftboard.board.v1.TxnOp.append:type_name -> raftboard.board.v1.Append
+	48,  // 113: raftboard.board.v1.TxnOp.delete:type_name -> raftboard.board.v1.Delete
+	57,  // 114: raftboard.board.v1.TxnOp.claim:type_name -> raftboard.board.v1.Claim
+	61,  // 115: raftboard.board.v1.TxnOp.release:type_name -> raftboard.board.v1.Release
+	62,  // 116: raftboard.board.v1.TxnOp.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 117: raftboard.board.v1.TxnOp.fail:type_name -> raftboard.board.v1.Fail
+	103, // 118: raftboard.board.v1.TxnOp.phase_write:type_name -> raftboard.board.v1.PhaseWrite
+	163, // 119: raftboard.board.v1.TxnOp.post:type_name -> raftboard.board.v1.Post
+	171, // 120: raftboard.board.v1.TxnOp.file_create:type_name -> raftboard.board.v1.FileCreate
+	172, // 121: raftboard.board.v1.TxnOp.file_str_replace:type_name -> raftboard.board.v1.FileStrReplace
+	173, // 122: raftboard.board.v1.TxnOp.file_insert:type_name -> raftboard.board.v1.FileInsert
+	174, // 123: raftboard.board.v1.TxnOp.file_append:type_name -> raftboard.board.v1.FileAppend
+	175, // 124: raftboard.board.v1.TxnOp.file_delete:type_name -> raftboard.board.v1.FileDelete
+	176, // 125: raftboard.board.v1.TxnOp.file_rename:type_name -> raftboard.board.v1.FileRename
+	183, // 126: raftboard.board.v1.TxnOp.review:type_name -> raftboard.board.v1.Review
+	184, // 127: raftboard.board.v1.TxnOp.move_pointer:type_name -> raftboard.board.v1.MovePointer
+	49,  // 128: raftboard.board.v1.Txn.guards:type_name -> raftboard.board.v1.Guard
+	51,  // 129: raftboard.board.v1.Txn.ops:type_name -> raftboard.board.v1.TxnOp
+	55,  // 130: raftboard.board.v1.Receipts.receipts:type_name -> raftboard.board.v1.Receipt
+	195, // 131: raftboard.board.v1.Release.disk_limit:type_name -> raftboard.board.v1.DiskLimit
+	58,  // 132: raftboard.board.v1.Complete.next:type_name -> raftboard.board.v1.ClaimNext
+	194, // 133: raftboard.board.v1.Complete.attachments:type_name -> raftboard.board.v1.Attachment
+	196, // 134: raftboard.board.v1.Fail.kind:type_name -> raftboard.board.v1.FailureKind
+	65,  // 135: raftboard.board.v1.WorkBatch.steps:type_name -> raftboard.board.v1.WorkStep
+	62,  // 136: raftboard.board.v1.WorkStep.complete:type_name -> raftboard.board.v1.Complete
+	63,  // 137: raftboard.board.v1.WorkStep.fail:type_name -> raftboard.board.v1.Fail
+	61,  // 138: raftboard.board.v1.WorkStep.release:type_name -> raftboard.board.v1.Release
+	58,  // 139: raftboard.board.v1.WorkStep.claim_next:type_name -> raftboard.board.v1.ClaimNext
+	70,  // 140: raftboard.board.v1.Enqueue.items:type_name -> raftboard.board.v1.Item
+	71,  // 141: raftboard.board.v1.Enqueue.backlog:type_name -> raftboard.board.v1.Backlog
+	43,  // 142: raftboard.board.v1.Enqueue.fence:type_name -> raftboard.board.v1.LeaseRef
+	194, // 143: raftboard.board.v1.Item.attachments:type_name -> raftboard.board.v1.Attachment
+	5,   // 144: raftboard.board.v1.Purge.state:type_name -> raftboard.board.v1.LeaseState
+	7,   // 145: raftboard.board.v1.Selection.statuses:type_name -> raftboard.board.v1.ItemStatus
+	73,  // 146: raftboard.board.v1.CancelItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 147: raftboard.board.v1.RetryItems.items:type_name -> raftboard.board.v1.Selection
+	73,  // 148: raftboard.board.v1.EditItems.items:type_name -> raftboard.board.v1.Selection
+	77,  // 149: raftboard.board.v1.EditItems.needs:type_name -> raftboard.board.v1.KeyList
+	77,  // 150: raftboard.board.v1.EditItems.after:type_name -> raftboard.board.v1.KeyList
+	197, // 151: raftboard.board.v1.EditItems.attachments:type_name -> raftboard.board.v1.AttachmentList
+	80,  // 152: raftboard.board.v1.QueueSet.rate:type_name -> raftboard.board.v1.Rate
+	82,  // 153: raftboard.board.v1.QueueSet.budgets:type_name -> raftboard.board.v1.QueueBudget
+	198, // 154: raftboard.board.v1.QueueSet.per_job:type_name -> raftboard.board.v1.Count
+	80,  // 155: raftboard.board.v1.QueueRule.rate:type_name -> raftboard.board.v1.Rate
+	85,  // 156: raftboard.board.v1.QueueRule.grants:type_name -> raftboard.board.v1.Grants
+	83,  // 157: raftboard.board.v1.QueueRule.budgets:type_name -> raftboard.board.v1.Spending
+	82,  // 158: raftboard.board.v1.Spending.budget:type_name -> raftboard.board.v1.QueueBudget
+	84,  // 159: raftboard.board.v1.Spending.spent:type_name -> raftboard.board.v1.Spent
+	1,   // 160: raftboard.board.v1.TriggerAdd.event:type_name -> raftboard.board.v1.TriggerEvent
+	199, // 161: raftboard.board.v1.TriggerAdd.schedule:type_name -> raftboard.board.v1.Schedule
+	1,   // 162: raftboard.board.v1.Trigger.event:type_name -> raftboard.board.v1.TriggerEvent
+	90,  // 163: raftboard.board.v1.Trigger.stall:type_name -> raftboard.board.v1.Stall
+	199, // 164: raftboard.board.v1.Trigger.schedule:type_name -> raftboard.board.v1.Schedule
+	200, // 165: raftboard.board.v1.Trigger.progress:type_name -> raftboard.board.v1.ScheduleProgress
+	91,  // 166: raftboard.board.v1.Stall.notices:type_name -> raftboard.board.v1.StallNotices
+	89,  // 167: raftboard.board.v1.Firing.triggers:type_name -> raftboard.board.v1.Trigger
+	194, // 168: raftboard.board.v1.Firing.attachments:type_name -> raftboard.board.v1.Attachment
+	123, // 169: raftboard.board.v1.Firing.lineage:type_name -> raftboard.board.v1.Lineage
+	43,  // 170: raftboard.board.v1.LockPaths.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	97,  // 171: raftboard.board.v1.PhaseDefine.phases:type_name -> raftboard.board.v1.PhaseSpec
+	98,  // 172: raftboard.board.v1.PhaseSpec.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 173: raftboard.board.v1.PhaseWrite.inputs:type_name -> raftboard.board.v1.PhaseInput
+	43,  // 174: raftboard.board.v1.PhaseWrite.fence:type_name -> raftboard.board.v1.LeaseRef
+	99,  // 175: raftboard.board.v1.PhaseComplete.inputs:type_name -> raftboard.board.v1.PhaseInput
+	2,   // 176: raftboard.board.v1.PhaseResolve.strategy:type_name -> raftboard.board.v1.PhaseStrategy
+	3,   // 177: raftboard.board.v1.Phase.status:type_name -> raftboard.board.v1.PhaseStatus
+	98,  // 178: raftboard.board.v1.Phase.expected:type_name -> raftboard.board.v1.ExpectedKey
+	99,  // 179: raftboard.board.v1.Phase.inputs:type_name -> raftboard.board.v1.PhaseInput
+	4,   // 180: raftboard.board.v1.Namespace.mode:type_name -> raftboard.board.v1.Mode
+	111, // 181: raftboard.board.v1.BoardSettings.namespaces:type_name -> raftboard.board.v1.Namespace
+	201, // 182: raftboard.board.v1.BoardSettings.files:type_name -> raftboard.board.v1.FileSettings
+	10,  // 183: raftboard.board.v1.BoardSettings.without:type_name -> raftboard.board.v1.Surface
+	43,  // 184: raftboard.board.v1.Entry.for_claim:type_name -> raftboard.board.v1.LeaseRef
+	194, // 185: raftboard.board.v1.Entry.attachments:type_name -> raftboard.board.v1.Attachment
+	116, // 186: raftboard.board.v1.Readers.readers:type_name -> raftboard.board.v1.Reader
+	119, // 187: raftboard.board.v1.InputNotes.marks:type_name -> raftboard.board.v1.Mark
+	124, // 188: raftboard.board.v1.InputNotes.gaps:type_name -> raftboard.board.v1.InputGaps
+	114, // 189: raftboard.board.v1.Mark.invalidation:type_name -> raftboard.board.v1.Invalidation
+	6,   // 190: raftboard.board.v1.Previous.ended_by:type_name -> raftboard.board.v1.EndedBy
+	5,   // 191: raftboard.board.v1.Lease.state:type_name -> raftboard.board.v1.LeaseState
+	6,   // 192: raftboard.board.v1.Lease.ended_by:type_name -> raftboard.board.v1.EndedBy
+	120, // 193: raftboard.board.v1.Lease.previous:type_name -> raftboard.board.v1.Previous
+	86,  // 194: raftboard.board.v1.Lease.retried:type_name -> raftboard.board.v1.Retried
+	123, // 195: raftboard.board.v1.Lease.lineage:type_name -> raftboard.board.v1.Lineage
+	202, // 196: raftboard.board.v1.Lease.retries:type_name -> raftboard.board.v1.Retries
+	122, // 197: raftboard.board.v1.Lease.rounds:type_name -> raftboard.board.v1.Rounds
+	1,   // 198: raftboard.board.v1.Lineage.event:type_name -> raftboard.board.v1.TriggerEvent
+	124, // 199: raftboard.board.v1.Lineage.gaps:type_name -> raftboard.board.v1.InputGaps
+	126, // 200: raftboard.board.v1.PatternRuns.runs:type_name -> raftboard.board.v1.PatternRun
+	6,   // 201: raftboard.board.v1.Ended.cause:type_name -> raftboard.board.v1.EndedBy
+	8,   // 202: raftboard.board.v1.Loop.state:type_name -> raftboard.board.v1.LoopState
+	128, // 203: raftboard.board.v1.Loop.untold:type_name -> raftboard.board.v1.Ended
+	193, // 204: raftboard.board.v1.Loop.process:type_name -> raftboard.board.v1.Process
+	57,  // 205: raftboard.board.v1.Wait.claim:type_name -> raftboard.board.v1.Claim
+	58,  // 206: raftboard.board.v1.Wait.next:type_name -> raftboard.board.v1.ClaimNext
+	179, // 207: raftboard.board.v1.Wait.files:type_name -> raftboard.board.v1.FileWait
+	93,  // 208: raftboard.board.v1.Wait.lock:type_name -> raftboard.board.v1.LockPaths
+	11,  // 209: raftboard.board.v1.Kept.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 210: raftboard.board.v1.Kept.code:type_name -> raftboard.board.v1.Code
+	9,   // 211: raftboard.board.v1.Event.kind:type_name -> raftboard.board.v1.Kind
+	10,  // 212: raftboard.board.v1.Event.surface:type_name -> raftboard.board.v1.Surface
+	6,   // 213: raftboard.board.v1.Event.cause:type_name -> raftboard.board.v1.EndedBy
+	12,  // 214: raftboard.board.v1.Event.code:type_name -> raftboard.board.v1.Code
+	134, // 215: raftboard.board.v1.ClusterRecord.leaderships:type_name -> raftboard.board.v1.Leadership
+	133, // 216: raftboard.board.v1.ClusterRecord.nodes:type_name -> raftboard.board.v1.Node
+	18,  // 217: raftboard.board.v1.ClusterRecord.credentials:type_name -> raftboard.board.v1.Credential
+	71,  // 218: raftboard.board.v1.Usage.backlogs:type_name -> raftboard.board.v1.Backlog
+	138, // 219: raftboard.board.v1.Usage.day:type_name -> raftboard.board.v1.DaySeries
+	141, // 220: raftboard.board.v1.Removed.groups:type_name -> raftboard.board.v1.RemovedGroup
+	140, // 221: raftboard.board.v1.Removed.runs:type_name -> raftboard.board.v1.EndedRun
+	16,  // 222: raftboard.board.v1.FollowUp.kind:type_name -> raftboard.board.v1.FollowUp.Kind
+	21,  // 223: raftboard.board.v1.FollowUp.command:type_name -> raftboard.board.v1.Command
+	120, // 224: raftboard.board.v1.FollowUp.made:type_name -> raftboard.board.v1.Previous
+	146, // 225: raftboard.board.v1.Steered.tally:type_name -> raftboard.board.v1.Tally
+	11,  // 226: raftboard.board.v1.Result.outcome:type_name -> raftboard.board.v1.Outcome
+	12,  // 227: raftboard.board.v1.Result.code:type_name -> raftboard.board.v1.Code
+	161, // 228: raftboard.board.v1.Result.hint_wording:type_name -> raftboard.board.v1.Wording
+	120, // 229: raftboard.board.v1.Result.previous:type_name -> raftboard.board.v1.Previous
+	144, // 230: raftboard.board.v1.Result.counts:type_name -> raftboard.board.v1.NamespaceCounts
+	128, // 231: raftboard.board.v1.Result.ended:type_name -> raftboard.board.v1.Ended
+	148, // 232: raftboard.board.v1.Result.loops:type_name -> raftboard.board.v1.LoopStatus
+	145, // 233: raftboard.board.v1.Result.results:type_name -> raftboard.board.v1.Result
+	13,  // 234: raftboard.board.v1.Result.proposed:type_name -> raftboard.board.v1.Proposed
+	146, // 235: raftboard.board.v1.Result.tally:type_name -> raftboard.board.v1.Tally
+	147, // 236: raftboard.board.v1.Result.needs:type_name -> raftboard.board.v1.Need
+	128, // 237: raftboard.board.v1.Result.your_lease:type_name -> raftboard.board.v1.Ended
+	7,   // 238: raftboard.board.v1.Result.status:type_name -> raftboard.board.v1.ItemStatus
+	86,  // 239: raftboard.board.v1.Result.retried:type_name -> raftboard.board.v1.Retried
+	95,  // 240: raftboard.board.v1.Result.locks:type_name -> raftboard.board.v1.PathLock
+	194, // 241: raftboard.board.v1.Result.attachments:type_name -> raftboard.board.v1.Attachment
+	119, // 242: raftboard.board.v1.Result.mark:type_name -> raftboard.board.v1.Mark
+	118, // 243: raftboard.board.v1.Result.input_notes:type_name -> raftboard.board.v1.InputNotes
+	203, // 244: raftboard.board.v1.Result.file:type_name -> raftboard.board.v1.FileAnswer
+	12,  // 245: raftboard.board.v1.LoopStatus.code:type_name -> raftboard.board.v1.Code
+	8,   // 246: raftboard.board.v1.LoopStatus.state:type_name -> raftboard.board.v1.LoopState
+	135, // 247: raftboard.board.v1.SnapshotHeader.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	112, // 248: raftboard.board.v1.BoardHead.settings:type_name -> raftboard.board.v1.BoardSettings
+	136, // 249: raftboard.board.v1.BoardHead.counters:type_name -> raftboard.board.v1.Counters
+	204, // 250: raftboard.board.v1.BoardHead.files:type_name -> raftboard.board.v1.FileHead
+	108, // 251: raftboard.board.v1.PastPhase.phase:type_name -> raftboard.board.v1.Phase
+	109, // 252: raftboard.board.v1.PastPhase.data:type_name -> raftboard.board.v1.PhaseData
+	14,  // 253: raftboard.board.v1.AuditRecord.operation:type_name -> raftboard.board.v1.AuditOperation
+	15,  // 254: raftboard.board.v1.AuditRecord.status:type_name -> raftboard.board.v1.AuditStatus
+	156, // 255: raftboard.board.v1.ConflictCount.by:type_name -> raftboard.board.v1.ConflictBy
+	150, // 256: raftboard.board.v1.SnapshotRecord.head:type_name -> raftboard.board.v1.BoardHead
+	113, // 257: raftboard.board.v1.SnapshotRecord.entry:type_name -> raftboard.board.v1.Entry
+	121, // 258: raftboard.board.v1.SnapshotRecord.lease:type_name -> raftboard.board.v1.Lease
+	129, // 259: raftboard.board.v1.SnapshotRecord.loop:type_name -> raftboard.board.v1.Loop
+	131, // 260: raftboard.board.v1.SnapshotRecord.kept:type_name -> raftboard.board.v1.Kept
+	132, // 261: raftboard.board.v1.SnapshotRecord.event:type_name -> raftboard.board.v1.Event
+	155, // 262: raftboard.board.v1.SnapshotRecord.conflict:type_name -> raftboard.board.v1.ConflictCount
+	160, // 263: raftboard.board.v1.SnapshotRecord.digest:type_name -> raftboard.board.v1.DigestAt
+	154, // 264: raftboard.board.v1.SnapshotRecord.note_rate:type_name -> raftboard.board.v1.NoteRate
+	114, // 265: raftboard.board.v1.SnapshotRecord.invalidation:type_name -> raftboard.board.v1.Invalidation
+	115, // 266: raftboard.board.v1.SnapshotRecord.readers:type_name -> raftboard.board.v1.Readers
+	117, // 267: raftboard.board.v1.SnapshotRecord.read_pair:type_name -> raftboard.board.v1.ReadPair
+	137, // 268: raftboard.board.v1.SnapshotRecord.usage:type_name -> raftboard.board.v1.Usage
+	159, // 269: raftboard.board.v1.SnapshotRecord.floor:type_name -> raftboard.board.v1.Floor
+	38,  // 270: raftboard.board.v1.SnapshotRecord.restore_part:type_name -> raftboard.board.v1.RestorePart
+	108, // 271: raftboard.board.v1.SnapshotRecord.phase:type_name -> raftboard.board.v1.Phase
+	109, // 272: raftboard.board.v1.SnapshotRecord.phase_data:type_name -> raftboard.board.v1.PhaseData
+	110, // 273: raftboard.board.v1.SnapshotRecord.phase_conflict:type_name -> raftboard.board.v1.PhaseConflict
+	153, // 274: raftboard.board.v1.SnapshotRecord.audit:type_name -> raftboard.board.v1.AuditRecord
+	152, // 275: raftboard.board.v1.SnapshotRecord.past_phase:type_name -> raftboard.board.v1.PastPhase
+	108, // 276: raftboard.board.v1.SnapshotRecord.phase_state:type_name -> raftboard.board.v1.Phase
+	151, // 277: raftboard.board.v1.SnapshotRecord.execution:type_name -> raftboard.board.v1.Execution
+	130, // 278: raftboard.board.v1.SnapshotRecord.wait:type_name -> raftboard.board.v1.Wait
+	205, // 279: raftboard.board.v1.SnapshotRecord.posted:type_name -> raftboard.board.v1.Posted
+	206, // 280: raftboard.board.v1.SnapshotRecord.watermark:type_name -> raftboard.board.v1.Watermark
+	207, // 281: raftboard.board.v1.SnapshotRecord.file:type_name -> raftboard.board.v1.File
+	208, // 282: raftboard.board.v1.SnapshotRecord.file_change:type_name -> raftboard.board.v1.FileChange
+	209, // 283: raftboard.board.v1.SnapshotRecord.file_seen:type_name -> raftboard.board.v1.FileSeen
+	210, // 284: raftboard.board.v1.SnapshotRecord.member:type_name -> raftboard.board.v1.Member
+	158, // 285: raftboard.board.v1.SnapshotRecord.job:type_name -> raftboard.board.v1.Job
+	113, // 286: raftboard.board.v1.SnapshotRecord.spared:type_name -> raftboard.board.v1.Entry
+	139, // 287: raftboard.board.v1.SnapshotRecord.removed:type_name -> raftboard.board.v1.Removed
+	81,  // 288: raftboard.board.v1.SnapshotRecord.queue_rule:type_name -> raftboard.board.v1.QueueRule
+	142, // 289: raftboard.board.v1.SnapshotRecord.follow_up:type_name -> raftboard.board.v1.FollowUp
+	143, // 290: raftboard.board.v1.SnapshotRecord.steered:type_name -> raftboard.board.v1.Steered
+	89,  // 291: raftboard.board.v1.SnapshotRecord.trigger:type_name -> raftboard.board.v1.Trigger
+	92,  // 292: raftboard.board.v1.SnapshotRecord.firing:type_name -> raftboard.board.v1.Firing
+	211, // 293: raftboard.board.v1.SnapshotRecord.attempt_log:type_name -> raftboard.board.v1.AttemptLog
+	212, // 294: raftboard.board.v1.SnapshotRecord.item_counts:type_name -> raftboard.board.v1.ItemCounts
+	213, // 295: raftboard.board.v1.SnapshotRecord.failure_streak:type_name -> raftboard.board.v1.FailureStreak
+	214, // 296: raftboard.board.v1.SnapshotRecord.item_review:type_name -> raftboard.board.v1.ItemReview
+	215, // 297: raftboard.board.v1.SnapshotRecord.pointer:type_name -> raftboard.board.v1.Pointer
+	216, // 298: raftboard.board.v1.SnapshotRecord.upload:type_name -> raftboard.board.v1.Upload
+	217, // 299: raftboard.board.v1.SnapshotRecord.stored_file:type_name -> raftboard.board.v1.StoredFile
+	125, // 300: raftboard.board.v1.SnapshotRecord.pattern_runs:type_name -> raftboard.board.v1.PatternRuns
+	127, // 301: raftboard.board.v1.SnapshotRecord.ancestry:type_name -> raftboard.board.v1.Ancestry
+	78,  // 302: raftboard.board.v1.SnapshotRecord.group_turn:type_name -> raftboard.board.v1.GroupTurn
+	218, // 303: raftboard.board.v1.SnapshotRecord.job_step:type_name -> raftboard.board.v1.JobStep
+	219, // 304: raftboard.board.v1.SnapshotRecord.job_wait:type_name -> raftboard.board.v1.JobWait
+	220, // 305: raftboard.board.v1.SnapshotRecord.awaited:type_name -> raftboard.board.v1.Awaited
+	21,  // 306: raftboard.board.v1.Job.command:type_name -> raftboard.board.v1.Command
+	135, // 307: raftboard.board.v1.Job.cluster:type_name -> raftboard.board.v1.ClusterRecord
+	308, // [308:308] is the sub-list for method output_type
+	308, // [308:308] is the sub-list for method input_type
+	308, // [308:308] is the sub-list for extension type_name
+	308, // [308:308] is the sub-list for extension extendee
+	0,   // [0:308] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_board_proto_init() }
@@ -20638,6 +20676,7 @@ func file_fsm_pb_board_proto_init() {
 		(*Command_AddCounts)(nil),
 		(*Command_ScheduleDue)(nil),
 		(*Command_WaitFor)(nil),
+		(*Command_RepeatChildren)(nil),
 	}
 	file_fsm_pb_board_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_pb_board_proto_msgTypes[32].OneofWrappers = []any{

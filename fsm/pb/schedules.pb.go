@@ -27,9 +27,9 @@ const (
 type Schedule struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Cron    string                 `protobuf:"bytes,1,opt,name=cron,proto3" json:"cron,omitempty"`                       // five fields as in a crontab, or a word such as @daily
-	Tz      string                 `protobuf:"bytes,2,opt,name=tz,proto3" json:"tz,omitempty"`                           // the time zone of cron, such as Europe/Oslo; empty: UTC
+	Tz      string                 `protobuf:"bytes,2,opt,name=tz,proto3" json:"tz,omitempty"`                           // the time zone of cron, such as Europe/Oslo; empty: as before, or else UTC
 	EveryMs int64                  `protobuf:"varint,3,opt,name=every_ms,json=everyMs,proto3" json:"every_ms,omitempty"` // whole seconds, up to 366 days; its multiples are due
-	Value   []byte                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                     // JSON that each item's input has as "value"
+	Value   []byte                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                     // JSON that each item's input has as "value"; empty: as before
 	// Only in a TriggerAdd. Unset, a schedule that exists stays as it is. A TriggerAdd with nothing but a name and this
 	// field pauses or resumes the schedule of that name.
 	Paused        *bool `protobuf:"varint,5,opt,name=paused,proto3,oneof" json:"paused,omitempty"`

@@ -72,7 +72,7 @@ func (x JobWait_State) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use JobWait_State.Descriptor instead.
 func (JobWait_State) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{1, 0}
+	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{2, 0}
 }
 
 type Awaited_Status int32
@@ -133,7 +133,7 @@ func (x Awaited_Status) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Awaited_Status.Descriptor instead.
 func (Awaited_Status) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{2, 0}
+	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{3, 0}
 }
 
 // WaitFor begins a wait of a held item, or finds the one that an earlier attempt began under this name.
@@ -234,6 +234,78 @@ func (x *WaitFor) GetPartial() bool {
 	return false
 }
 
+// RepeatChildren tells the board that a job has come to a post of children which an earlier run has made. A wait for
+// a pattern can then tell them from children that the job no longer posts.
+type RepeatChildren struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Items      []string               `protobuf:"bytes,3,rep,name=items,proto3" json:"items,omitempty"` // 1 to 256 keys
+	// The step in which the job makes the post, if any. Later runs skip the post once that step is stored.
+	// "*" says that the job has its own way to skip it, such as a checkpoint.
+	Step          string `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RepeatChildren) Reset() {
+	*x = RepeatChildren{}
+	mi := &file_fsm_pb_waits_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RepeatChildren) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RepeatChildren) ProtoMessage() {}
+
+func (x *RepeatChildren) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_waits_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RepeatChildren.ProtoReflect.Descriptor instead.
+func (*RepeatChildren) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RepeatChildren) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RepeatChildren) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *RepeatChildren) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *RepeatChildren) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
 // JobWait is the record of a wait. It goes when the steps of its item go.
 // An item that has waits or children also has a record without a name.
 type JobWait struct {
@@ -267,7 +339,7 @@ type JobWait struct {
 
 func (x *JobWait) Reset() {
 	*x = JobWait{}
-	mi := &file_fsm_pb_waits_proto_msgTypes[1]
+	mi := &file_fsm_pb_waits_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -279,7 +351,7 @@ func (x *JobWait) String() string {
 func (*JobWait) ProtoMessage() {}
 
 func (x *JobWait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_waits_proto_msgTypes[1]
+	mi := &file_fsm_pb_waits_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -292,7 +364,7 @@ func (x *JobWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobWait.ProtoReflect.Descriptor instead.
 func (*JobWait) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{1}
+	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *JobWait) GetKey() string {
@@ -451,27 +523,30 @@ func (x *JobWait) GetLatest() string {
 
 // Awaited says what a wait knows of one item. Without a name, it marks the item as a child.
 type Awaited struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // the item that waits
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Item          string                 `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"`              // or a pattern, if that is missing or removed
-	Generation    uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // as in JobWait
-	Rev           uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`
-	Round         uint32                 `protobuf:"varint,6,opt,name=round,proto3" json:"round,omitempty"`
-	Status        Awaited_Status         `protobuf:"varint,7,opt,name=status,proto3,enum=raftboard.board.v1.Awaited_Status" json:"status,omitempty"`
-	Assignee      string                 `protobuf:"bytes,8,opt,name=assignee,proto3" json:"assignee,omitempty"`                     // for whom the item was first posted
-	By            string                 `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`                                 // who completed it
-	ResultRef     string                 `protobuf:"bytes,10,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the board keeps these two versions
-	InputRef      string                 `protobuf:"bytes,11,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`
-	Reason        string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`                     // stored by another: show it fenced
-	InputSum      []byte                 `protobuf:"bytes,13,opt,name=input_sum,json=inputSum,proto3" json:"input_sum,omitempty"` // of a child: a hash of what was posted
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Key        string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"` // the item that waits
+	Name       string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Item       string                 `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"`              // or a pattern, if that is missing or removed
+	Generation uint64                 `protobuf:"varint,4,opt,name=generation,proto3" json:"generation,omitempty"` // as in JobWait
+	Rev        uint64                 `protobuf:"varint,5,opt,name=rev,proto3" json:"rev,omitempty"`
+	Round      uint32                 `protobuf:"varint,6,opt,name=round,proto3" json:"round,omitempty"`
+	Status     Awaited_Status         `protobuf:"varint,7,opt,name=status,proto3,enum=raftboard.board.v1.Awaited_Status" json:"status,omitempty"`
+	Assignee   string                 `protobuf:"bytes,8,opt,name=assignee,proto3" json:"assignee,omitempty"`                     // for whom the item was first posted
+	By         string                 `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`                                 // who completed it
+	ResultRef  string                 `protobuf:"bytes,10,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the board keeps these two versions
+	InputRef   string                 `protobuf:"bytes,11,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`
+	Reason     string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"` // stored by another: show it fenced
+	// In the mark of a child.
+	InputSum           []byte `protobuf:"bytes,13,opt,name=input_sum,json=inputSum,proto3" json:"input_sum,omitempty"`                                // a hash of what was posted
+	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again
+	Step               string `protobuf:"bytes,15,opt,name=step,proto3" json:"step,omitempty"`                                                        // of its newest post, as in RepeatChildren
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Awaited) Reset() {
 	*x = Awaited{}
-	mi := &file_fsm_pb_waits_proto_msgTypes[2]
+	mi := &file_fsm_pb_waits_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +558,7 @@ func (x *Awaited) String() string {
 func (*Awaited) ProtoMessage() {}
 
 func (x *Awaited) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_waits_proto_msgTypes[2]
+	mi := &file_fsm_pb_waits_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +571,7 @@ func (x *Awaited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Awaited.ProtoReflect.Descriptor instead.
 func (*Awaited) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_waits_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Awaited) GetKey() string {
@@ -590,6 +665,20 @@ func (x *Awaited) GetInputSum() []byte {
 	return nil
 }
 
+func (x *Awaited) GetRepeatedGeneration() uint64 {
+	if x != nil {
+		return x.RepeatedGeneration
+	}
+	return 0
+}
+
+func (x *Awaited) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
 var File_fsm_pb_waits_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_waits_proto_rawDesc = "" +
@@ -606,7 +695,14 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"timeout_ms\x18\x05 \x01(\x03H\x00R\ttimeoutMs\x88\x01\x01\x12\x14\n" +
 	"\x05sleep\x18\x06 \x01(\bR\x05sleep\x12\x18\n" +
 	"\apartial\x18\a \x01(\bR\apartialB\r\n" +
-	"\v_timeout_ms\"\xc7\x05\n" +
+	"\v_timeout_ms\"l\n" +
+	"\x0eRepeatChildren\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\x04R\n" +
+	"generation\x12\x14\n" +
+	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\xc7\x05\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -641,7 +737,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x02\x12\x0e\n" +
 	"\n" +
-	"STATE_OVER\x10\x03\"\x82\x04\n" +
+	"STATE_OVER\x10\x03\"\xc7\x04\n" +
 	"\aAwaited\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -659,7 +755,9 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	" \x01(\tR\tresultRef\x12\x1b\n" +
 	"\tinput_ref\x18\v \x01(\tR\binputRef\x12\x16\n" +
 	"\x06reason\x18\f \x01(\tR\x06reason\x12\x1b\n" +
-	"\tinput_sum\x18\r \x01(\fR\binputSum\"\x9b\x01\n" +
+	"\tinput_sum\x18\r \x01(\fR\binputSum\x12/\n" +
+	"\x13repeated_generation\x18\x0e \x01(\x04R\x12repeatedGeneration\x12\x12\n" +
+	"\x04step\x18\x0f \x01(\tR\x04step\"\x9b\x01\n" +
 	"\x06Status\x12\x16\n" +
 	"\x12STATUS_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vSTATUS_DONE\x10\x01\x12\x11\n" +
@@ -682,13 +780,14 @@ func file_fsm_pb_waits_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_waits_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_waits_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_fsm_pb_waits_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_fsm_pb_waits_proto_goTypes = []any{
-	(JobWait_State)(0),  // 0: raftboard.board.v1.JobWait.State
-	(Awaited_Status)(0), // 1: raftboard.board.v1.Awaited.Status
-	(*WaitFor)(nil),     // 2: raftboard.board.v1.WaitFor
-	(*JobWait)(nil),     // 3: raftboard.board.v1.JobWait
-	(*Awaited)(nil),     // 4: raftboard.board.v1.Awaited
+	(JobWait_State)(0),     // 0: raftboard.board.v1.JobWait.State
+	(Awaited_Status)(0),    // 1: raftboard.board.v1.Awaited.Status
+	(*WaitFor)(nil),        // 2: raftboard.board.v1.WaitFor
+	(*RepeatChildren)(nil), // 3: raftboard.board.v1.RepeatChildren
+	(*JobWait)(nil),        // 4: raftboard.board.v1.JobWait
+	(*Awaited)(nil),        // 5: raftboard.board.v1.Awaited
 }
 var file_fsm_pb_waits_proto_depIdxs = []int32{
 	0, // 0: raftboard.board.v1.JobWait.state:type_name -> raftboard.board.v1.JobWait.State
@@ -712,7 +811,7 @@ func file_fsm_pb_waits_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_waits_proto_rawDesc), len(file_fsm_pb_waits_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -113,6 +113,7 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 	e.refField(4, o.Fence)
 	e.flagField(5, o.AcceptIdentical)
 	e.flagField(6, o.Children)
+	e.textField(7, o.Step)
 }
 
 func (e *encoder) txn(o *boardpb.Txn) {

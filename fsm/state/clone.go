@@ -47,7 +47,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.Retries = l.Retries
 	to.FinishedOn, to.FinishOnly = l.FinishedOn, l.FinishOnly
 	to.DiskLimits = l.DiskLimits
-	to.Wait, to.Sleeping, to.FirstAssignee, to.Child = l.Wait, l.Sleeping, l.FirstAssignee, l.Child
+	to.Wait, to.Sleeping, to.FirstAssignee, to.ChildOf = l.Wait, l.Sleeping, l.FirstAssignee, l.ChildOf
 	return to
 }
 

@@ -216,6 +216,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"Enqueue":        6,
 	"RemovedGroup":   8,
 	"WaitFor":        1,
+	"RepeatChildren": 1,
 	"JobWait":        1,
 	"Awaited":        1,
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -58,7 +59,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 // NoteAnswer notes that an attempt gets the answer of a wait. If it goes on with partial results, no retry changes them.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	next := proto.CloneOf(w)
-	if o.Partial && lacksResults(w) {
+	if o.Partial && leaseinfo.LacksResults(w) {
 		next.Partial = true
 	}
 	if len(w.Patterns) > 0 {
@@ -67,18 +68,6 @@ func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	if !proto.Equal(next, w) {
 		x.putJobWait(next)
 	}
-}
-
-func lacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
-
-// MarkChild makes an item a child of a held one.
-func (x *Txn) MarkChild(parent *boardpb.Lease, item *boardpb.Item, inputSum []byte) {
-	child := x.CloneLease(x.Lease(item.Key))
-	child.Child = true
-	x.PutLease(child)
-	x.noteLatestWait(parent, "")
-	x.putAwaited(&boardpb.Awaited{Key: x.JobWait(parent.Key, "").Key, Item: item.Key, Generation: parent.Generation, Rev: x.PendingRev(),
-		Assignee: item.Assignee, InputSum: inputSum})
 }
 
 // noteLatestWait keeps the record without a name. name is "" if the job has gone on to something else.
@@ -155,8 +144,8 @@ func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 // reopenFailedWait lets a retried job wait anew, if the last thing that it did was a wait that failed. Nothing
 // that the job has stored rests on that answer.
 func (x *Txn) reopenFailedWait(key string) {
-	w := x.JobWait(key, x.JobWait(key, "").GetLatest())
-	if w.GetState() == waitOver && lacksResults(w) && !w.Partial {
+	latest := x.JobWait(key, "").GetLatest()
+	if w := x.JobWait(key, latest); w.GetState() == waitOver && !leaseinfo.KeepsAnswer(w, latest) {
 		w = proto.CloneOf(w)
 		w.State, w.UntilTMs, w.OverRev = waitInterrupted, 0, 0
 		x.putJobWait(w)
@@ -170,9 +159,9 @@ func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
 	}
 }
 
-// cameDuringWaits tells an item that was posted after a job with waits had begun, such as its child. If that counted as a
+// CameDuringWaits tells an item that was posted after a job with waits had begun, such as its child. If that counted as a
 // new input, the job could start afresh after every wait.
-func (x *Txn) cameDuringWaits(job, item *boardpb.Lease) bool {
+func (x *Txn) CameDuringWaits(job, item *boardpb.Lease) bool {
 	w := x.JobWait(job.Key, "")
 	return w != nil && item.PostedPos > job.PostedPos && x.HeaderAt(item.Key, item.PostedVersion).GetRev() > w.InputsRev
 }

@@ -81,7 +81,7 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 // isOthersChild tells the items that an open pattern leaves out. A job that has no children tonight must not get those
 // of last night. A child that is newer than the wait counts, because it may come from one of the wait's items.
 func isOthersChild(w *boardpb.JobWait, l *boardpb.Lease) bool {
-	return l.GetChild() && l.PostedPos < w.GetBeganPos()
+	return l.GetChildOf() != 0 && l.PostedPos < w.GetBeganPos()
 }
 
 // eachWaitFor visits the waits of other items that had a key, or an open pattern of it, before this Txn.
@@ -191,7 +191,7 @@ func (x *Txn) eachLoosenedPin(each func(key string, version uint64)) {
 // JobsWithOldResult calls each for the jobs whose waits keep a result of l that is or was sent back. A job may come twice.
 // It visits at most limit waits.
 func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each func(job *boardpb.Lease)) (visited int) {
-	if isEmpty(x, jobWaitTable) || limit == 0 {
+	if isEmpty(x, jobWaitTable) || limit <= 0 {
 		return 0
 	}
 	x.eachWaitFor(l.Key, "", func(_ string, w *boardpb.JobWait) bool {
@@ -208,9 +208,10 @@ func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each
 }
 
 // HasAnswerFrom tells whether a finished wait of a job has the result of an item that passes a test.
-func (x *Txn) HasAnswerFrom(job string, test func(item string) bool) (found bool) {
-	if isEmpty(x, awaitedTable) {
-		return false
+// It visits at most limit items.
+func (x *Txn) HasAnswerFrom(job string, limit int, test func(item string) bool) (found bool, visited int) {
+	if isEmpty(x, awaitedTable) || limit <= 0 {
+		return false, 0
 	}
 	afterMarks := job + "\x00\x01"
 	awaitedTable.on(x.b).index.Ascend(afterMarks, func(_ string, r *Record[*boardpb.Awaited]) bool {
@@ -219,7 +220,8 @@ func (x *Txn) HasAnswerFrom(job string, test func(item string) bool) (found bool
 			return false
 		}
 		found = a.Status == awaitedDone && x.JobWait(job, a.Name).GetState() == waitOver && test(a.Item)
-		return !found
+		visited++
+		return !found && visited < limit
 	})
-	return found
+	return found, visited
 }

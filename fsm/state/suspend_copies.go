@@ -43,7 +43,8 @@ func (f *forking) awaited() {
 			return true
 		}
 		if mayBeNewer { // the next round finds out how the item stands
-			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee, InputSum: a.InputSum}
+			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee,
+				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step}
 		}
 		for _, ref := range pinnedRefs(a) {
 			f.pinned(splitRef(ref))

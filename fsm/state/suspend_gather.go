@@ -184,34 +184,6 @@ func (x *Txn) eachAwaited(key, name, prefix, from string, each func(*boardpb.Awa
 	})
 }
 
-func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
-	p, _ := ParsePattern(pattern)
-	x.eachAwaited(key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
-		x.s.budget.Spend(budget.Key)
-		found = p.Match(mark.Item)
-		return !found
-	})
-	return found
-}
-
-// HasNewChildFor tells whether an attempt, on its way to a finished wait, has posted a child that the wait would have covered.
-// The job then differs from the run that began the wait, and would take the old child's result for that of the new one.
-// An attempt that got the answer may post more children of the pattern, as a loop does.
-func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
-	for _, text := range w.Patterns {
-		p, _ := ParsePattern(text)
-		x.eachAwaited(w.Key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
-			x.s.budget.Spend(budget.Key)
-			cameBeforeWait := mark.Generation == generation || mark.Generation > w.AnsweredGeneration
-			if cameBeforeWait && p.Match(mark.Item) {
-				found = found || x.Awaited(w.Key, w.Name, mark.Item) == nil
-			}
-			return !found
-		})
-	}
-	return found
-}
-
 // WaitGrowth estimates the live bytes of a new wait. It counts the items of a pattern only if the board is short of room.
 func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	price := func(item string) uint64 {

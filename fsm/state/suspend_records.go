@@ -51,7 +51,7 @@ func awaitedBytes(a *boardpb.Awaited) uint64 {
 		return 0
 	}
 	id := len(a.Key) + len(a.Name) + len(a.Item)
-	bytes := awaitedOverhead + 3*id + len(a.Assignee) + len(a.By) + len(a.Reason)
+	bytes := awaitedOverhead + 3*id + len(a.Assignee) + len(a.By) + len(a.Reason) + len(a.Step)
 	for _, ref := range pinnedRefs(a) {
 		bytes += linkMemory + id + 2*len(ref)
 	}
@@ -206,7 +206,7 @@ func (x *Txn) KeptFor(key string) (parent string) {
 		return false
 	}
 	eachPair(&x.b.suspend.pins.pairs, key+"@", first)
-	if l := x.Lease(key); isDone(l) || l.GetChild() {
+	if l := x.Lease(key); isDone(l) || l.GetChildOf() != 0 {
 		eachPair(&x.b.suspend.waits.pairs, key+"\x00", first)
 	}
 	return parent
@@ -252,20 +252,20 @@ func (x *Txn) storeAwaited(id string, a *boardpb.Awaited) {
 }
 
 func (x *Txn) putAwaited(a *boardpb.Awaited) {
-	for _, text := range [...]*string{&a.Item, &a.Assignee, &a.By, &a.ResultRef, &a.Reason} {
+	for _, text := range [...]*string{&a.Item, &a.Assignee, &a.By, &a.ResultRef, &a.Reason, &a.Step} {
 		*text = strings.Clone(*text) // it must not keep the lease that it was read from
 	}
 	x.storeAwaited(idOfAwaited(a), a)
 }
 
 // The fields of a Lease that belong to waits, in its packed form.
-const waitTag, sleepingTag, firstAssigneeTag, childTag = 63, 64, 65, 66
+const waitTag, sleepingTag, firstAssigneeTag, childOfTag = 63, 64, 65, 66
 
 func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(waitTag, l.Wait)
 	e.flagField(sleepingTag, l.Sleeping)
 	e.textField(firstAssigneeTag, l.FirstAssignee)
-	e.flagField(childTag, l.Child)
+	e.added(childOfTag, l.ChildOf)
 }
 
 func (r *reader) suspension(l *boardpb.Lease) {
@@ -277,5 +277,5 @@ func (r *reader) suspension(l *boardpb.Lease) {
 	if r.has(firstAssigneeTag) {
 		l.FirstAssignee = r.str()
 	}
-	l.Child = r.added(childTag) != 0
+	l.ChildOf = r.added(childOfTag)
 }

@@ -214,7 +214,7 @@ func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 			x.s.budget.Spend(budget.Key)
 			if (r.newest().now.Rev > inputsRev || !x.leaseUnchanged(key)) && p.Match(key) && key != l.Key {
 				source := x.Lease(key)
-				isInput := p.Literal() || Covers(p, source) && !x.cameDuringWaits(l, source)
+				isInput := p.Literal() || Covers(p, source) && !x.CameDuringWaits(l, source)
 				newer = source.GetPosted() && isInput &&
 					(isDone(source) && lineage.StatusRev(source) > inputsRev || source.Retried.GetRev() > inputsRev)
 			}

@@ -154,7 +154,9 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 		}
 		return went
 	}
-	if r.x.HasAnswerFrom(user.Key, wasSentBack) {
+	hasAnswer, visited := r.x.HasAnswerFrom(user.Key, waitsPerStep-r.waitsVisited, wasSentBack)
+	r.waitsVisited += visited
+	if hasAnswer {
 		return true
 	}
 	wentBack := func(key string, isAfter bool) bool {

@@ -181,11 +181,14 @@ func (x *WaitsQuery) GetWithoutDone() bool {
 }
 
 type WaitsAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Waits         []*JobWaitRow          `protobuf:"bytes,1,rep,name=waits,proto3" json:"waits,omitempty"`
-	Items         []*AwaitedRow          `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`
-	Parents       []string               `protobuf:"bytes,3,rep,name=parents,proto3" json:"parents,omitempty"` // the first 10 items that have key as a child, or a wait for it
-	Next          string                 `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Waits   []*JobWaitRow          `protobuf:"bytes,1,rep,name=waits,proto3" json:"waits,omitempty"`
+	Items   []*AwaitedRow          `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`
+	Parents []string               `protobuf:"bytes,3,rep,name=parents,proto3" json:"parents,omitempty"` // the first 10 items that have key as a child, or a wait for it
+	Next    string                 `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
+	// If key is a question that is still open, and no job is going to use its answer: the message and the hint say why.
+	// It has a code if no job ever can.
+	Unawaited     *pb.Result `protobuf:"bytes,5,opt,name=unawaited,proto3" json:"unawaited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +249,13 @@ func (x *WaitsAnswer) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *WaitsAnswer) GetUnawaited() *pb.Result {
+	if x != nil {
+		return x.Unawaited
+	}
+	return nil
 }
 
 type JobWaitRow struct {
@@ -483,12 +493,13 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\rLIST_CHILDREN\x10\x02\x12\r\n" +
 	"\tLIST_LEFT\x10\x03\x12\x0e\n" +
 	"\n" +
-	"LIST_ASKED\x10\x04\"\x9b\x01\n" +
+	"LIST_ASKED\x10\x04\"\xd5\x01\n" +
 	"\vWaitsAnswer\x12.\n" +
 	"\x05waits\x18\x01 \x03(\v2\x18.raftboard.v1.JobWaitRowR\x05waits\x12.\n" +
 	"\x05items\x18\x02 \x03(\v2\x18.raftboard.v1.AwaitedRowR\x05items\x12\x18\n" +
 	"\aparents\x18\x03 \x03(\tR\aparents\x12\x12\n" +
-	"\x04next\x18\x04 \x01(\tR\x04next\"u\n" +
+	"\x04next\x18\x04 \x01(\tR\x04next\x128\n" +
+	"\tunawaited\x18\x05 \x01(\v2\x1a.raftboard.board.v1.ResultR\tunawaited\"u\n" +
 	"\n" +
 	"JobWaitRow\x12/\n" +
 	"\x04wait\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobWaitR\x04wait\x12\x1c\n" +
@@ -537,22 +548,24 @@ var file_transport_pb_waits_proto_goTypes = []any{
 	(*WaitsAnswer)(nil),   // 2: raftboard.v1.WaitsAnswer
 	(*JobWaitRow)(nil),    // 3: raftboard.v1.JobWaitRow
 	(*AwaitedRow)(nil),    // 4: raftboard.v1.AwaitedRow
-	(*pb.JobWait)(nil),    // 5: raftboard.board.v1.JobWait
-	(*pb.Attachment)(nil), // 6: raftboard.board.v1.Attachment
-	(*pb.Mark)(nil),       // 7: raftboard.board.v1.Mark
+	(*pb.Result)(nil),     // 5: raftboard.board.v1.Result
+	(*pb.JobWait)(nil),    // 6: raftboard.board.v1.JobWait
+	(*pb.Attachment)(nil), // 7: raftboard.board.v1.Attachment
+	(*pb.Mark)(nil),       // 8: raftboard.board.v1.Mark
 }
 var file_transport_pb_waits_proto_depIdxs = []int32{
 	0, // 0: raftboard.v1.WaitsQuery.list:type_name -> raftboard.v1.WaitsQuery.List
 	3, // 1: raftboard.v1.WaitsAnswer.waits:type_name -> raftboard.v1.JobWaitRow
 	4, // 2: raftboard.v1.WaitsAnswer.items:type_name -> raftboard.v1.AwaitedRow
-	5, // 3: raftboard.v1.JobWaitRow.wait:type_name -> raftboard.board.v1.JobWait
-	6, // 4: raftboard.v1.AwaitedRow.attachments:type_name -> raftboard.board.v1.Attachment
-	7, // 5: raftboard.v1.AwaitedRow.result_mark:type_name -> raftboard.board.v1.Mark
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	5, // 3: raftboard.v1.WaitsAnswer.unawaited:type_name -> raftboard.board.v1.Result
+	6, // 4: raftboard.v1.JobWaitRow.wait:type_name -> raftboard.board.v1.JobWait
+	7, // 5: raftboard.v1.AwaitedRow.attachments:type_name -> raftboard.board.v1.Attachment
+	8, // 6: raftboard.v1.AwaitedRow.result_mark:type_name -> raftboard.board.v1.Mark
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_transport_pb_waits_proto_init() }

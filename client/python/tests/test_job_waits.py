@@ -334,7 +334,7 @@ def test_a_child_needs_a_job(strict):
 def test_an_older_item_is_a_child_only_on_request(strict):
     strict.post("claims/younger", 1)
     with strict.claim("claims/younger"):
-        with pytest.raises(raftboard.Conflict, match="accept_identical=True"):
+        with pytest.raises(raftboard.Conflict, match="their own keys"):
             strict.post_all([Item(PARENT, 1)], child=True)
         strict.post(PARENT, 1, child=True, accept_identical=True)
     assert [row.key for row in strict.children("claims/younger")] == [PARENT]
@@ -414,3 +414,44 @@ def test_a_job_may_catch_the_first_failure_of_waits_that_overlap(strict, options
 
     work_async(options, job)
     assert strict.result(PARENT, timeout=0) == "fallback"
+
+
+POSTS = {
+    "post": lambda board, n: board.post(f"claims/part/{n}", n, child=True),
+    "post_all": lambda board, n: board.post_all([Item(f"claims/part/{n}", n)], child=True),
+    "post_to": lambda board, n: board.post_to("claims/part", n, child=True),
+}
+
+
+@pytest.mark.parametrize("post", POSTS.values(), ids=POSTS)
+def test_a_pattern_covers_the_children_that_a_run_repeats_or_skips(strict, post):
+    def job(lease):
+        post(strict, 1)
+        lease.step("outer", lambda: lease.step("inner", lambda: bool(post(strict, 2))))
+        lease.sleep("nap", 0.05)
+        post(strict, 3)
+        return sorted(lease.wait_for("parts", "claims/part/*").values())
+
+    strict.work("claims/**", with_children(job), until_empty=True)
+    assert strict.result(PARENT) == [2, 4, 6]
+
+
+def test_a_child_that_varies_between_runs_does_not_count_twice(strict):
+    with strict.claim(PARENT) as lease:
+        strict.post_to("claims/part", "first draft", child=True)
+        lease.release()
+    with pytest.raises(raftboard.Error, match="would return both"), strict.claim(PARENT) as lease:
+        strict.post_to("claims/part", "second draft", child=True)
+        lease.wait_for("parts", "claims/part/*")
+    assert state_of(strict).status == "parked"
+
+
+def test_an_answer_says_if_no_job_is_going_to_use_it(strict, connect, caplog):
+    with suspending(strict) as lease:
+        lease.wait_for("ok", [strict.post(f"claims/q{n}", "Publish?", assignee="ann", child=True) for n in (1, 2)])
+    strict.cancel(PARENT)
+    connect(name="ann").answer("claims/q1", True)
+    assert f"{PARENT} is cancelled" in caplog.text
+    strict.retry(PARENT, status="cancelled", forget_steps=True)
+    with pytest.raises(raftboard.Error, match="no job waits for claims/q2"):
+        connect(name="ann").answer("claims/q2", True)

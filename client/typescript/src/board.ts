@@ -8,7 +8,7 @@ import { describeLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
 import { inheritedWaits } from "./inherited-waits.js";
-import { inheritedLease, nameCall } from "./job-posts.js";
+import { childMembers, inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
@@ -291,8 +291,9 @@ export class Board {
 
   async #post(key: string, value: unknown, options: PostOptions): Promise<api.Posted> {
     const { lease: given, child, signal, idempotencyKey, acceptIdentical, ...item } = options;
-    const body = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined, child: child || undefined };
+    const members = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
     const lease = child ? await this.#leaseOfParent(options) : given;
+    const body = { ...members, ...childMembers(child, lease) };
     this.#warnOfGetters(key, value);
     return this.#send<api.Posted>("POST", "items", { body, query: { lease }, signal, idempotencyKey }).catch(rethrowWithOptions);
   }
@@ -312,7 +313,7 @@ export class Board {
     const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
     this.#warnOfGetters(queue, value);
     try {
-      const body = { ...item, ...more, call, child: child || undefined };
+      const body = { ...item, ...more, call, ...childMembers(child, lease) };
       return await this.#send("POST", "items", { body, query: { lease }, signal, idempotencyKey });
     } catch (error) {
       const keyToRepeat = hasCode(error, "unavailable") && error.details.idempotency_key;
@@ -379,7 +380,7 @@ export class Board {
     const lease = child ? await this.#leaseOfParent(options) : options.lease;
     const total = { posted: 0, existing: 0, different: 0 };
     for (const item of list) checkOptions(this.#session, "an item of postAll", item);
-    const bodies = batches(list).map((body): api.Answer => ({ ...body, child: child || undefined }));
+    const bodies = batches(list).map((body): api.Answer => ({ ...body, ...childMembers(child, lease) }));
     for (const { key, value } of list) this.#warnOfGetters(key, value);
     for (const body of bodies) {
       for (let failures = 0, deadline = now() + waitMs; ; await pause(backoff(failures++), signal)) {
@@ -432,16 +433,17 @@ export class Board {
     return this.#waitsOfJob('use setTimeout of "node:timers/promises"').sleep(name, ms);
   }
 
-  /** Completes an item that is assigned to you, such as a question for which a job waits. */
+  /** Completes an item that is assigned to you, such as a job's question. It warns if that job is not going to use the answer. */
   async answer(key: string, value: unknown, options: api.CallOptions = {}): Promise<void> {
     checkText(key, 'answer("approvals/7", "yes")');
     refuseUnknownOptions("answer", options);
     encode(value); // The body would leave out an undefined value.
     this.#warnOfGetters(key, value);
-    await this.#send("POST", "items/answer", { ...options, body: { key, value } }).catch((error) => {
+    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } }).catch((error) => {
       rethrowIfTooNew(error, "answers");
       throw error;
     });
+    if (message) this.#session.warn(message);
   }
 
   /** Adds a schedule, or a trigger that follows events. Adding the same again changes nothing, so a worker can do so at its start. */

@@ -24,9 +24,14 @@ export function inheritedLease(): string | undefined {
   );
 }
 
+const enclosingStep = (lease: string) => currentStep.getStore() ?? (lease === setting("LEASE") ? setting("STEP") : undefined);
+
+/** The members of a post of children. The board needs the step to tell a post that later runs skip. */
+export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});
+
 export function nameCall(session: Session, lease: string, item: Answer): string {
   const isInherited = lease === setting("LEASE");
-  const step = currentStep.getStore() ?? (isInherited ? setting("STEP") : undefined) ?? "";
+  const step = enclosingStep(lease) ?? "";
   // A delay and the tickets of files differ from one attempt to the next.
   const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]);
   const hash = sha256(encode(sorted(decode(encode(["ts", step, { ...item, delay_ms: undefined, attachments }])))));

@@ -143,6 +143,38 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     assert.deepEqual((await running).result, ["timed_out", false, "ann"]);
   });
 
+  test("for a pattern covers the children that a run repeats or skips, and none that it has replaced", async () => {
+    const postThree = async (board: Board, n: number) => {
+      await board.post(`claims/part/one-${n}`, n, child);
+      await board.postAll([{ key: `claims/part/all-${n}`, value: n }], child);
+      return board.postTo("claims/part", n, child);
+    };
+    const { result } = await run(async (job, board) => {
+      await postThree(board, 1);
+      await job.step("skipped", postThree, board, 2);
+      await job.sleep("nap", 50);
+      await postThree(board, 3);
+      return (await job.waitFor("parts", "claims/part/*")).rows.length;
+    });
+    assert.equal(result, 9);
+
+    let runs = 0;
+    const { reason } = await run(async (job, board) => {
+      await board.postTo("claims/part", runs++, child);
+      await job.sleep("nap", 50);
+      return job.waitFor("parts", "claims/part/*");
+    });
+    assert.match(reason, /would return both/);
+  });
+
+  test("that has failed leaves a question whose answer gets a warning", async () => {
+    const ask: Parent = async (job, board) =>
+      job.waitFor("w", await board.post("claims/ask", "May I?", { assignee: "ann", child: true }), { timeoutMs: 1 });
+    const { options, warnings } = await run(ask);
+    await (await connect({ ...options, name: "ann" })).answer("claims/ask", true);
+    assert.match(warnings.join(), /claims\/parent is parked/);
+  });
+
   test("until a moment that has passed is over", async () => {
     const left = [200.5, -5];
     const { result, reason } = await run(async (job) => {

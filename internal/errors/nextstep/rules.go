@@ -41,7 +41,8 @@ var rules = []rule{
 
 	// Waits of jobs, children and answers. Each refusal has its own cure.
 	{after: "conflict", when: field("not_child"), step: "choose_key"},
-	{after: "wrong_state", when: field("answered"), step: "leave_it"},
+	{after: "conflict", when: field("changed_child"), step: "correct_input"},
+	{after: "wrong_state", when: field("answered", "no_job"), step: "leave_it"},
 	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned"), step: "look"},
 
 	// The tools that plan and steer. A model's other steps would send it to claim work.

@@ -40,6 +40,10 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 	if ref := notes.GetDeletedCause(); ref != "" {
 		warnings = append(warnings, "the input is a copy of "+ref+", which has been deleted since")
 	}
+	if notes.GetForOwnPoster() {
+		warnings = append(warnings, "a job has posted this item for its own worker's name, so the worker's result counts as the answer; "+
+			"to ask a person of that name, post the question outside the worker's pattern")
+	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
 	}

@@ -26,7 +26,7 @@ func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, sing
 		return nil, badRequest("to", "leave them out; to repeat the request safely, send the header Idempotency-Key",
 			"with to, every key is new, so skip_existing, accept_identical and backlog do not apply")
 	case held != nil:
-		job := &posts.Job{Lease: held.Ref(), Loop: held.Loop}
+		job := &posts.Job{Lease: held.Ref(), Loop: held.Loop, Step: func(context.Context) string { return op.Step }}
 		if in.Call != "" {
 			job.Call = func(context.Context, string) (string, error) { return in.Call, nil }
 		}

@@ -83,6 +83,7 @@ type itemsToPost struct {
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
 	Identical    bool      `json:"accept_identical" doc:"Leave an item as it is if it exists with the same value, files and options. Any other is a conflict."`
 	Child        bool      `json:"child" doc:"With lease: mark the items as children of yours. Retention spares them until it has ended, and its job may post them again."`
+	Step         string    `json:"step" doc:"With child: the step in which your job makes this post, so that later runs skip it. Send * if it skips the post in a way of its own."`
 	Backlog      *struct {
 		ID     string `json:"id" required:"true" doc:"A name for the whole list, such as its hash."`
 		Offset uint64 `json:"offset" doc:"How many items of the list come before these."`
@@ -104,7 +105,10 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	if in.Child && in.Lease == nil {
 		return nil, badRequest("child", "add ?lease= with the handle of the parent's claim, or leave out child", "only a job can post a child")
 	}
-	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting, AcceptIdentical: in.Identical, Children: in.Child}
+	if in.Step != "" && !in.Child {
+		return nil, badRequest("step", `add "child":true, or leave out step`, "only a post of children names its step")
+	}
+	op := &boardpb.Enqueue{SkipExisting: in.SkipExisting, AcceptIdentical: in.Identical, Children: in.Child, Step: in.Step}
 	if b := in.Backlog; b != nil {
 		op.Backlog = &boardpb.Backlog{Id: b.ID, Offset: b.Offset, Total: b.Total}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/errors/hint"
 	"raftboard/internal/format/jsonform"
 	"raftboard/internal/fsm/counts"
 	"raftboard/internal/fsm/leaseinfo"
@@ -29,7 +30,7 @@ func waitRoutes() group {
 			handler: handle(getWaits), answer: "key waits:[JobWait] parents:[string]" + items},
 		{method: "GET", path: onBoard + "/asked", id: "listAsked", summary: "List the assigned items for which a job waits now",
 			handler: handle(listAsked), answer: items},
-		{method: "POST", path: onBoard + "/items/answer", id: "answerItem", summary: "Claim and complete an item that is assigned to you",
+		{method: "POST", path: onBoard + "/items/answer", id: "answerItem", summary: "Complete an item that is assigned to you; a message says if no job is going to use the answer",
 			handler: handle(answerItem), answer: "Result"},
 	}, shapes: shapes{
 		"JobWait": "name state sleep?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
@@ -177,5 +178,9 @@ func answerItem(q *request, in *struct {
 	Key   string       `json:"key" required:"true" doc:"An item that was posted for you."`
 	Value jsonform.Raw `json:"value" required:"true" doc:"Any JSON value. Sending the same one again changes nothing."`
 }) (jsonform.Object, error) {
-	return written(q.board.Answer(inprocess.Patient(q.r.Context()), in.Key, in.Value))
+	res, err := q.board.Answer(inprocess.Patient(q.r.Context()), in.Key, in.Value)
+	if err == nil {
+		res.Hint = hint.HTTPFor(res.Hint, res.HintWording)
+	}
+	return written(res, err)
 }

@@ -107,3 +107,19 @@ func TestEvenAPartialWaitRefusesADeletedResult(t *testing.T) {
 		c.call(409, c.call(200, "POST /claims", `{"key":"claims/a"}`).leaseRoute("wait"), wait).want(`{"field":"unreadable"}`)
 	})
 }
+
+func TestAnAnswerSaysIfNoJobIsGoingToUseIt(t *testing.T) {
+	t.Parallel()
+	run(t, func(_ *testing.T, c *session) {
+		c.call(200, "POST /items", `{"key":"claims/a","value":1}`)
+		post := "POST /items?lease=" + c.call(200, "POST /claims", `{"key":"claims/a"}`).text("lease")
+		c.call(400, post, `{"key":"claims/q1","value":1,"step":"ask"}`).want(`{"field":"step"}`)
+		c.call(200, post, `{"child":true,"step":"ask","items":[{"key":"claims/q1","value":1,"for":"ann"},{"key":"claims/q2","value":1,"for":"ann"}]}`)
+		c.call(200, "POST /items/cancel", `{"key":"claims/a"}`)
+		c.call(200, "POST /items/answer", `{"key":"claims/q1","value":true}`, "Raftboard-As: ann").
+			want(`{"field":"job_stopped","message":"~claims/a is cancelled","hint":"~POST /items/retry"}`)
+		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled","forget_steps":true}`)
+		c.call(409, "POST /items/answer", `{"key":"claims/q2","value":true}`, "Raftboard-As: ann").
+			want(`{"field":"no_job","hint":"~POST /items/cancel"}`)
+	})
+}

@@ -27,6 +27,8 @@ type Job struct {
 	Loop        string // that got the lease
 	// Call tells the next post with a digest from the attempt's other ones. Without it, posts are not recorded.
 	Call func(ctx context.Context, digest string) (string, error)
+	// Step names the step in which the caller runs, or returns "".
+	Step func(ctx context.Context) string
 }
 
 type jobKey struct{}
@@ -60,8 +62,9 @@ func Inherited() (job *Job, inBatch bool) {
 		Loop:        fmt.Sprintf("l-%x", ids[8:16]),
 		Incarnation: fmt.Sprintf("b-%x", ids[:8]),
 		Lease:       &boardpb.LeaseRef{Key: strings.ReplaceAll(parts[1], "~", "/"), Generation: generation},
+		Step:        inheritedStep,
 		Call: func(ctx context.Context, digest string) (string, error) {
-			equal := Hash(cmp.Or(StepIn(ctx), os.Getenv(StepVariable)), digest)
+			equal := Hash(inheritedStep(ctx), digest)
 			number, err := takeNumber(os.Getenv("RAFTBOARD_IN"), "post-"+Hash(handle, equal))
 			if err != nil {
 				return "", fmt.Errorf("a job counts its posts in the directory above $RAFTBOARD_IN: %w; "+
@@ -71,6 +74,8 @@ func Inherited() (job *Job, inBatch bool) {
 		},
 	}, false
 }
+
+func inheritedStep(ctx context.Context) string { return cmp.Or(StepIn(ctx), os.Getenv(StepVariable)) }
 
 // takeNumber gives 1, 2, 3 … to the processes of a job. Creating a file decides between them, which needs no locks.
 func takeNumber(in, name string) (int, error) {

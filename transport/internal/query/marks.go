@@ -53,15 +53,23 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 			*list = append(*list, m)
 		}
 	})
-	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l)}
-	if cause, deleted := deletedCause(b, b.HeaderAt(l.GetKey(), l.GetPostedVersion())); deleted {
+	input := b.HeaderAt(l.GetKey(), l.GetPostedVersion())
+	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l), ForOwnPoster: isHeldByItsPoster(l, input)}
+	if cause, deleted := deletedCause(b, input); deleted {
 		notes.DeletedCause = versionRef(cause.Key, cause.Number)
-	} else if count == 0 && notes.Gaps == nil {
+	} else if count == 0 && notes.Gaps == nil && !notes.ForOwnPoster {
 		return nil
 	}
 	named := min(count, inputMarksNamed)
 	notes.Marks, notes.MoreMarks = append(wrong, unknown...)[:named], uint64(count-named)
 	return notes
+}
+
+// isHeldByItsPoster tells a child that a job has assigned to its own name, and that somebody of that name now works on.
+// The board cannot know whether that is wanted, or whether the job has asked the person who runs its worker.
+func isHeldByItsPoster(l *boardpb.Lease, input *boardpb.Entry) bool {
+	isAssignedChild := l.GetChildOf() != 0 && l.Assignee != ""
+	return isAssignedChild && l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Assignee == input.GetAuthor()
 }
 
 // deletedCause tells whether e, which may be nil, is a trigger's copy of a version that has been deleted.

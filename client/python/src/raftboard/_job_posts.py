@@ -18,9 +18,11 @@ from ._errors import Error
 from ._holding import Hold, listed_holds
 from ._origin import has_running_job, origins_on, own_origins, writes_for
 from ._pools import place_of_caller
-from ._records import Object, decode, encode
+from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
+
+_OWN_CHECKPOINT = "*"  # A graph does not store its nodes under names that a post could give.
 
 
 class _Calls:
@@ -68,6 +70,18 @@ def lease_of_parent(session: Session, handle: str | None) -> str:
         "child=True needs a running job as the parent: post inside a job or the block of a claim, "
         "and from a thread of your own pass lease=lease"
     )
+
+
+def child_members(handle: str | None) -> Object:
+    """The members of a post of children. The board needs the step to tell a post that later runs skip."""
+    place = place_of_caller()
+    if place.steps:
+        step = place.steps[-1]
+    elif place.graph_task:
+        step = _OWN_CHECKPOINT
+    else:
+        step = setting(None, "STEP") if handle == setting(None, "LEASE") else ""
+    return given(child=True, step=step or None)
 
 
 @asynccontextmanager

@@ -6,7 +6,7 @@ from typing import Any
 from ._backlog import Item, item_json
 from ._disk import Attach
 from ._errors import LeaseLost, UnknownOutcome, needs_new_node
-from ._job_posts import between_waits, lease_of_job, lease_of_parent, name_call, was_ended_by_job
+from ._job_posts import between_waits, child_members, lease_of_job, lease_of_parent, name_call, was_ended_by_job
 from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
 from ._refusals import checked
@@ -90,7 +90,9 @@ class PostCalls(WaitCalls):
         else:
             handle = lease_of_job(session) if handle is None else handle
             call = name_call(session, handle, body) if handle else None
-        body |= given(call=call, repost_removed=needs_result or None, child=child or None)
+        body |= given(call=call, repost_removed=needs_result or None)
+        if child:
+            body |= child_members(handle)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
             with needs_new_node("0.6.0", "a node that names items"):

@@ -16,7 +16,7 @@ from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, needs_new_node
 from ._holding import writes_under
 from ._inherited import inherited_grant
-from ._job_posts import between_waits, lease_of_parent
+from ._job_posts import between_waits, child_members, lease_of_parent
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._queue_names import pattern_in_key, queue_pattern
@@ -58,11 +58,15 @@ class QueueCalls(Client):
         ended, and the job may post it again when it runs again.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        members = item_json(item) | given(accept_identical=bool(accept_identical) or None, child=child or None)
+        members = item_json(item) | given(accept_identical=bool(accept_identical) or None)
         body = encode(members)
         handle, level = handle_of(lease), 6 if child else 5 if accept_identical else 3
         async with between_waits(self._session, self._run, handle, child):
-            query = {"lease": lease_of_parent(self._session, handle) if child else handle}
+            if child:
+                handle = lease_of_parent(self._session, handle)
+                members |= child_members(handle)
+                body = encode(members)
+            query = {"lease": handle}
             if attach and (files := await self._attach(attach, progress)):
                 body = encode(members | {"attachments": files})
             with needs_new_node(f"0.{level}.0", f"feature level {level}"):
@@ -98,6 +102,7 @@ class QueueCalls(Client):
     async def _post_list(
         self, items: list[Item], wait: float, lease: str | None, progress: Progress | None, child: bool
     ) -> Posted:
+        of_children = child_members(lease) if child else {}
         backlog = await self._run.compute(prepare, items)
         if len(backlog.requests) > 1:  # The board takes all of one request or nothing.
             await check_backlog(self, backlog, needs_room=not wait)
@@ -110,7 +115,7 @@ class QueueCalls(Client):
                     upload = transfer.upload_unless_posted(row["key"], found) if skip_posted else transfer.upload(found)
                     row["attachments"] = references(await upload)
             try:
-                request = Request("POST", "items", encode(body | given(child=child or None)), {"lease": lease})
+                request = Request("POST", "items", encode(body | of_children), {"lease": lease})
                 return await self._post_batch(request, wait, level=6 if child else 3)
             except NotFound as error:
                 if not (skip_posted and error.json.get("field") == "ticket"):

@@ -47,9 +47,11 @@ def who_is_in_the_way(answer: Object) -> str:
 def _write_hint(answer: Object) -> str:
     key = answer.get("key", "")
     if answer.get("field") == "not_child":
+        return "give each job's children their own keys, with board.post_to or with lease.key in the key"
+    if answer.get("field") == "changed_child":
         return (
-            "give each job's children their own keys, with board.post_to or with lease.key in the key, "
-            "or adopt this item with board.post and accept_identical=True"
+            "every run must post the same children: make what varies with lease.step, give each child its own key, "
+            "and then start the job afresh with board.retry(parent, forget_steps=True)"
         )
     if answer.get("field") == "posted":
         return (

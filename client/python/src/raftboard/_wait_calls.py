@@ -4,6 +4,7 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 from ._client import Client
+from ._engine import log
 from ._errors import needs_new_node
 from ._records import Object, Result, encode
 from ._refusals import checked
@@ -33,13 +34,19 @@ class JobWaitCalls(Client):
             yield Awaited.parse(row)
 
     async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:
-        """Complete an item that is assigned to you, with `value` as its result. Any refusal raises an Error."""
+        """Complete an item that is assigned to you, with `value` as its result. Any refusal raises an Error.
+
+        It is refused if the job that asked has ended. If that job is parked or past its timeout, a warning says so.
+        """
         if not isinstance(key, str | Awaited | Result):
             raise TypeError("answer takes the key of an item: answer a message with board.reply(number, text)")
         body = encode({"key": key if isinstance(key, str) else key.key, "value": value})
         with needs_new_node("0.6.0", "feature level 6"):
             answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))
-        return checked(answer, strict=True, hint="board.asked() lists the items that wait for an answer")
+        result = checked(answer, strict=True, hint="board.asked() lists the items that wait for an answer")
+        if message := answer.get("message"):
+            log.warning("%s", message)
+        return result
 
     async def _wait_rows(self, request: Request, name: str) -> AsyncIterator[Object]:
         with needs_new_node("0.6.0", "feature level 6"):

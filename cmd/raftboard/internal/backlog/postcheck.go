@@ -113,13 +113,16 @@ func (c *backlogCheck) namespaceHint(key string) string {
 }
 
 // explain says what would surprise somebody who goes on to work on the items and to read their results.
-func (c *backlogCheck) explain(list *postList) {
+func (c *backlogCheck) explain(list *postList, areChildren bool) {
 	if list.Len() == 0 {
 		return
 	}
 	pattern := list.keys.String()
 	if strings.Count(pattern, "/") > 1 || strings.HasSuffix(pattern, "**") {
 		c.a.console.Warn("note: the keys are nested, and * matches one level only; give work and results the pattern %s", hint.Quote(pattern))
+	}
+	if areChildren { // retention spares them until their parent has read the results
+		return
 	}
 	if space := c.schema.Find(list.keys.first); space.KeepDoneMs > 0 || space.KeepDone > 0 && list.Len() > int(space.KeepDone) {
 		c.a.console.Warn("note: the namespace %s deletes older done items, whether or not their results were read; %s", space.Pattern, c.followAdvice(list))

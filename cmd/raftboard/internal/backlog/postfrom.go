@@ -342,9 +342,7 @@ func (a *app) postBacklog(ctx context.Context, check *backlogCheck, list *postLi
 		if sent := list.Len() - len(unsent); sent > 0 && list.names == nil {
 			a.console.Warn("an earlier run posted %s of this list; --afresh posts those again that were purged since", cli.CountOf(sent, "row"))
 		}
-		if !opts.Child { // their parent reads the results, and retention spares them until then
-			check.explain(list)
-		}
+		check.explain(list, opts.Child)
 		return nil
 	}
 	if list.files != nil {

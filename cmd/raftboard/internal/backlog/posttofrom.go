@@ -60,7 +60,7 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 		return err
 	}
 	if !f.post.DryRun && isJobOfItem(ctx, check.board) {
-		key, err := check.board.PostToFunc(ctx, f.queue, list.names.rows, digest, send)
+		key, err := check.board.PostToFunc(ctx, f.queue, list.names.rows, digest, client.PostToOptions{Child: f.post.Child}, send)
 		if list.names.key != nil {
 			return posted, err
 		} else if err != nil {

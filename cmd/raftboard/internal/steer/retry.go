@@ -48,7 +48,7 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 			},
 			remarks: stoppedItems,
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
-				a.noteOutdated(s, total, opts.Dependents)
+				a.noteOutdated(ctx, b, s, total, opts.Dependents)
 				a.notePausingSlots(ctx, b, s)
 			},
 			belowLevel3: func(s selection) string {
@@ -87,7 +87,7 @@ func (a *app) notePausingSlots(ctx context.Context, b *client.Board, s selection
 }
 
 // noteOutdated names the items that keep a result which the retry has sent back.
-func (a *app) noteOutdated(s selection, total client.Steered, withDependents bool) {
+func (a *app) noteOutdated(ctx context.Context, b *client.Board, s selection, total client.Steered, withDependents bool) {
 	if total.Outdated == 0 {
 		return
 	}
@@ -95,14 +95,25 @@ func (a *app) noteOutdated(s selection, total client.Steered, withDependents boo
 		board.SomeOf(total.OutdatedKeys(), total.Outdated))
 	switch {
 	case withDependents:
-		a.console.Suggest("hint: a job keeps the results that it has waited for; to start it afresh, with new children: {retry-afresh KEY}")
 	case s.DryRun:
 		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
 	default:
 		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
 		a.console.Warn("hint: if a trigger posted any of them, that command withdraws those instead, and the trigger posts new ones for the new result")
-		a.console.Warn("hint: a job that has waited for the result keeps it until you retry that job with --forget-steps")
 	}
+	if job := firstWithWaits(ctx, b, total.OutdatedKeys()); job != "" {
+		a.console.Suggest("hint: a job keeps the results that it has waited for; to start it afresh, and run its children again: {retry-afresh $key}", job)
+	}
+}
+
+// firstWithWaits returns "" if no job of these items has waited. The retry has succeeded, so a failed read costs only a hint.
+func firstWithWaits(ctx context.Context, b *client.Board, keys []string) string {
+	for _, key := range keys {
+		if found, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, client.ReadOptions{}); len(found.GetWaits()) > 0 {
+			return key
+		}
+	}
+	return ""
 }
 
 // retryOneByOne is for those whom a hint has led to retry, although their cluster only has unpark and reopen.

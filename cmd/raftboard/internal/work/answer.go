@@ -22,7 +22,8 @@ func (a *app) answerCommand() *cobra.Command {
 	c := cli.Leaf(cli.Verb{Use: "answer [KEY VALUE|-|@FILE]", Short: "Answer what a job has asked you, or list the open questions",
 		Long: `A job asks by posting an item with --for NAME, and waiting for it. Only that name can answer. The answer
 becomes the item's result, and the job learns who gave it. VALUE is JSON or plain text.
-Without --text, yes and no become true and false, as the dashboard's buttons do.`,
+Without --text, yes and no become true and false, as the dashboard's buttons do.
+If that job has ended, the answer is refused. If it is parked or past its timeout, a warning says so.`,
 		Example: `raftboard post claims/approve '"Ship it?"' --for ann
 raftboard answer claims/approve yes --as ann
 raftboard answer`,
@@ -42,11 +43,21 @@ raftboard answer`,
 			if err != nil {
 				return err
 			}
+			if r.Message != "" {
+				defer a.warnOfUnawaited(r)
+			}
 			return a.console.PrintWrite("answered", &boardpb.Command{}, r)
 		})})
 	value.Declare(c.Flags())
 	c.ValidArgsFunction = a.completer.Keys
 	return c
+}
+
+func (a *app) warnOfUnawaited(r *boardpb.Result) {
+	a.console.Warn("warning: %s", r.Message)
+	if r.Hint != "" {
+		a.console.Warn("hint: %s", a.console.NodeHint(r.Hint, r.HintWording))
+	}
 }
 
 // readAnswer takes words for text. Broken JSON is refused, because an answer cannot be taken back.

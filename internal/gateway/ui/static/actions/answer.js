@@ -32,8 +32,9 @@ async function answer({ key, for: person }, shown, value, session) {
   const now = await loadQuestion(reader(session.board), key, shown);
   if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
   if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
-  await post(session, "items/answer", { key, value }, isAuthenticated(session) ? undefined : person);
-  return `Answered ${key} as ${person}.`;
+  /** @type {{message?: string}} */
+  const { message } = await post(session, "items/answer", { key, value }, isAuthenticated(session) ? undefined : person);
+  return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }
 
 /** Without a choice, the user types the answer. @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice] */

@@ -1,0 +1,110 @@
+package state
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"raftboard/fsm/internal/budget"
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// A job marks the items that it posts as its children. Each run must post the same ones, or skip the step that has
+// posted them. This file keeps the marks, and finds the runs that differ.
+
+// MarkChild makes an item a child of a held one. The mark must have its Item, Assignee, InputSum and Step.
+func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
+	child := x.CloneLease(x.Lease(mark.Item))
+	child.ChildOf = leaseinfo.ParentSum(parent.Key)
+	x.PutLease(child)
+	x.noteLatestWait(parent, "")
+	mark.Key, mark.Generation, mark.Rev = x.JobWait(parent.Key, "").Key, parent.Generation, x.PendingRev()
+	x.putAwaited(mark)
+}
+
+// RepeatChild notes that an attempt has posted a child again.
+func (x *Txn) RepeatChild(mark *boardpb.Awaited, generation uint64, step string) {
+	if lastPostedBy(mark) != generation {
+		mark = proto.CloneOf(mark)
+		mark.RepeatedGeneration, mark.Step = generation, step
+		x.putAwaited(mark)
+	}
+}
+
+func lastPostedBy(mark *boardpb.Awaited) uint64 { return max(mark.Generation, mark.RepeatedGeneration) }
+
+// eachChild visits the committed marks of a job's children that match a pattern.
+func (x *Txn) eachChild(key, pattern string, each func(mark *boardpb.Awaited) bool) {
+	p, _ := ParsePattern(pattern)
+	x.eachAwaited(key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool {
+		x.s.budget.Spend(budget.Key)
+		return !p.Match(mark.Item) || each(mark)
+	})
+}
+
+func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
+	x.eachChild(key, pattern, func(*boardpb.Awaited) bool {
+		found = true
+		return false
+	})
+	return found
+}
+
+// HasNewChildFor tells whether an attempt, on its way to a finished wait, has posted a child that the wait would have covered.
+// The job then differs from the run that began the wait, and would take the old child's result for that of the new one.
+// An attempt that got the answer may post more children of the pattern, as a loop does.
+func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
+	for _, pattern := range w.Patterns {
+		x.eachChild(w.Key, pattern, func(mark *boardpb.Awaited) bool {
+			cameBeforeWait := mark.Generation == generation || mark.Generation > w.AnsweredGeneration
+			if cameBeforeWait && x.Awaited(w.Key, w.Name, mark.Item) == nil {
+				found = true
+			}
+			return !found
+		})
+	}
+	return found
+}
+
+// SupersededChild returns a child of a pattern that the job no longer posts, if a later run has posted a new child of
+// that pattern. A wait for the pattern would return both. Without a new child it returns "", because a job that only
+// skips posts gets nothing twice.
+func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
+	var oldest *boardpb.Awaited // of the abandoned children
+	var newestGeneration uint64
+	x.eachChild(job.Key, pattern, func(mark *boardpb.Awaited) bool {
+		newestGeneration = max(newestGeneration, mark.Generation)
+		isOlder := oldest == nil || lastPostedBy(mark) < lastPostedBy(oldest)
+		if isOlder && x.isAbandoned(mark, job.Generation) {
+			oldest = mark
+		}
+		return true
+	})
+	if oldest == nil || lastPostedBy(oldest) >= newestGeneration {
+		return ""
+	}
+	return strings.Clone(oldest.Item)
+}
+
+// isAbandoned tells whether an attempt has left out the post of a child without a reason that the board knows.
+func (x *Txn) isAbandoned(mark *boardpb.Awaited, generation uint64) bool {
+	if lastPostedBy(mark) == generation || mark.Step == leaseinfo.OwnCheckpoint {
+		return false
+	}
+	x.s.budget.Spend(budget.Read)
+	step, isStored := lookup(x, jobStepTable, jobStepID(mark.Key, mark.Step))
+	isOfStoredStep := isStored && step.Generation <= lastPostedBy(mark) // a later try of the step has posted other children
+	return !isOfStoredStep && !x.hasTakenResultOf(mark)
+}
+
+// hasTakenResultOf tells whether a finished wait of the job covers a child. That wait refuses a run that differs.
+func (x *Txn) hasTakenResultOf(mark *boardpb.Awaited) (found bool) {
+	eachPair(&x.b.suspend.waits.pairs, mark.Item+"\x00"+mark.Key+"\x00", func(_, id string) bool {
+		x.s.budget.Spend(budget.Read)
+		w, _ := lookup(x, jobWaitTable, id)
+		found = w.GetState() == waitOver
+		return !found
+	})
+	return found
+}

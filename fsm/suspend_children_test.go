@@ -1,0 +1,218 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/question"
+)
+
+// runAgain begins the next attempt of claims/p.
+func (r *queueRig) runAgain() {
+	r.t.Helper()
+	r.must("op release {%s}", r.leaseOfParent())
+	r.must("claim claims/p")
+}
+
+// startAfresh begins an attempt of claims/p without its steps, waits and children.
+func (r *queueRig) startAfresh() {
+	r.t.Helper()
+	r.must(`op cancel_items {items {pattern: "claims/p"}}`)
+	r.must(`op retry_items {items {pattern: "claims/p" statuses: ITEM_STATUS_CANCELLED} forget_steps: true}`)
+	r.settle()
+	r.must("claim claims/p")
+}
+
+func (r *queueRig) wantField(got *boardpb.Result, field string) {
+	r.t.Helper()
+	if got.Field != field {
+		r.t.Fatalf("got %v, want the case %q", got, field)
+	}
+}
+
+func TestAJobThatStartsAfreshRunsItsChildrenAgainWhateverTheirStatus(t *testing.T) {
+	for status, commands := range map[string][]string{
+		"ready":     nil,
+		"held":      {"claim claims/c1"},
+		"delayed":   {"claim claims/c1", "fail claims/c1 gen=1 retry=1h"},
+		"blocked":   {"claim claims/c1", `op wait_for {key: "claims/c1" generation: 1 name: "own" items: "claims/c2"}`},
+		"done":      {"claim claims/c1", "complete claims/c1 gen=1 result=5"},
+		"parked":    {"claim claims/c1", "fail claims/c1 gen=1 park"},
+		"cancelled": {`op cancel_items {items {pattern: "claims/c1"}}`},
+	} {
+		t.Run(status, func(t *testing.T) {
+			r := withParent(t, "")
+			r.postChild("claims/c1", "")
+			r.must("enqueue claims/c2 1")
+			r.postChild("claims/c3", `needs: "claims/c1"`)
+			for _, command := range commands {
+				r.must("%s", command)
+			}
+			if got := r.board().Lease("claims/c1").Status().Word(); got != status {
+				t.Fatalf("the child is %s", got)
+			}
+			r.startAfresh()
+			r.must(`op enqueue {items {key: "claims/c1" value: "2"} items {key: "claims/c3" value: "2" needs: "claims/c1"} children: true fence {%s}}`,
+				r.leaseOfParent())
+			r.wantWait(allParts, "suspended")
+			for _, key := range []string{"claims/c1", "claims/c3"} {
+				if got := r.must("claim_next claims/*%s", key[len(key)-1:]); string(got.Value) != "2" || got.Attempts != 1 {
+					t.Fatal(got)
+				}
+				r.finishItem(key)
+			}
+			r.wantWait(allParts, "c1:done7 c3:done7")
+		})
+	}
+}
+
+func TestAnApprovalDoesNotCarryOverToAJobThatStartsAfresh(t *testing.T) {
+	const question = `items {key: "claims/c1" value: "1" assignee: "w1"}`
+	for _, options := range []string{"children: true", "children: true accept_identical: true"} {
+		r := withParent(t, "")
+		r.must("op enqueue {%s %s fence {%s}}", question, options, r.leaseOfParent())
+		r.finishItem("claims/c1")
+		r.startAfresh()
+		r.must("op enqueue {%s %s fence {%s}}", question, options, r.leaseOfParent())
+		r.wantWait(allParts, "suspended")
+	}
+
+	r := withParent(t, "")
+	for _, want := range []string{"", "posted"} {
+		r.must(`op wait_for {%s name: "first"}`, r.leaseOfParent())
+		r.wantField(r.run("op enqueue {%s fence {%s}}", question, r.leaseOfParent()), want)
+		r.runAgain()
+		r.wantField(r.run("op enqueue {%s fence {%s}}", question, r.leaseOfParent()), want)
+		r.startAfresh()
+	}
+}
+
+func TestAJobThatAcceptsIdenticalChildrenKeepsTheirResults(t *testing.T) {
+	r := pastItsChild(t)
+	r.startAfresh()
+	r.must(`op enqueue {items {key: "claims/c1" value: "1"} children: true accept_identical: true fence {%s}}`, r.leaseOfParent())
+	r.wantWait(allParts, "c1:done7")
+}
+
+func TestAJobDoesNotRedoAChildThatOthersRelyOn(t *testing.T) {
+	for name, commands := range map[string][]string{
+		"another job waits for it": {"enqueue claims/q 1", "claim claims/q", `op wait_for {key: "claims/q" generation: 1 name: "w" items: "claims/c1"}`},
+		"the job needs it":         {`op cancel_items {items {pattern: "claims/p"}}`, `op edit_items {items {pattern: "claims/p"} needs {keys: "claims/c1"}}`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := pastItsChild(t)
+			for _, command := range commands {
+				r.must("%s", command)
+			}
+			r.startAfresh()
+			r.wantField(r.postChild("claims/c1", ""), "not_child")
+		})
+	}
+}
+
+func TestAPatternDoesNotReturnAChildBesideItsReplacement(t *testing.T) {
+	post := func(key, step string) string {
+		return fmt.Sprintf(`op enqueue {items {key: "claims/%s" value: "1"} children: true step: %q fence {%%s}}`, key, step)
+	}
+	const (
+		store   = `op store_steps {%s steps {name: "s" value: "1"}}`
+		repeat  = `op repeat_children {%s items: "claims/c1"}`
+		timeout = `op wait_for {%s name: "early" items: "claims/c1" timeout_ms: 0 partial: true}`
+		refused = "superseded_child"
+	)
+	for name, test := range map[string]struct {
+		runs [][]string
+		want string
+	}{
+		"the child varies":        {[][]string{{post("c1", "")}, {post("c2", "")}}, refused},
+		"it varied once":          {[][]string{{post("c1", "")}, {post("c2", "")}, {post("c2", "")}}, refused},
+		"it is no longer posted":  {[][]string{{post("c1", "")}, {repeat}, {post("c2", "")}}, refused},
+		"its step failed":         {[][]string{{post("c1", "s")}, {post("c2", "s"), store}}, refused},
+		"another step was stored": {[][]string{{post("c1", ""), store}, {post("c2", "")}}, refused},
+		"it is posted again":      {runs: [][]string{{post("c1", "")}, {post("c1", ""), post("c2", "")}}},
+		"it is repeated":          {runs: [][]string{{post("c1", "")}, {post("c2", ""), repeat}}},
+		"its step is skipped":     {runs: [][]string{{post("c1", "s"), store}, {post("c2", "")}}},
+		"its step went further":   {runs: [][]string{{post("c1", "s")}, {post("c1", "s"), post("c2", "s"), store}, {post("c3", "")}}},
+		"a checkpoint skips it":   {runs: [][]string{{post("c1", "*")}, {post("c2", "*")}}},
+		"a wait has covered it":   {runs: [][]string{{post("c1", ""), timeout}, {timeout, post("c2", "")}}},
+		"nothing replaces it":     {runs: [][]string{{post("c1", "")}, {post("other", "")}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := withParent(t, "")
+			for _, commands := range test.runs {
+				r.runAgain()
+				for _, command := range commands {
+					r.must(command, r.leaseOfParent())
+				}
+			}
+			r.wantField(r.run(`op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts), cmp.Or(test.want, "suspended"))
+		})
+	}
+}
+
+func TestAQuestionSaysWhenNoJobIsGoingToUseItsAnswer(t *testing.T) {
+	r := withParent(t, "")
+	want := func(field string) {
+		t.Helper()
+		if got := question.WhyUnawaited(r.board(), r.board().Lease("claims/c1")); got.GetField() != field {
+			t.Fatalf("got %v, want the case %q", got, field)
+		}
+	}
+	r.postChild("claims/c1", `assignee: "ann"`)
+	want("")
+	r.wantWait(allParts, "suspended")
+	want("")
+	r.must(`op cancel_items {items {pattern: "claims/p"}}`)
+	want("job_stopped")
+	r.must(`op retry_items {items {pattern: "claims/p" statuses: ITEM_STATUS_CANCELLED}}`)
+	want("")
+	r.wantWait(allParts+" timeout_ms: 0 partial: true", "c1:unspecified")
+	want("wait_over")
+	r.must(`op wait_for {%s name: "reminder" items: "claims/c1"}`, r.leaseOfParent())
+	want("")
+	r.startAfresh()
+	want("no_job")
+	r.must(`op enqueue {items {key: "claims/user" value: "1" needs: "claims/c1"}}`)
+	want("")
+}
+
+// laterRun is a job with many children that runs again and begins to wait, or that starts afresh and posts them again.
+type laterRun struct {
+	children int
+	afresh   bool
+}
+
+func (f laterRun) entries(r *queueRig) (logs []*raft.Log) {
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	var items []*boardpb.Item
+	for i := range f.children {
+		items = append(items, &boardpb.Item{Key: fmt.Sprint("claims/c", i), Value: []byte("1")})
+		if f.afresh && i > 0 {
+			items[i].Needs = []string{items[i-1].Key}
+		}
+	}
+	post := func(part []*boardpb.Item) *boardpb.Command {
+		c := r.command(`op enqueue {children: true step: "fan" fence {%s}}`, r.leaseOfParent())
+		c.GetEnqueue().Items = part
+		return c
+	}
+	for part := range slices.Chunk(items, 256) {
+		r.apply(post(part))
+	}
+	if !f.afresh {
+		r.must(`op store_steps {%s steps {name: "fan" value: "1"}}`, r.leaseOfParent())
+		r.runAgain()
+		return []*raft.Log{r.entry(r.command(`op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts))}
+	}
+	r.startAfresh()
+	for part := range slices.Chunk(items, 256) {
+		logs = append(logs, r.entry(post(part)))
+	}
+	return logs
+}

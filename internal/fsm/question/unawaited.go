@@ -1,0 +1,101 @@
+package question
+
+import (
+	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
+	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
+)
+
+// The cases of WhyUnawaited, in Result.Field.
+const (
+	fieldNoJob      = "no_job"
+	fieldJobStopped = "job_stopped"
+	fieldWaitOver   = "wait_over"
+)
+
+// WhyUnawaited says why no job is going to use the answer to an open question, or returns nil. The Result has a code if
+// no job ever can. Otherwise a job may still wait for the question again, so an answer is worth storing.
+func WhyUnawaited(b *state.Board, l *boardpb.Lease) *boardpb.Result {
+	if l.GetAssignee() == "" || !l.Pending() {
+		return nil
+	}
+	jobs, isAwaited := jobsOfQuestion(b, l.Key)
+	if isAwaited {
+		return nil
+	}
+	if len(jobs) == 0 {
+		return whyWithoutJob(l)
+	}
+	var first *boardpb.Result
+	for _, job := range jobs {
+		why := job.whyUnawaited(b)
+		if why == nil {
+			return nil
+		}
+		if first == nil {
+			first, why.Key = why, l.Key
+		}
+	}
+	return first
+}
+
+func whyWithoutJob(l *boardpb.Lease) *boardpb.Result {
+	if l.ChildOf == 0 || l.Dependents > 0 { // no job has asked it, or other items need the answer
+		return nil
+	}
+	r := &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldNoJob,
+		Message: "no job waits for " + l.Key + " any more, because the one that asked has ended or started afresh"}
+	return hint.Set(r, hint.New("{cancel $key}", l.Key))
+}
+
+// askingJob is a job that has a question as a child or in a wait, and does not wait for it now.
+type askingJob struct {
+	key         string
+	hasTimedOut bool // a wait has ended without the answer
+	hasGoneOn   bool // from that wait, so a retry would not repeat it
+}
+
+func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited bool) {
+	b.AllAwaited(key, func(a *boardpb.Awaited) bool {
+		if a.Item != key {
+			return false
+		}
+		if len(jobs) == 0 || jobs[len(jobs)-1].key != a.Key { // they come in the order of the jobs' keys
+			jobs = append(jobs, askingJob{key: a.Key})
+		}
+		job, w := &jobs[len(jobs)-1], b.JobWait(a.Key, a.Name)
+		if w.GetState() == boardpb.JobWait_STATE_OVER {
+			job.hasTimedOut = job.hasTimedOut || a.Status == boardpb.Awaited_STATUS_UNSPECIFIED
+			job.hasGoneOn = leaseinfo.KeepsAnswer(w, b.JobWait(a.Key, "").GetLatest())
+		}
+		isAwaited = a.Name != "" && b.Lease(a.Key).GetWait() == a.Name
+		return !isAwaited
+	})
+	return jobs, isAwaited
+}
+
+// whyUnawaited is nil if the job is on its way to the wait.
+func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
+	l, name := b.Lease(j.key), "the job that asked"
+	isVisible := b.Scope().Reaches(j.key)
+	if isVisible {
+		name = j.key
+	}
+	r, advice := &boardpb.Result{}, hint.New("{why $key}", j.key)
+	switch {
+	case !l.Pending() && !j.hasGoneOn:
+		r.Field, r.Message = fieldJobStopped, name+" is "+l.Status().Word()+", so it uses an answer only if somebody retries it"
+		if advice = hint.New("{retry $key}", j.key); l.GetCancelled() {
+			advice = hint.New("{retry-cancelled $key}", j.key)
+		}
+	case j.hasTimedOut || j.hasGoneOn:
+		r.Field, r.Message = fieldWaitOver, name+" has stopped waiting for this question, so it uses an answer only if it waits again"
+	default:
+		return nil
+	}
+	if !isVisible {
+		return r
+	}
+	return hint.Set(r, advice)
+}
