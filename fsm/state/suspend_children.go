@@ -71,12 +71,14 @@ func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool)
 // that pattern. A wait for the pattern would return both. Without a new child it returns "", because a job that only
 // skips posts gets nothing twice.
 func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
-	var oldest *boardpb.Awaited // of the abandoned children
+	var oldest *boardpb.Awaited // of the children that the job has left out without a reason that the board knows
 	var newestGeneration uint64
+	steps := stepGenerations{}
 	x.eachChild(job.Key, pattern, func(mark *boardpb.Awaited) bool {
 		newestGeneration = max(newestGeneration, mark.Generation)
+		isLeftOut := lastPostedBy(mark) < job.Generation && !steps.skips(x, mark)
 		isOlder := oldest == nil || lastPostedBy(mark) < lastPostedBy(oldest)
-		if isOlder && x.isAbandoned(mark, job.Generation) {
+		if isLeftOut && isOlder && !x.hasTakenResultOf(mark) {
 			oldest = mark
 		}
 		return true
@@ -87,15 +89,22 @@ func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
 	return strings.Clone(oldest.Item)
 }
 
-// isAbandoned tells whether an attempt has left out the post of a child without a reason that the board knows.
-func (x *Txn) isAbandoned(mark *boardpb.Awaited, generation uint64) bool {
-	if lastPostedBy(mark) == generation || mark.Step == leaseinfo.OwnCheckpoint {
-		return false
+// stepGenerations has the attempt that stored each step of a job, or 0. It saves a read for each of a step's many children.
+type stepGenerations map[string]uint64
+
+// skips tells whether later runs skip the post of a child with its step.
+func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
+	if mark.Step == leaseinfo.OwnCheckpoint {
+		return true
 	}
-	x.s.budget.Spend(budget.Read)
-	step, isStored := lookup(x, jobStepTable, jobStepID(mark.Key, mark.Step))
-	isOfStoredStep := isStored && step.Generation <= lastPostedBy(mark) // a later try of the step has posted other children
-	return !isOfStoredStep && !x.hasTakenResultOf(mark)
+	stored, isKnown := s[mark.Step]
+	if !isKnown {
+		x.s.budget.Spend(budget.Read)
+		step, _ := lookup(x, jobStepTable, jobStepID(mark.Key, mark.Step))
+		stored = step.GetGeneration()
+		s[mark.Step] = stored
+	}
+	return stored > 0 && stored <= lastPostedBy(mark) // a later try of the step has not posted this child
 }
 
 // hasTakenResultOf tells whether a finished wait of the job covers a child. That wait refuses a run that differs.
