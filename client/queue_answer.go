@@ -1,16 +1,17 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
+	"strconv"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -18,10 +19,11 @@ import (
 // One commit claims and completes the item, so a refusal leaves it as it was. Giving the same answer again changes
 // nothing, and sets Result.Replayed.
 //
-// If the job that asked is parked, cancelled or past its timeout, the answer is stored, and Result.Message and Hint say so.
+// A key can be asked again with another question. To answer only the one that was read, give its ref, as in claims/ok@1.
+// If the job that asked has ended, or is parked, cancelled or past its timeout, Result.Message says so.
 //
 // The error is ErrForbidden if the item is for somebody else, and ErrNotReady if it cannot be claimed now. It is ErrWrongState
-// if the item has another answer or is for nobody, or if the job that asked has ended or started afresh.
+// if the item has another answer, is for nobody, or has changed.
 func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.Result, error) {
 	if !json.Valid(value) {
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_ENCODING, Key: key, Field: "value",
@@ -31,10 +33,14 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if err != nil {
 		return nil, err
 	}
+	key, seenVersion, hasVersion := strings.Cut(key, "@")
 	a := ownAnswer{b, key, cmp.Or(actor.GetActingFor(), actor.GetPrincipal()), value}
-	item, err := a.readItem(ctx)
+	item, version, err := a.readItem(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if hasVersion && seenVersion != strconv.FormatUint(item.PostedVersion, 10) {
+		return nil, a.changed()
 	}
 	if item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE {
 		return a.compareWithStored(ctx)
@@ -43,12 +49,12 @@ func (b *Board) Answer(ctx context.Context, key string, value []byte) (*boardpb.
 	if err != nil {
 		return nil, err
 	}
-	res, err := a.give(ctx, item, item.Generation+1)
+	res, err := a.give(ctx, item, version, item.Generation+1)
 	if CodeOf(err) == boardpb.Code_CODE_STALE_LEASE { // generations jump after a restore or a fork
-		res, err = a.give(ctx, item, resultOf(err).Generation)
+		res, err = a.give(ctx, item, version, resultOf(err).Generation)
 	}
-	if errors.Is(err, ErrDone) { // a copy of this call may have been quicker
-		return a.compareWithStored(ctx)
+	if errors.Is(err, ErrDone) || errors.Is(err, ErrConflict) {
+		return a.afterRace(ctx, item)
 	}
 	if err == nil && unawaited != nil {
 		res.Field, res.Message, res.Hint, res.HintWording = unawaited.Field, unawaited.Message, unawaited.Hint, unawaited.HintWording
@@ -72,40 +78,65 @@ func (a ownAnswer) notFound() error {
 		hint.New("{claims} shows the queue"))
 }
 
-// readItem refuses an item that is not the caller's to answer.
-func (a ownAnswer) readItem(ctx context.Context) (*boardpb.Lease, error) {
-	got, _, err := a.b.Get(ctx, a.key, ReadOptions{})
-	item := got.GetLease()
-	switch {
-	case err != nil && (!errors.Is(err, ErrNotFound) || resultOf(err).Key != a.key):
-		return nil, err
-	case !item.GetPosted():
-		return nil, a.notFound()
-	case item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:
-	case item.Assignee == "":
-		return nil, a.refuse(boardpb.Code_CODE_WRONG_STATE, "unassigned", a.key+" is assigned to nobody, so it is work for a worker and not a question",
-			hint.New("check the key; to do that work yourself, claim the item and complete it"))
-	case item.Assignee != a.caller:
-		return nil, a.refuse(boardpb.Code_CODE_FORBIDDEN, "for", fmt.Sprintf("%s is for %s, and you are %s", a.key, item.Assignee, a.caller),
-			hint.New("ask that person to answer it"))
-	case item.FirstAssignee != "" && item.FirstAssignee != a.caller:
-		return nil, a.refuse(boardpb.Code_CODE_FORBIDDEN, "for", fmt.Sprintf("%s was first posted for %s, and only that person's answer counts", a.key, item.FirstAssignee),
-			hint.New("assign it to that person again, or cancel it"))
-	}
-	return item, nil
+func (a ownAnswer) changed() error {
+	return a.refuse(boardpb.Code_CODE_WRONG_STATE, "changed", "the question "+a.key+" has changed since it was read",
+		hint.New("read it again: {get $key}", a.key))
 }
 
-// readUnawaited says why no job is going to use the answer, or returns nil. It refuses one that no job ever can.
+// afterRace is for an item that has changed during the call. A copy of this call may have been quicker.
+func (a ownAnswer) afterRace(ctx context.Context, read *boardpb.Lease) (*boardpb.Result, error) {
+	item, _, err := a.readItem(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if item.Status() != boardpb.ItemStatus_ITEM_STATUS_DONE || item.PostedVersion != read.PostedVersion {
+		return nil, a.changed()
+	}
+	return a.compareWithStored(ctx)
+}
+
+// readItem returns the item and the version of its key.
+func (a ownAnswer) readItem(ctx context.Context) (*boardpb.Lease, uint64, error) {
+	got, _, err := a.b.Get(ctx, a.key, ReadOptions{})
+	isMissing := errors.Is(err, ErrNotFound) && resultOf(err).Key == a.key
+	if err != nil && !isMissing {
+		return nil, 0, err
+	}
+	return got.GetLease(), got.GetEntry().GetVersion(), a.checkItem(got.GetLease())
+}
+
+// checkItem refuses an item that is not the caller's to answer.
+func (a ownAnswer) checkItem(item *boardpb.Lease) error {
+	switch {
+	case !item.GetPosted():
+		return a.notFound()
+	case item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:
+	case item.Assignee == "":
+		return a.refuse(boardpb.Code_CODE_WRONG_STATE, "unassigned", a.key+" is assigned to nobody, so it is work for a worker and not a question",
+			hint.New("check the key; to do that work yourself, claim the item and complete it"))
+	case item.FirstAssignee != "" && item.FirstAssignee != item.Assignee:
+		return a.refuse(boardpb.Code_CODE_FORBIDDEN, "for",
+			fmt.Sprintf("%s is now for %s, but only the answer of %s counts, who was asked first", a.key, item.Assignee, item.FirstAssignee),
+			hint.New("assign it back: {assign $key $name}; or let the job ask again", a.key, item.FirstAssignee))
+	case item.Assignee != a.caller:
+		return a.refuse(boardpb.Code_CODE_FORBIDDEN, "for", fmt.Sprintf("%s is for %s, and you are %s", a.key, item.Assignee, a.caller),
+			hint.New("ask that person to answer it"))
+	}
+	return nil
+}
+
+// readUnawaited says why no job is going to use the answer, or returns nil.
 func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
 	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
-	if why := waits.GetUnawaited(); why.GetCode() != boardpb.Code_CODE_UNSPECIFIED {
-		return nil, &Error{Result: why}
+	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster that does not know the query has no waits
+		return nil, nil
 	}
 	return waits.GetUnawaited(), err
 }
 
-func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, generation uint64) (res *boardpb.Result, err error) {
-	txn := &boardpb.Txn{Ops: []*boardpb.TxnOp{
+func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, generation uint64) (res *boardpb.Result, err error) {
+	unchanged := &boardpb.Guard{Test: &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: a.key, Version: version}}}
+	txn := &boardpb.Txn{Guards: []*boardpb.Guard{unchanged}, Ops: []*boardpb.TxnOp{
 		{Op: &boardpb.TxnOp_Claim{Claim: &boardpb.Claim{Key: a.key, Takeover: true}}},
 		{Op: &boardpb.TxnOp_Complete{Complete: &boardpb.Complete{Key: a.key, Generation: generation, Result: a.value}}},
 	}}
@@ -136,22 +167,10 @@ func (a ownAnswer) compareWithStored(ctx context.Context) (*boardpb.Result, erro
 	stored := page.Items[0]
 	message := a.key + " was already answered by " + stored.Worker
 	if stored.Worker == a.caller {
-		if equalJSON(stored.Result, a.value) {
+		if leaseinfo.EqualJSON(stored.Result, a.value) {
 			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.key, Rev: at.Rev, ResultRef: stored.ResultRef, Replayed: true}, nil
 		}
 		message += " with another value"
 	}
 	return nil, a.refuse(boardpb.Code_CODE_WRONG_STATE, "answered", message+", and that answer stands", hint.New("see it: {get $key}", a.key))
-}
-
-// equalJSON ignores white space and the order of members.
-func equalJSON(a, b []byte) bool {
-	var values [2]any
-	for i, text := range [][]byte{a, b} {
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		if decoder.UseNumber(); decoder.Decode(&values[i]) != nil {
-			return false
-		}
-	}
-	return reflect.DeepEqual(values[0], values[1])
 }

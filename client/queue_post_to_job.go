@@ -32,7 +32,7 @@ func (b *Board) findJob(ctx context.Context) (*posts.Job, *Loop, error) {
 		return job, nil, nil
 	}
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {
-		return &posts.Job{Lease: item.lease.For(), Call: item.lease.posts.Call, Step: item.lease.posts.Step}, item.lease.loop, nil
+		return &posts.Job{Lease: item.lease.For(), Call: item.lease.posts.Call, Step: item.lease.posts.StepOfChildren}, item.lease.loop, nil
 	}
 	if ctx.Value(batchKey{}) != nil {
 		return nil, nil, refusePostTo("lease", inBatch, "pass lease.Context() of that item as the context")

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/question"
 )
 
@@ -92,27 +93,111 @@ func TestAnApprovalDoesNotCarryOverToAJobThatStartsAfresh(t *testing.T) {
 	}
 }
 
-func TestAJobThatAcceptsIdenticalChildrenKeepsTheirResults(t *testing.T) {
-	r := pastItsChild(t)
-	r.startAfresh()
-	r.must(`op enqueue {items {key: "claims/c1" value: "1"} children: true accept_identical: true fence {%s}}`, r.leaseOfParent())
-	r.wantWait(allParts, "c1:done7")
+func (r *queueRig) postIdenticalChild(key string) *boardpb.Result {
+	return r.run(`op enqueue {items {key: %q value: "1"} children: true accept_identical: true fence {%s}}`, key, r.leaseOfParent())
 }
 
-func TestAJobDoesNotRedoAChildThatOthersRelyOn(t *testing.T) {
-	for name, commands := range map[string][]string{
-		"another job waits for it": {"enqueue claims/q 1", "claim claims/q", `op wait_for {key: "claims/q" generation: 1 name: "w" items: "claims/c1"}`},
-		"the job needs it":         {`op cancel_items {items {pattern: "claims/p"}}`, `op edit_items {items {pattern: "claims/p"} needs {keys: "claims/c1"}}`},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := pastItsChild(t)
-			for _, command := range commands {
-				r.must("%s", command)
-			}
-			r.startAfresh()
-			r.wantField(r.postChild("claims/c1", ""), "not_child")
-		})
+func TestAFreshStartRedoesTheJobsOwnChildrenAndNoOthers(t *testing.T) {
+	r := pastItsChild(t)
+	r.must("enqueue claims/c2 1")
+	r.finishItem("claims/c2")
+	r.wantField(r.postIdenticalChild("claims/c2"), "")
+	r.startAfresh()
+	r.wantField(r.postChild("claims/c2", ""), "not_child")
+	for key, want := range map[string]string{"claims/c1": "ready", "claims/c2": "done"} {
+		if r.postIdenticalChild(key); r.board().Lease(key).Status().Word() != want {
+			t.Errorf("%v is not %s", r.board().Lease(key), want)
+		}
 	}
+}
+
+func TestAChildRunsAgainAlthoughItsSiblingHasWaitedForIt(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.postChild("claims/c2", "")
+	r.must(`op wait_for {key: "claims/c2" generation: %d name: "w" items: "claims/c1"}`, r.must("claim claims/c2").Generation)
+	r.startAfresh()
+	r.wantField(r.postChild("claims/c1", ""), "")
+}
+
+func TestAJobDoesNotRedoItsOwnPrerequisite(t *testing.T) {
+	r := pastItsChild(t)
+	r.must(`op cancel_items {items {pattern: "claims/p"}}`)
+	r.must(`op edit_items {items {pattern: "claims/p"} needs {keys: "claims/c1"}}`)
+	r.startAfresh()
+	r.wantField(r.postChild("claims/c1", ""), "not_child")
+}
+
+func TestRedoneChildrenMayChangeTheirOrderButCloseNoCycle(t *testing.T) {
+	for _, link := range []string{"needs", "after"} {
+		r := withParent(t, "")
+		r.postChild("claims/c1", "")
+		r.postChild("claims/c2", link+`: "claims/c1"`)
+		r.startAfresh()
+		r.refuses(boardpb.Code_CODE_BAD_REQUEST, `op enqueue {items {key: "claims/c1" value: "1" %s: "claims/c2"} children: true fence {%s}}`, link, r.leaseOfParent())
+		r.must(`op enqueue {items {key: "claims/c2" value: "1" %[1]s: "claims/*x"} items {key: "claims/c1" value: "1" %[2]s: "claims/c2"} children: true fence {%[3]s}}`,
+			"after", link, r.leaseOfParent())
+	}
+}
+
+func TestALoopDoesNotGetTheResultOfItsLastRoundAgain(t *testing.T) {
+	r := pastItsChild(t)
+	r.wantField(r.postChild("claims/c1", ""), "used_child")
+	r.wantField(r.postIdenticalChild("claims/c1"), "")
+	r.runAgain()
+	r.wantField(r.postChild("claims/c1", ""), "")
+
+	r = withParent(t, "")
+	r.postChild("claims/c1", `assignee: "ann"`)
+	r.wantWait(allParts+" timeout_ms: 0 partial: true", "c1:unspecified")
+	r.wantField(r.postChild("claims/c1", `assignee: "ann"`), "") // a reminder
+}
+
+func TestAJobWhoseWaitsHaveNewNamesInEachRunIsStopped(t *testing.T) {
+	r := withParent(t, "")
+	sleep := func(name int) *boardpb.Result {
+		r.now += 1000
+		r.must("claim claims/p")
+		return r.run(`op wait_for {%s name: "%d" sleep: true timeout_ms: 1}`, r.leaseOfParent(), name)
+	}
+	for name := range leaseinfo.MaxUnreadWaits + 1 {
+		r.wantField(sleep(name), "suspended")
+	}
+	r.wantField(sleep(100), "unread_waits")
+	r.wantField(sleep(0), "over")
+	r.wantField(sleep(100), "suspended")
+}
+
+func TestARetryReopensEachOfTheFailedWaitsThatOverlap(t *testing.T) {
+	r := withParent(t, "")
+	wait := func(child string) *boardpb.Result {
+		r.must("claim claims/p")
+		return r.must(`op wait_for {%s name: %[2]q items: %[2]q}`, r.leaseOfParent(), child)
+	}
+	children := []string{"claims/c1", "claims/c2"}
+	for _, child := range children {
+		r.must("enqueue %s 1", child)
+		r.wantField(wait(child), "suspended")
+		r.must(`op cancel_items {items {pattern: %q}}`, child)
+	}
+	r.wantField(wait("claims/c1"), "over")
+	r.must("fail claims/p gen=%d park", r.board().Lease("claims/p").Generation)
+	r.must(`op retry_items {items {pattern: "claims/*" statuses: [ITEM_STATUS_PARKED, ITEM_STATUS_CANCELLED]}}`)
+	for _, child := range children {
+		r.wantField(wait(child), "suspended")
+		r.finishItem(child)
+	}
+}
+
+func TestAChildDoesNotComeAfterTheChildrenOfAnEarlierStart(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "")
+	r.startAfresh()
+	r.postChild("claims/c2", "")
+	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "mixed_pattern")
+	r.postChild("claims/c1", "")
+	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "")
 }
 
 func TestAPatternDoesNotReturnAChildBesideItsReplacement(t *testing.T) {
@@ -134,6 +219,8 @@ func TestAPatternDoesNotReturnAChildBesideItsReplacement(t *testing.T) {
 		"it is no longer posted":  {[][]string{{post("c1", "")}, {repeat}, {post("c2", "")}}, refused},
 		"its step failed":         {[][]string{{post("c1", "s")}, {post("c2", "s"), store}}, refused},
 		"another step was stored": {[][]string{{post("c1", ""), store}, {post("c2", "")}}, refused},
+		"it varies back":          {[][]string{{post("c1", "")}, {post("c2", "")}, {post("c1", "")}}, refused},
+		"a run posts fewer":       {[][]string{{post("c1", ""), post("c2", "")}, {repeat}}, refused},
 		"it is posted again":      {runs: [][]string{{post("c1", "")}, {post("c1", ""), post("c2", "")}}},
 		"it is repeated":          {runs: [][]string{{post("c1", "")}, {post("c2", ""), repeat}}},
 		"its step is skipped":     {runs: [][]string{{post("c1", "s"), store}, {post("c2", "")}}},
@@ -211,6 +298,10 @@ func (f laterRun) entries(r *queueRig) (logs []*raft.Log) {
 		return []*raft.Log{r.entry(r.command(`op wait_for {%s name: "w" %s}`, r.leaseOfParent(), allParts))}
 	}
 	r.startAfresh()
+	r.must("enqueue claims/setup 1")
+	for _, item := range items {
+		item.Needs = append(item.Needs, "claims/setup")
+	}
 	for part := range slices.Chunk(items, 256) {
 		logs = append(logs, r.entry(post(part)))
 	}

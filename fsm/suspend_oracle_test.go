@@ -13,9 +13,9 @@ import (
 
 // modelJob is what the walk has seen the job of one item do.
 type modelJob struct {
-	children    []string
-	first, last map[string]uint64 // by child: the generations that have posted it
-	waits       map[string]*modelWait
+	children []string
+	last     map[string]uint64 // by child: the newest generation that has posted it
+	waits    map[string]*modelWait
 }
 
 // modelWait works out the items of a wait from the commands and the leases alone.
@@ -25,12 +25,13 @@ type modelWait struct {
 	others map[string]uint64 // the children of other jobs when it began, with their places in the order of posting
 	open   []string          // the patterns that do not stand for children
 	answer map[string]string // by key, once it is over
+	isRead bool              // a later run has got the answer
 	isUsed bool              // the job has gone on from the answer
 }
 
 func (w *waitWalk) job(key string) *modelJob {
 	if w.jobs[key] == nil {
-		w.jobs[key] = &modelJob{waits: map[string]*modelWait{}, first: map[string]uint64{}, last: map[string]uint64{}}
+		w.jobs[key] = &modelJob{waits: map[string]*modelWait{}, last: map[string]uint64{}}
 	}
 	return w.jobs[key]
 }
@@ -81,7 +82,7 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	}
 	if o := c.GetStoreSteps(); o != nil {
 		for _, m := range w.job(o.Key).waits {
-			m.isUsed = m.answer != nil
+			m.isUsed = m.isRead
 		}
 	}
 	o := c.GetWaitFor()
@@ -91,9 +92,10 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	job := w.job(o.Key)
 	m := cmp.Or(job.waits[o.Name], &modelWait{op: o, items: map[string]bool{}, others: maps.Clone(w.marked)})
 	if job.waits[o.Name] = m; m.answer != nil {
-		m.isUsed = m.isUsed || o.Partial
+		m.isRead, m.isUsed = true, m.isUsed || o.Partial
 		return
 	}
+	wasOpen := m.open
 	m.open = nil
 	for _, entry := range o.Items {
 		named := []string{entry}
@@ -106,11 +108,22 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 		if len(named) == 0 {
 			m.open = append(m.open, entry)
 		}
+		if len(named) > 0 && slices.Contains(wasOpen, entry) {
+			w.dropUnfound(m, entry)
+		}
 		for _, key := range named {
 			m.items[key] = true
 		}
 	}
 	m.takeIn(items)
+}
+
+// dropUnfound is for a pattern that has come to stand for children since its wait was interrupted. The board keeps the
+// items that it had found by then, and looks for no others.
+func (w *waitWalk) dropUnfound(m *modelWait, pattern string) {
+	maps.DeleteFunc(m.items, func(key string, _ bool) bool {
+		return patternMatches(pattern, key) && w.board().Awaited(m.op.Key, m.op.Name, key) == nil
+	})
 }
 
 // learnChild expects that a child has yet to run, with what was posted. old is the item that had its key, or nil.
@@ -130,7 +143,7 @@ func (w *waitWalk) learnChild(parent *boardpb.LeaseRef, item *boardpb.Item, old 
 	}
 	job := w.job(parent.Key)
 	job.children = append(job.children, l.Key)
-	job.first[l.Key], job.last[l.Key] = parent.Generation, parent.Generation
+	job.last[l.Key] = parent.Generation
 	w.marked[l.Key], w.parents[l.Key] = l.PostedPos, parent.Key
 }
 
@@ -139,7 +152,7 @@ func (w *waitWalk) checkNoneIsSuperseded(o *boardpb.WaitFor, children []string) 
 	job := w.job(o.Key)
 	for _, child := range children {
 		wasTaken := slices.ContainsFunc(slices.Collect(maps.Values(job.waits)), func(m *modelWait) bool { return m.answer[child] != "" })
-		isNewer := func(other string) bool { return job.first[other] > job.last[child] }
+		isNewer := func(other string) bool { return job.last[other] > job.last[child] }
 		if job.last[child] < o.Generation && !wasTaken && slices.ContainsFunc(children, isNewer) {
 			w.t.Fatalf("%v covers %s, and the child that has replaced it", o, child)
 		}
@@ -181,7 +194,7 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 		if w.seen["reopened"]++; m.isUsed || before.Lease(l.Key).Pending() {
 			w.t.Fatalf("the answer of %v was withdrawn", stored)
 		}
-		m.answer = nil
+		m.answer, m.isRead = nil, false
 	}
 	if l.Wait != m.op.Name {
 		return

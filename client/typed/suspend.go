@@ -75,7 +75,7 @@ func PostChildren[T any](ctx context.Context, b *Board, items []Item[T]) (keys [
 }
 
 // Answer completes an item that was posted for the caller. It logs a warning if no job is going to use the answer.
-// It is safe to repeat; see [client.Board.Answer].
+// See [client.Board.Answer] for repeats, and for a question that changes.
 func Answer[T any](ctx context.Context, b *Board, key string, value T) error {
 	text, loss, err := encodeValue("the answer to "+key, value)
 	if err != nil {

@@ -3,6 +3,7 @@ package typed_test
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -56,7 +57,15 @@ func TestAPatternCoversTheChildrenThatARunRepeatsOrSkips(t *testing.T) {
 		}
 		_, err := postTwo(ctx, 1)
 		wantError(t, err, nil)
-		_, err = typed.Step(ctx, job, "skipped", func() ([]string, error) { return postTwo(ctx, 2) })
+		_, err = typed.Step(ctx, job, "skipped", func() ([]string, error) {
+			var inGoroutine sync.WaitGroup
+			inGoroutine.Go(func() {
+				_, err := postTwo(ctx, 4)
+				wantError(t, err, nil)
+			})
+			inGoroutine.Wait()
+			return postTwo(ctx, 2)
+		})
 		wantError(t, err, nil)
 		if err := typed.Sleep(ctx, job, "nap", 50*time.Millisecond); err != nil {
 			return 0, err
@@ -68,5 +77,5 @@ func TestAPatternCoversTheChildrenThatARunRepeatsOrSkips(t *testing.T) {
 	}), nil)
 	result, err := typed.WaitForResult[int](ctx, board, "claims/parent")
 	wantError(t, err, nil)
-	wantWords(t, result.Value, "6")
+	wantWords(t, result.Value, "8")
 }

@@ -57,6 +57,9 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 			progress.mark(row, true)
 			continue
 		case o.Children && exists:
+			if mayCloseCycle(x, l, item) {
+				waiting = append(waiting, item.Key)
+			}
 			r = postTakenChild(x, x.Lease(o.Fence.Key), item)
 			progress.mark(row, true)
 		case lostInput(x, l):
@@ -92,13 +95,13 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		out.Key, out.Version = r.Key, r.Version
 		x.ReuseResult(r)
 	}
-	if r := refusePostedCycle(x, o, waiting); r != nil {
-		return r
-	}
-	if o.Children {
+	if o.Children { // first, because needs alone can close a cycle among redone children, and the search asks for marks
 		if r := markChildren(x, o); r != nil {
 			return r
 		}
+	}
+	if r := refusePostedCycle(x, o, waiting); r != nil {
+		return r
 	}
 	progress.save(x, len(o.Items))
 	return out

@@ -27,6 +27,9 @@ const (
 
 	fieldNotOwnChild     = "not_child"        // conflict: the key of a child belongs to other work
 	fieldChangedChild    = "changed_child"    // conflict: the job has posted that child with another value
+	fieldUsedChild       = "used_child"       // conflict: this run has waited for that child already
+	fieldMixedPattern    = "mixed_pattern"    // wrong_state: a child comes after its siblings, and after other children
+	fieldUnreadWaits     = "unread_waits"     // wrong_state: the job does not come back to its waits
 	fieldSupersededChild = "superseded_child" // wrong_state: a pattern matches a child of one run, and its replacement
 )
 
@@ -103,6 +106,9 @@ func findOrBeginWait(x *state.Txn, o *boardpb.WaitFor) (*boardpb.JobWait, *board
 	if r := refuseSupersededChild(x, o); r != nil {
 		return nil, r
 	}
+	if w == nil && x.UnreadWaits(o.Key) > leaseinfo.MaxUnreadWaits {
+		return nil, &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Key, Field: fieldUnreadWaits}
+	}
 	if w == nil { // a wait that has begun is not cut short for room
 		if r := RoomFor(x, o.Key, x.WaitGrowth(o)); r != nil {
 			return nil, r
@@ -157,8 +163,8 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return r.Key + " would wait for itself" + cycleText(r), "leave that item out of the wait, or narrow the pattern"
 	case fieldOtherWait:
 		return fmt.Sprintf("the job of %s has waited for something else under this name", r.Key),
-			"every run must post the same children: make a value or key that varies in a step of its own, let parallel posts differ in their values, " +
-				"and give each wait its own name; then start it afresh: {retry-afresh $key}"
+			"every run must post the same children, and a list in the same order: make what varies in a step of its own, let parallel posts differ in their values, " +
+				"give each wait its own name, and let parallel waits name keys; then start it afresh: {retry-afresh $key}"
 	case fieldNotAnItem:
 		return r.Key + " is only claimed by name, so no worker would run its job again after a wait", "post it as an item first: {post $key}"
 	case fieldMoreToCome:
@@ -170,11 +176,21 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 	case fieldChangedChild:
 		return fmt.Sprintf("this job has posted its child %s before, with another value, assignee or file", r.Key),
 			"every run must post the same children: make what varies in a step of its own, and give each child its own key; " +
-				"then start the job afresh: {retry-afresh PARENT}"
-	case fieldSupersededChild:
-		return fmt.Sprintf("an earlier run of %s posted the child %s, and a later run has posted another instead, so the wait would return both",
+				"then retry the parent and forget its steps; {why $key} names it"
+	case fieldUsedChild:
+		return fmt.Sprintf("this job has already waited for its child %s, so another wait would return the same result", r.Key),
+			"give each round's child its own key, or post it without a key"
+	case fieldMixedPattern:
+		return fmt.Sprintf("a child cannot come after %s, because that also matches %s, a child of another job or of an earlier start of this one",
 				r.Key, strings.Join(r.Missing, "")),
-			"make what varies in a step of its own, and post the children after that step; then start the job afresh: {retry-afresh $key}"
+			"let the child need its siblings by their keys, or wait for them in the job; or purge the old children first"
+	case fieldUnreadWaits:
+		return fmt.Sprintf("the job of %s has not come back to more than %d of its waits, so it might never end", r.Key, leaseinfo.MaxUnreadWaits),
+			"give a wait the same name in every run, and wait once for all children instead of for each; then start the job afresh: {retry-afresh $key}"
+	case fieldSupersededChild:
+		return fmt.Sprintf("an earlier run of %s posted the child %s, which a later run has left out, so the wait would mix the children of both",
+				r.Key, strings.Join(r.Missing, "")),
+			"make what varies in a step of its own and post after that step, or wait for the children's keys; then start the job afresh: {retry-afresh $key}"
 	}
 	return "", ""
 }

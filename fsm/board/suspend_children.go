@@ -61,32 +61,50 @@ func repeatChild(x *state.Txn, mark *boardpb.Awaited, generation uint64, step st
 	return nil
 }
 
+// sumOfChild does not depend on the order of the files, which often comes from listing a directory.
 func sumOfChild(item *boardpb.Item) []byte {
-	texts := []string{string(item.Value), item.Assignee}
+	var files []string
 	for _, file := range item.Attachments {
-		texts = append(texts, file.Name, file.Sha256)
+		files = append(files, file.Name+"\x00"+file.Sha256)
 	}
-	return sumOfTexts(texts...)
+	slices.Sort(files)
+	return sumOfTexts(append([]string{string(item.Value), item.Assignee}, files...)...)
 }
 
-// isPostedAgain tells that a job, which runs from the top after a wait, has made this post before. A child is known
-// by its mark, even if somebody has edited or removed it since.
+// hasMarkFor tells whether a job has posted this child before. The mark shows that even if somebody has edited the child since.
+func hasMarkFor(x *state.Txn, parent string, item *boardpb.Item) bool {
+	mark := x.Awaited(parent, "", item.Key)
+	if mark == nil {
+		return false
+	}
+	if bytes.Equal(mark.InputSum, sumOfChild(item)) {
+		return true
+	}
+	// The members of an object may come in another order in each run.
+	stored := &boardpb.Item{Value: inputOf(x, x.Lease(item.Key)).GetValue(), Assignee: item.Assignee, Attachments: item.Attachments}
+	return bytes.Equal(mark.InputSum, sumOfChild(stored)) && leaseinfo.EqualJSON(stored.Value, item.Value)
+}
+
+// isPostedAgain tells that a job, which runs from the top after a wait, has made this post in an earlier run. A post
+// that comes after the wait for its item is no such repeat: the job wants another result, as in the next round of a loop.
 func isPostedAgain(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
 	if o.Children {
-		return bytes.Equal(x.Awaited(o.Fence.Key, "", item.Key).GetInputSum(), sumOfChild(item))
+		takesSameResult := o.AcceptIdentical && item.Assignee == ""
+		return hasMarkFor(x, o.Fence.Key, item) && (takesSameResult || !x.HasSeenEndOf(x.Lease(o.Fence.Key), item.Key))
 	}
 	if o.SkipExisting || !itemExists(x, item.Key) {
 		return false
 	}
 	parent := parentOf(x, write{})
-	if parent == nil || x.JobWait(parent.Key, "") == nil {
+	if parent == nil || x.JobWait(parent.Key, "") == nil || x.HasSeenEndOf(parent, item.Key) {
 		return false
 	}
 	wasAskedBeforeFreshStart := item.Assignee != "" && !x.CameDuringWaits(parent, x.Lease(item.Key))
 	return !wasAskedBeforeFreshStart && mayBeOwnPost(x, parent, item)
 }
 
-// mayBeOwnPost leaves out an item that is older than the job, such as the one of last night's run, and any child.
+// mayBeOwnPost leaves out an item that is older than the job, such as the one of last night's run. It also leaves out
+// a child, because the job would have a mark for its own.
 func mayBeOwnPost(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) bool {
 	l := x.Lease(item.Key)
 	return l.PostedPos > parent.PostedPos && l.ChildOf == 0 && isIdentical(x, l, item)
@@ -95,13 +113,14 @@ func mayBeOwnPost(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) bool 
 // mayAdopt tells whether an item that is on the board without a mark may become a child as it is. A question never
 // does, because its answer may have been given for other work.
 func mayAdopt(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) bool {
+	parent := x.Lease(o.Fence.Key)
 	switch {
-	case item.Assignee != "":
+	case item.Assignee != "", mayRedoChild(x, parent, x.Lease(item.Key)):
 		return false
 	case o.AcceptIdentical:
-		return item.Key != o.Fence.Key && isIdentical(x, x.Lease(item.Key), item)
+		return item.Key != parent.Key && isIdentical(x, x.Lease(item.Key), item)
 	}
-	return mayBeOwnPost(x, x.Lease(o.Fence.Key), item)
+	return mayBeOwnPost(x, parent, item)
 }
 
 // postTakenChild makes a child of an earlier start of the job run again, and refuses any other item that has the key.
@@ -110,19 +129,21 @@ func postTakenChild(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) *bo
 		return redoChild(x, item)
 	}
 	r := existsAlready(x, item.Key)
-	r.Field = fieldNotOwnChild
-	if x.Awaited(parent.Key, "", item.Key) != nil {
+	switch {
+	case x.Awaited(parent.Key, "", item.Key) == nil:
+		r.Field = fieldNotOwnChild
+	case x.HasSeenEndOf(parent, item.Key):
+		r.Field = fieldUsedChild
+	default:
 		r.Field = fieldChangedChild
 	}
 	return r
 }
 
 func mayRedoChild(x *state.Txn, parent, child *boardpb.Lease) bool {
-	if child.ChildOf != leaseinfo.ParentSum(parent.Key) || x.IsAwaited(child.Key) {
-		return false
-	}
-	isTwiceInList := child.PostedVersion != x.LeaseBefore(child.Key).GetPostedVersion()
-	return !isTwiceInList && !isInputOf(parent, child)
+	isOfEarlierStart := child.ChildOf == leaseinfo.ParentSum(parent.Key) && x.Awaited(parent.Key, "", child.Key) == nil
+	isRedoneByThisList := child.PostedVersion != x.LeaseBefore(child.Key).GetPostedVersion() // it gets its mark at the list's end
+	return isOfEarlierStart && !isRedoneByThisList && !isInputOf(parent, child)
 }
 
 // isInputOf tells whether a new result of an item would make a job start afresh, which would redo the item without end.
@@ -134,9 +155,27 @@ func isInputOf(job, item *boardpb.Lease) bool {
 	return slices.Contains(job.Needs, item.Key) || slices.ContainsFunc(job.After, covers)
 }
 
+// mayCloseCycle tells whether a redo links a child anew to something that waits in its turn. It spares a long chain of
+// unfinished children a search in each log entry.
+func mayCloseCycle(x *state.Txn, old *boardpb.Lease, item *boardpb.Item) bool {
+	mayWait := func(key string) bool {
+		l := x.Lease(key)
+		return len(l.GetNeeds())+len(l.GetAfter()) > 0 || l.GetWait() != ""
+	}
+	if !old.Pending() || !slices.Equal(old.After, item.After) {
+		return true
+	}
+	had := slices.Sorted(slices.Values(old.Needs))
+	return slices.ContainsFunc(item.Needs, func(key string) bool {
+		_, isOld := slices.BinarySearch(had, key)
+		return !isOld && mayWait(key)
+	})
+}
+
 const noteOfRedoneChild = "its parent has started afresh"
 
-// redoChild does what an edit and a retry would do. To delete and post the item would strand the siblings that need it.
+// redoChild edits a child in place and puts it back into the queue. To delete and post it would strand the siblings that
+// need it. The child is the job's own, whichever worker has posted it, so the job needs no further right.
 func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	if r := CheckWaitsExist(x, item.Needs, item.After); r != nil {
 		return r
@@ -151,9 +190,13 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	if r != nil {
 		return r
 	}
-	if r := reorderChild(x, next, item); r != nil {
-		return r
+	if need := state.NeedsBytes(item.Needs) + state.NeedsBytes(item.After); need > 0 {
+		if r := RoomFor(x, item.Key, need); r != nil {
+			return r
+		}
 	}
+	x.ReplaceNeeds(next, item.Needs)
+	next.Priority, next.Assignee, next.After = item.Priority, item.Assignee, item.After
 	x.ForgetSteps(next)
 	next.Attempts, next.Rev = 0, x.Rev()
 	x.PutLease(next)
@@ -174,40 +217,51 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: item.Key, Version: next.PostedVersion}
 }
 
-// reorderChild gives a copy of a child the priority, the assignee and the prerequisites of its new post.
-func reorderChild(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) *boardpb.Result {
-	l.Priority, l.Assignee = item.Priority, item.Assignee
-	keepsLinks := l.Pending() && slices.Equal(l.Needs, item.Needs) && slices.Equal(l.After, item.After)
-	if keepsLinks { // a search for each item of a long chain would take quadratic time
-		return nil
-	}
-	if need := state.NeedsBytes(item.Needs) + state.NeedsBytes(item.After); need > 0 {
-		if r := RoomFor(x, item.Key, need); r != nil {
-			return r
-		}
-	}
-	x.ReplaceNeeds(l, item.Needs)
-	l.After = item.After
-	proposed := state.CloneLease(l)
-	proposed.State, proposed.Cancelled = free, false
-	return RefuseCycle(new(state.CycleSearch).Cycle(x, proposed))
-}
-
 // markChildren runs when all items of an Enqueue are on the board.
 func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	if !x.Lease(o.Fence.Key).Posted {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Fence.Key, Field: fieldNotAnItem}
 	}
+	var patterns []string // that new children come after
 	for _, item := range o.Items {
+		if x.Awaited(o.Fence.Key, "", item.Key) == nil {
+			patterns = append(patterns, item.After...)
+		}
 		if r := markChild(x, o, item); r != nil {
 			return r
+		}
+	}
+	slices.Sort(patterns)
+	return refuseMixedPatterns(x, o, slices.Compact(patterns))
+}
+
+// mixedScan bounds refuseMixedPatterns, so that it fits into a log entry. Old generated keys come first, so it finds those.
+const mixedScan = 20_000
+
+// refuseMixedPatterns guards a child that comes after a pattern of its siblings. Unlike that of a wait, such a pattern
+// stands for all items that match, so the child would also get the results of an earlier start or of last night.
+func refuseMixedPatterns(x *state.Txn, o *boardpb.Enqueue, entries []string) *boardpb.Result {
+	left := mixedScan
+	for _, entry := range entries {
+		p, _ := state.ParsePattern(entry)
+		if p.Literal() {
+			continue
+		}
+		foreign, scanned := x.ForeignChild(o.Fence.Key, p, left)
+		left -= scanned
+		if foreign == "" {
+			continue
+		}
+		matches := func(item *boardpb.Item) bool { return p.Match(item.Key) && !slices.Contains(item.After, entry) }
+		if slices.ContainsFunc(o.Items, matches) || x.HasChildMatching(o.Fence.Key, entry) {
+			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: entry, Field: fieldMixedPattern, Missing: []string{foreign}}
 		}
 	}
 	return nil
 }
 
 func markChild(x *state.Txn, o *boardpb.Enqueue, item *boardpb.Item) *boardpb.Result {
-	if isPostedAgain(x, o, item) {
+	if hasMarkFor(x, o.Fence.Key, item) {
 		return repeatChild(x, x.Awaited(o.Fence.Key, "", item.Key), o.Fence.Generation, o.Step)
 	}
 	if r := RoomFor(x, item.Key, state.LeaseBytes+uint64(len(o.Step))); r != nil {

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,7 +40,7 @@ func whyAwaited(b *state.Board, a *boardpb.Awaited) WhyRow {
 	case !l.GetPosted():
 		return WhyRow{What: "awaits", About: a.Item + " is not on the board"}
 	case l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY:
-		return WhyRow{What: "awaits", Who: l.Assignee, About: a.Item + " has no answer yet", Wording: hint.New("{why $key}", a.Item)}
+		return WhyRow{What: "awaits", Who: cmp.Or(a.Assignee, l.Assignee), About: a.Item + " has no answer yet", Wording: hint.New("{why $key}", a.Item)}
 	}
 	return WhyRow{What: "awaits", Who: l.Owner, About: a.Item + " is " + l.Status().Word(), Wording: hint.New("{why $key}", a.Item)}
 }
@@ -50,7 +51,7 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		if w.Name == l.Wait {
 			return true
 		}
-		keepsAnswer := leaseinfo.KeepsAnswer(w, b.JobWait(l.Key, "").GetLatest())
+		keepsAnswer := leaseinfo.KeepsAnswer(w)
 		mayWaitAnew := !keepsAnswer && l.State == parked
 		b.AwaitedItems(l.Key, w.Name, "", func(a *boardpb.Awaited) bool {
 			item := b.Lease(a.Item)
@@ -100,8 +101,12 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	isOpenQuestion := l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY
 	if isOpenQuestion && len(parents) > 0 {
-		rows = append(rows, WhyRow{What: "asked", Who: l.Assignee, About: "the job takes an answer only from the name that it has asked",
-			Wording: hint.New("{answer $key}", l.Key)})
+		row := WhyRow{What: "asked", Who: cmp.Or(l.FirstAssignee, l.Assignee), About: "the job takes an answer only from the name that it has asked",
+			Wording: hint.New("{answer $key}", l.Key)}
+		if row.Who != l.Assignee {
+			row.Wording = hint.New("{assign $key $name}", l.Key, row.Who)
+		}
+		rows = append(rows, row)
 	}
 	return rows
 }

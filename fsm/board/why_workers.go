@@ -27,8 +27,8 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	crew := attempts.Crew{Board: b}
 	unserved := !crew.Serves(l.Key) || strandedTest(b)(l)
 	if unserved && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
-		if isQuestion := l.ChildOf != 0 && l.Assignee != ""; isQuestion { // a person needs no worker to answer it
-			return nil
+		if isQuestion := l.ChildOf != 0 && l.Assignee != ""; isQuestion {
+			return []WhyRow{{What: "unserved", About: "no worker of that name serves it, which is fine if a person is to answer"}}
 		}
 		about := "no worker serves it"
 		if l.DiskLimits != 0 {

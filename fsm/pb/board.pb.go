@@ -11902,7 +11902,7 @@ type Lease struct {
 	Wait              string   `protobuf:"bytes,63,opt,name=wait,proto3" json:"wait,omitempty"`                                        // the name of the JobWait that has suspended its job; free_t_ms is the timeout of that
 	Sleeping          bool     `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                               // that wait is a sleep, so the item is delayed and not blocked
 	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
-	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // a hash of the key of the last item whose job has marked it; it outlasts the mark
+	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }

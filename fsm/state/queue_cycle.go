@@ -148,7 +148,7 @@ func (x *Txn) CycleAmong(posted []string) []string {
 	return nil
 }
 
-// waitersBehind lists what waits directly for a node, in a Txn that has only added links.
+// waitersBehind lists what waits directly for a node, in a Txn that has posted items or redone children.
 func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 	add := func(_, key string) bool {
 		x.s.budget.Spend(budget.Read)
@@ -156,7 +156,11 @@ func (x *Txn) waitersBehind(n waitNode, peek *leasePeek) (waiters []waitNode) {
 		return true
 	}
 	if n.isEntry {
-		eachPair(&x.b.followers.pairs, n.name+"\x00", add)
+		eachPair(&x.b.followers.pairs, n.name+"\x00", func(_, key string) bool {
+			staged := leaseTable.staged(x).lookup(key)
+			hasLostEntry := staged != nil && x.AtLevel(Level6) && !slices.Contains(staged.v.GetAfter(), n.name)
+			return hasLostEntry || add("", key)
+		})
 		x.linked(&links{}, n.name, activeAfter, func(l *boardpb.Lease) bool { return add("", l.Key) })
 		return waiters
 	}

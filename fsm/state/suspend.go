@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
@@ -46,12 +47,12 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 			keys = append(keys, item)
 			continue
 		}
-		if x.hasChildMatching(l.Key, item) {
+		if x.HasChildMatching(l.Key, item) {
 			w.OfChildren |= 1 << len(w.Patterns)
 		}
 		w.Patterns = append(w.Patterns, item)
 	}
-	x.noteLatestWait(l, o.Name)
+	x.ensureJobRecord(l)
 	x.gather(w, &boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Needs: keys})
 	return w
 }
@@ -59,29 +60,68 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 // NoteAnswer notes that an attempt gets the answer of a wait. If it goes on with partial results, no retry changes them.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	next := proto.CloneOf(w)
+	next.AnsweredGeneration = o.Generation
 	if o.Partial && leaseinfo.LacksResults(w) {
 		next.Partial = true
-	}
-	if len(w.Patterns) > 0 {
-		next.AnsweredGeneration = o.Generation
 	}
 	if !proto.Equal(next, w) {
 		x.putJobWait(next)
 	}
+	if !leaseinfo.KeepsAnswer(next) {
+		job := proto.CloneOf(x.JobWait(w.Key, ""))
+		job.SawFailure = true
+		x.putJobWait(job)
+	}
 }
 
-// noteLatestWait keeps the record without a name. name is "" if the job has gone on to something else.
-func (x *Txn) noteLatestWait(l *boardpb.Lease, name string) {
-	old := x.JobWait(l.Key, "")
-	if old != nil && old.Latest == name {
+// eachFinishedWait visits the waits of a job that were there before this Txn, and are over.
+func (x *Txn) eachFinishedWait(key string, each func(*boardpb.JobWait)) {
+	jobWaitTable.on(x.b).index.Ascend(key+"\x00", func(_ string, r *Record[*boardpb.JobWait]) bool {
+		if r.newest().Key != key {
+			return false
+		}
+		x.s.budget.Spend(budget.Read)
+		if w := x.JobWait(key, r.newest().Name); w.GetState() == waitOver {
+			each(w)
+		}
+		return true
+	})
+}
+
+// UnreadWaits counts the waits of a job that are over, and whose answer no attempt has got.
+func (x *Txn) UnreadWaits(key string) (count int) {
+	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
+		if w.AnsweredGeneration == 0 {
+			count++
+		}
+	})
+	return count
+}
+
+// ensureJobRecord makes the record without a name.
+func (x *Txn) ensureJobRecord(l *boardpb.Lease) {
+	if x.JobWait(l.Key, "") == nil {
+		x.putJobWait(&boardpb.JobWait{Key: strings.Clone(l.Key), Generation: l.Generation, Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
+	}
+}
+
+// noteProgress runs when a job stores a step or posts a child. That may rest on the failures which the job has seen, so it
+// makes them final. Another wait does not, because one that overlaps a failed wait often begins just after it.
+func (x *Txn) noteProgress(l *boardpb.Lease) {
+	job := x.JobWait(l.Key, "")
+	if !job.GetSawFailure() {
 		return
 	}
-	w := proto.CloneOf(old)
-	if w == nil {
-		w = &boardpb.JobWait{Key: strings.Clone(l.Key), Generation: l.Generation, Rev: x.Head(), InputsRev: lineage.StatusRev(l)}
-	}
-	w.Latest = name
-	x.putJobWait(w)
+	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
+		if w.AnsweredGeneration > 0 && !leaseinfo.KeepsAnswer(w) {
+			w = proto.CloneOf(w)
+			w.Partial = true
+			x.putJobWait(w)
+		}
+	})
+	job = proto.CloneOf(job)
+	job.SawFailure = false
+	x.putJobWait(job)
 }
 
 // settleWait stores a changed copy of a wait. If nothing is left to wait for, it ends the wait and wakes the item.
@@ -108,7 +148,7 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 func (x *Txn) followOwnWait(old, l *boardpb.Lease) {
 	if l.Wait == "" {
 		if !isEmpty(x, jobWaitTable) && cameBack(old, l) {
-			x.reopenFailedWait(l.Key)
+			x.reopenFailedWaits(l.Key)
 		}
 		return
 	}
@@ -141,15 +181,16 @@ func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 	}
 }
 
-// reopenFailedWait lets a retried job wait anew, if the last thing that it did was a wait that failed. Nothing
-// that the job has stored rests on that answer.
-func (x *Txn) reopenFailedWait(key string) {
-	latest := x.JobWait(key, "").GetLatest()
-	if w := x.JobWait(key, latest); w.GetState() == waitOver && !leaseinfo.KeepsAnswer(w, latest) {
-		w = proto.CloneOf(w)
-		w.State, w.UntilTMs, w.OverRev = waitInterrupted, 0, 0
-		x.putJobWait(w)
-	}
+// reopenFailedWaits lets a retried job wait anew where it has not gone on from a failure. Nothing that the job has
+// stored rests on those answers.
+func (x *Txn) reopenFailedWaits(key string) {
+	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
+		if !leaseinfo.KeepsAnswer(w) {
+			w = proto.CloneOf(w)
+			w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
+			x.putJobWait(w)
+		}
+	})
 }
 
 // noteFirstAssignee lets a wait that begins later tell who was asked.

@@ -195,7 +195,7 @@ func (x *Txn) JobsWithOldResult(l *boardpb.Lease, goesBack bool, limit int, each
 		return 0
 	}
 	x.eachWaitFor(l.Key, "", func(_ string, w *boardpb.JobWait) bool {
-		if w != nil && leaseinfo.KeepsAnswer(w, x.JobWait(w.Key, "").GetLatest()) {
+		if w != nil && leaseinfo.KeepsAnswer(w) {
 			ref := x.Awaited(w.Key, w.Name, l.Key).GetResultRef()
 			if ref != "" && (goesBack || ref != l.ResultRef) {
 				each(x.Lease(w.Key))

@@ -17,8 +17,12 @@ import (
 func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
 	child := x.CloneLease(x.Lease(mark.Item))
 	child.ChildOf = leaseinfo.ParentSum(parent.Key)
+	if before := x.LeaseBefore(mark.Item); before.GetPosted() && before.PostedVersion == child.PostedVersion {
+		child.ChildOf = leaseinfo.Adopted
+	}
 	x.PutLease(child)
-	x.noteLatestWait(parent, "")
+	x.ensureJobRecord(parent)
+	x.noteProgress(parent)
 	mark.Key, mark.Generation, mark.Rev = x.JobWait(parent.Key, "").Key, parent.Generation, x.PendingRev()
 	x.putAwaited(mark)
 }
@@ -43,7 +47,8 @@ func (x *Txn) eachChild(key, pattern string, each func(mark *boardpb.Awaited) bo
 	})
 }
 
-func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
+// HasChildMatching leaves out the children that this Txn has marked.
+func (x *Txn) HasChildMatching(key, pattern string) (found bool) {
 	x.eachChild(key, pattern, func(*boardpb.Awaited) bool {
 		found = true
 		return false
@@ -67,18 +72,17 @@ func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool)
 	return found
 }
 
-// SupersededChild returns a child of a pattern that the job no longer posts, if a later run has posted a new child of
-// that pattern. A wait for the pattern would return both. Without a new child it returns "", because a job that only
-// skips posts gets nothing twice.
+// SupersededChild returns a child of a pattern that the job no longer posts, if a later run has posted other children
+// of that pattern. A wait for the pattern would mix those of both runs. A job that skips all those posts gets no mix.
 func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
 	var oldest *boardpb.Awaited // of the children that the job has left out without a reason that the board knows
 	var newestGeneration uint64
 	steps := stepGenerations{}
 	x.eachChild(job.Key, pattern, func(mark *boardpb.Awaited) bool {
-		newestGeneration = max(newestGeneration, mark.Generation)
+		newestGeneration = max(newestGeneration, lastPostedBy(mark))
 		isLeftOut := lastPostedBy(mark) < job.Generation && !steps.skips(x, mark)
 		isOlder := oldest == nil || lastPostedBy(mark) < lastPostedBy(oldest)
-		if isLeftOut && isOlder && !x.hasTakenResultOf(mark) {
+		if isLeftOut && isOlder && !x.hasFinishedWaitFor(mark) {
 			oldest = mark
 		}
 		return true
@@ -107,13 +111,42 @@ func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
 	return stored > 0 && stored <= lastPostedBy(mark) // a later try of the step has not posted this child
 }
 
-// hasTakenResultOf tells whether a finished wait of the job covers a child. That wait refuses a run that differs.
-func (x *Txn) hasTakenResultOf(mark *boardpb.Awaited) (found bool) {
-	eachPair(&x.b.suspend.waits.pairs, mark.Item+"\x00"+mark.Key+"\x00", func(_, id string) bool {
+// anyFinishedWait tells whether one of a job's waits for an item is over and passes a test.
+func (x *Txn) anyFinishedWait(job, item string, test func(*boardpb.JobWait) bool) (found bool) {
+	eachPair(&x.b.suspend.waits.pairs, item+"\x00"+job+"\x00", func(_, id string) bool {
 		x.s.budget.Spend(budget.Read)
 		w, _ := lookup(x, jobWaitTable, id)
-		found = w.GetState() == waitOver
+		found = w.GetState() == waitOver && test(w)
 		return !found
 	})
 	return found
+}
+
+// hasFinishedWaitFor excuses a child that is left out, because that wait refuses a run which differs.
+func (x *Txn) hasFinishedWaitFor(mark *boardpb.Awaited) bool {
+	return x.anyFinishedWait(mark.Key, mark.Item, func(*boardpb.JobWait) bool { return true })
+}
+
+// HasSeenEndOf tells whether a wait has told the running attempt of a job how an item ended.
+func (x *Txn) HasSeenEndOf(job *boardpb.Lease, item string) bool {
+	return x.anyFinishedWait(job.Key, item, func(w *boardpb.JobWait) bool {
+		return w.AnsweredGeneration == job.Generation && x.Awaited(w.Key, w.Name, item).GetStatus() != awaitedPending
+	})
+}
+
+// ForeignChild returns a child of a pattern that is not one of a job's present children, or "". It looks at up to limit keys.
+func (x *Txn) ForeignChild(job string, p Pattern, limit int) (child string, scanned int) {
+	x.LeaseKeys(p.Prefix(), func(key string) bool {
+		if scanned == limit || !strings.HasPrefix(key, p.Prefix()) {
+			return false
+		}
+		x.s.budget.Spend(2 * budget.Read)
+		scanned++
+		isOthers := key != job && p.Match(key) && x.Awaited(job, "", key) == nil
+		if isOthers && x.Lease(key).GetChildOf() != 0 {
+			child = strings.Clone(key)
+		}
+		return child == ""
+	})
+	return child, scanned
 }

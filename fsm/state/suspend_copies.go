@@ -24,7 +24,7 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 		return w
 	}
 	w = proto.CloneOf(w)
-	w.State, w.OverRev, w.Partial = waitInterrupted, 0, false
+	w.State, w.OverRev, w.Partial, w.AnsweredGeneration = waitInterrupted, 0, false, 0
 	return w
 }
 

@@ -42,7 +42,7 @@ func jobWaitBytes(w *boardpb.JobWait) uint64 {
 	}
 	id := len(w.Key) + len(w.Name)
 	patterns := len(w.Patterns)*(awaitedPatternOverhead+id) + 2*textBytes(w.Patterns)
-	return uint64(jobWaitOverhead + 3*id + patterns + len(w.Latest) + textBytes(w.Circle))
+	return uint64(jobWaitOverhead + 3*id + patterns + textBytes(w.Circle))
 }
 
 // awaitedBytes is the same for what a wait knows of an item.

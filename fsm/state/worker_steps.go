@@ -93,9 +93,7 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 
 // PutStep stages a step of a held item, or drops it if it has no value.
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
-	if x.JobWait(l.Key, "") != nil {
-		x.noteLatestWait(l, "")
-	}
+	x.noteProgress(l)
 	id := jobStepID(l.Key, step.Name)
 	if x.dropStep(id); len(step.Value) > 0 {
 		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,

@@ -187,7 +187,6 @@ type WaitsAnswer struct {
 	Parents []string               `protobuf:"bytes,3,rep,name=parents,proto3" json:"parents,omitempty"` // the first 10 items that have key as a child, or a wait for it
 	Next    string                 `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
 	// If key is a question that is still open, and no job is going to use its answer: the message and the hint say why.
-	// It has a code if no job ever can.
 	Unawaited     *pb.Result `protobuf:"bytes,5,opt,name=unawaited,proto3" json:"unawaited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -337,6 +336,7 @@ type AwaitedRow struct {
 	ResultMark    *pb.Mark         `protobuf:"bytes,12,opt,name=result_mark,json=resultMark,proto3" json:"result_mark,omitempty"`
 	Child         bool             `protobuf:"varint,13,opt,name=child,proto3" json:"child,omitempty"` // the parent has marked it
 	PostedWallMs  int64            `protobuf:"varint,14,opt,name=posted_wall_ms,json=postedWallMs,proto3" json:"posted_wall_ms,omitempty"`
+	InputRef      string           `protobuf:"bytes,15,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // an answer to this version is refused once the question has changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -469,6 +469,13 @@ func (x *AwaitedRow) GetPostedWallMs() int64 {
 	return 0
 }
 
+func (x *AwaitedRow) GetInputRef() string {
+	if x != nil {
+		return x.InputRef
+	}
+	return ""
+}
+
 var File_transport_pb_waits_proto protoreflect.FileDescriptor
 
 const file_transport_pb_waits_proto_rawDesc = "" +
@@ -505,7 +512,7 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\x04wait\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobWaitR\x04wait\x12\x1c\n" +
 	"\n" +
 	"ends_in_ms\x18\x02 \x01(\x03R\bendsInMs\x12\x18\n" +
-	"\afailure\x18\x03 \x01(\tR\afailure\"\xb8\x03\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\"\xd5\x03\n" +
 	"\n" +
 	"AwaitedRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
@@ -526,7 +533,8 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\vresult_mark\x18\f \x01(\v2\x18.raftboard.board.v1.MarkR\n" +
 	"resultMark\x12\x14\n" +
 	"\x05child\x18\r \x01(\bR\x05child\x12$\n" +
-	"\x0eposted_wall_ms\x18\x0e \x01(\x03R\fpostedWallMsB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\x0eposted_wall_ms\x18\x0e \x01(\x03R\fpostedWallMs\x12\x1b\n" +
+	"\tinput_ref\x18\x0f \x01(\tR\binputRefB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_waits_proto_rawDescOnce sync.Once

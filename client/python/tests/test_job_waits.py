@@ -440,7 +440,7 @@ def test_a_child_that_varies_between_runs_does_not_count_twice(strict):
     with strict.claim(PARENT) as lease:
         strict.post_to("claims/part", "first draft", child=True)
         lease.release()
-    with pytest.raises(raftboard.Error, match="would return both"), strict.claim(PARENT) as lease:
+    with pytest.raises(raftboard.Error, match="would mix"), strict.claim(PARENT) as lease:
         strict.post_to("claims/part", "second draft", child=True)
         lease.wait_for("parts", "claims/part/*")
     assert state_of(strict).status == "parked"
@@ -453,5 +453,48 @@ def test_an_answer_says_if_no_job_is_going_to_use_it(strict, connect, caplog):
     connect(name="ann").answer("claims/q1", True)
     assert f"{PARENT} is cancelled" in caplog.text
     strict.retry(PARENT, status="cancelled", forget_steps=True)
-    with pytest.raises(raftboard.Error, match="no job waits for claims/q2"):
-        connect(name="ann").answer("claims/q2", True)
+    connect(name="ann").answer("claims/q2", True)
+    assert "no job waits for claims/q2" in caplog.text
+
+
+def test_an_answer_does_not_approve_a_question_that_has_changed(strict, connect):
+    def ask():
+        with suspending(strict) as lease:
+            lease.wait_for("ok", strict.post("claims/q", f"Pay {lease.input}?", assignee="ann", child=True))
+
+    ask()
+    (seen,) = strict.asked()
+    strict.edit(PARENT, value=10000)
+    ask()
+    with pytest.raises(raftboard.Error, match="has changed"):
+        connect(name="ann").answer(seen, True)
+
+
+def test_the_order_of_members_and_lists_makes_no_other_child(strict):
+    def job(lease):
+        order = orders.pop()
+        needs = [strict.post(f"claims/need/{n}", n, child=True).key for n in order]
+        strict.post("claims/keyed", {str(n): n for n in order}, child=True)
+        return strict.post_to("claims/part", 0, needs=needs, child=True)
+
+    orders, keys = [(1, 2), (2, 1)], set()
+    while orders:
+        with strict.claim(PARENT) as lease:
+            keys.add(job(lease))
+            lease.release()
+    assert len(keys) == 1
+
+
+def test_a_retry_mends_waits_that_overlap(strict, options):
+    async def job(board, lease):
+        return await asyncio.gather(*(lease.wait_for(key, key) for key in keys))
+
+    keys = [strict.post(f"claims/c{n}", n).key for n in range(3)]
+    strict.cancel("claims/c*")
+    with suppress(raftboard.Error):
+        work_async(options, job)
+    assert state_of(strict).status == "parked"
+    strict.retry("claims/c*", status="cancelled")
+    strict.retry(PARENT)
+    work_async(options, job)
+    assert state_of(strict).status == "done"

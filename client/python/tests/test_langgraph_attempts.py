@@ -82,6 +82,19 @@ def test_the_manuals_job_waits_for_each_answer_and_repeats_no_node(strict, conne
     assert (strict.result("claims/a"), len(ran)) == ({"log": ["yes", "no"]}, 1)
 
 
+def test_a_node_that_runs_again_after_its_interrupt_posts_no_further_child(strict):
+    def ask(state):
+        return {"log": [interrupt([strict.post_to("claims/part", 1, child=True) for _ in range(2)])]}
+
+    saver = RaftboardSaver(strict)
+    graph = chain(ask).compile(saver)
+    strict.post("claims/a", {"log": []})
+    with strict.claim("claims/a") as lease:
+        saver.run("t", graph, lease.input)
+        saver.run("t", graph, Command(resume="done"))
+        assert len(list(strict.children("claims/a"))) == 2
+
+
 def test_a_wait_inside_a_node_is_refused(strict):
     saver = RaftboardSaver(strict)
     graph = chain(lambda state: lease.sleep("nap", 60)).compile(saver)

@@ -32,9 +32,10 @@ export const childMembers = (child?: boolean, lease?: string): Answer => (child 
 export function nameCall(session: Session, lease: string, item: Answer): string {
   const isInherited = lease === setting("LEASE");
   const step = enclosingStep(lease) ?? "";
-  // A delay and the tickets of files differ from one attempt to the next.
-  const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]);
-  const hash = sha256(encode(sorted(decode(encode(["ts", step, { ...item, delay_ms: undefined, attachments }])))));
+  // A delay, the tickets of files and the order of a list may differ from one attempt to the next.
+  const attachments = item.attachments?.map((file: Attachment) => [file.name, file.sha256]).sort();
+  const lists = { attachments, needs: [...(item.needs ?? [])].sort(), after: [...(item.after ?? [])].sort() };
+  const hash = sha256(encode(sorted(decode(encode(["ts", step, { ...item, ...lists, delay_ms: undefined }])))));
   const counts = repeats.get(lease) ?? new Map<string, number>();
   let count = (counts.get(hash) ?? 0) + 1;
   while (isInherited && !reserve(session, `post-${sha256(lease + hash)}-${count}`)) count++;

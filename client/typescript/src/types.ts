@@ -328,6 +328,8 @@ export interface WaitRow<T = unknown> {
   key: string;
   status: "done" | "parked" | "cancelled" | "timed_out" | "missing" | "removed" | "wrong_person";
   input?: unknown;
+  /** `board.answer` takes this in place of the key, and is then refused if the question has changed. */
+  input_ref?: string;
   result?: T;
   /** `board.download` takes this to fetch the attachments. */
   result_ref?: string;

@@ -86,6 +86,7 @@ var Actions = map[string]Action{
 	"retry-pausing":     {"retry", "$1 --status delayed --failure $2", onBoard, `POST /items/retry with {"pattern":$1,"status":"delayed","failure":$2}`},
 	"edit":              {"edit", "$1", onBoard, `POST /items/edit with {"key":$1}`},
 	"edit-needs":        {"edit", "$1 --needs KEYS", onBoard, `POST /items/edit with {"key":$1,"needs":KEYS}`},
+	"assign":            {"edit", "$1 --for $2", onBoard, `POST /items/edit with {"key":$1,"for":$2}`},
 	"unassign":          {"edit", "$1 --for=", onBoard, `POST /items/edit with {"key":$1,"for":""}`},
 	"queue-list":        {"queue list", "[$1]", readsBoard, "GET /queues[?pattern=$1]"},
 	"trigger-add":       {"trigger add", "$1 --on PATTERN --post PREFIX", onBoard, "POST /triggers"},

@@ -40,10 +40,10 @@ var rules = []rule{
 	{after: "not_found", when: field("ticket", "resume", "upload"), step: "correct_input", shell: "run the command again, which uploads the file anew"},
 
 	// Waits of jobs, children and answers. Each refusal has its own cure.
-	{after: "conflict", when: field("not_child"), step: "choose_key"},
+	{after: "conflict", when: field("not_child", "used_child"), step: "choose_key"},
 	{after: "conflict", when: field("changed_child"), step: "correct_input"},
-	{after: "wrong_state", when: field("answered", "no_job"), step: "leave_it"},
-	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned"), step: "look"},
+	{after: "wrong_state", when: field("answered"), step: "leave_it"},
+	{after: "wrong_state", when: field("wait_failed", "unreadable", "unassigned", "changed"), step: "look"},
 
 	// The tools that plan and steer. A model's other steps would send it to claim work.
 	{after: "conflict", when: both(verb("bb_post"), field("posted")), step: "choose_key",

@@ -10,6 +10,7 @@ func AwaitedRow(row *wirepb.AwaitedRow) Object {
 	o := Obj("key", row.Key, "status", row.Status)
 	o.AddSet("parent", row.Parent)
 	o.AddSet("input", Raw(row.Input))
+	o.AddSet("input_ref", row.InputRef)
 	o.AddSet("result", Raw(row.Result))
 	o.AddSet("result_ref", row.ResultRef)
 	o.AddSet("by", row.By)

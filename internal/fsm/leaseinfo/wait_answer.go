@@ -5,8 +5,7 @@ import boardpb "raftboard/fsm/pb"
 // LacksResults tells whether a wait that is over has failed.
 func LacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
 
-// KeepsAnswer tells whether a wait has an answer that outlasts a retry of its job. latest is as in JobWait.
-func KeepsAnswer(w *boardpb.JobWait, latest string) bool {
-	beginsAnew := LacksResults(w) && !w.Partial && w.Name == latest
-	return w.State == boardpb.JobWait_STATE_OVER && !beginsAnew
+// KeepsAnswer tells whether a wait has an answer that outlasts a retry of its job.
+func KeepsAnswer(w *boardpb.JobWait) bool {
+	return w.State == boardpb.JobWait_STATE_OVER && (w.Partial || !LacksResults(w))
 }

@@ -14,8 +14,8 @@ const (
 	fieldWaitOver   = "wait_over"
 )
 
-// WhyUnawaited says why no job is going to use the answer to an open question, or returns nil. The Result has a code if
-// no job ever can. Otherwise a job may still wait for the question again, so an answer is worth storing.
+// WhyUnawaited says why no job is going to use the answer to an open question, or returns nil. The Result has only
+// a case, a message and a hint.
 func WhyUnawaited(b *state.Board, l *boardpb.Lease) *boardpb.Result {
 	if l.GetAssignee() == "" || !l.Pending() {
 		return nil
@@ -34,7 +34,7 @@ func WhyUnawaited(b *state.Board, l *boardpb.Lease) *boardpb.Result {
 			return nil
 		}
 		if first == nil {
-			first, why.Key = why, l.Key
+			first = why
 		}
 	}
 	return first
@@ -44,16 +44,14 @@ func whyWithoutJob(l *boardpb.Lease) *boardpb.Result {
 	if l.ChildOf == 0 || l.Dependents > 0 { // no job has asked it, or other items need the answer
 		return nil
 	}
-	r := &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldNoJob,
-		Message: "no job waits for " + l.Key + " any more, because the one that asked has ended or started afresh"}
-	return hint.Set(r, hint.New("{cancel $key}", l.Key))
+	return &boardpb.Result{Field: fieldNoJob, Message: "no job waits for " + l.Key + " any more, because the one that asked has ended or started afresh"}
 }
 
 // askingJob is a job that has a question as a child or in a wait, and does not wait for it now.
 type askingJob struct {
 	key         string
-	hasTimedOut bool // a wait has ended without the answer
-	hasGoneOn   bool // from that wait, so a retry would not repeat it
+	hasWaited   bool // a wait for it is over
+	mayWaitAnew bool // a retry of the job would repeat a wait for it
 }
 
 func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited bool) {
@@ -65,9 +63,9 @@ func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited boo
 			jobs = append(jobs, askingJob{key: a.Key})
 		}
 		job, w := &jobs[len(jobs)-1], b.JobWait(a.Key, a.Name)
-		if w.GetState() == boardpb.JobWait_STATE_OVER {
-			job.hasTimedOut = job.hasTimedOut || a.Status == boardpb.Awaited_STATUS_UNSPECIFIED
-			job.hasGoneOn = leaseinfo.KeepsAnswer(w, b.JobWait(a.Key, "").GetLatest())
+		if a.Name != "" && w != nil {
+			job.hasWaited = job.hasWaited || w.State == boardpb.JobWait_STATE_OVER
+			job.mayWaitAnew = job.mayWaitAnew || !leaseinfo.KeepsAnswer(w)
 		}
 		isAwaited = a.Name != "" && b.Lease(a.Key).GetWait() == a.Name
 		return !isAwaited
@@ -84,12 +82,12 @@ func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 	}
 	r, advice := &boardpb.Result{}, hint.New("{why $key}", j.key)
 	switch {
-	case !l.Pending() && !j.hasGoneOn:
+	case !l.Pending() && (j.mayWaitAnew || !j.hasWaited):
 		r.Field, r.Message = fieldJobStopped, name+" is "+l.Status().Word()+", so it uses an answer only if somebody retries it"
 		if advice = hint.New("{retry $key}", j.key); l.GetCancelled() {
 			advice = hint.New("{retry-cancelled $key}", j.key)
 		}
-	case j.hasTimedOut || j.hasGoneOn:
+	case j.hasWaited:
 		r.Field, r.Message = fieldWaitOver, name+" has stopped waiting for this question, so it uses an answer only if it waits again"
 	default:
 		return nil

@@ -34,7 +34,7 @@ func waitRoutes() group {
 			handler: handle(answerItem), answer: "Result"},
 	}, shapes: shapes{
 		"JobWait": "name state sleep?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
-		"AwaitedItem": `key status parent? input?:any result?:any result_ref? by? for? reason? unreadable? attachments?:[Attachment]
+		"AwaitedItem": `key status parent? input?:any input_ref? result?:any result_ref? by? for? reason? unreadable? attachments?:[Attachment]
 			mark?:MarkedRef child?:bool posted?:time`,
 	}}
 }
@@ -175,7 +175,7 @@ func listAsked(q *request, in *struct {
 }
 
 func answerItem(q *request, in *struct {
-	Key   string       `json:"key" required:"true" doc:"An item that was posted for you."`
+	Key   string       `json:"key" required:"true" doc:"An item that was posted for you. Give its input_ref instead, and the answer is refused if the question has changed."`
 	Value jsonform.Raw `json:"value" required:"true" doc:"Any JSON value. Sending the same one again changes nothing."`
 }) (jsonform.Object, error) {
 	res, err := q.board.Answer(inprocess.Patient(q.r.Context()), in.Key, in.Value)

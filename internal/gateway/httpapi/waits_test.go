@@ -32,7 +32,7 @@ func TestAJobWaitsForItsChildrenAndSleeps(t *testing.T) {
 		c.call(409, "GET /results/claims/a?wait_ms=10", "").want(`{"field":"blocked","message":"~waits at \"both\""}`)
 		c.call(200, "GET /waits/claims/a?name=both", "").want(`{"waits":[{"state":"waiting","pending":2}],"items":[{"for":"ann"},{"status":"ready"}]}`)
 		c.call(200, "GET /waits/claims/bad", "").want(`{"waits":[],"parents":["claims/a"]}`)
-		c.call(200, "GET /asked", "").want(`{"items":[{"key":"claims/ask","parent":"claims/a","input":"ok?"}]}`)
+		c.call(200, "GET /asked", "").want(`{"items":[{"key":"claims/ask","parent":"claims/a","input":"ok?","input_ref":"claims/ask@1"}]}`)
 		c.call(200, "POST /items/answer", `{"key":"claims/ask","value":true}`, "Raftboard-As: ann")
 		c.call(200, "GET /waits/claims/a?children&done=false&values=false", "").want(`{"items":[{"key":"claims/bad","child":true,"input":null}]}`)
 		c.call(200, "POST /items/cancel", `{"key":"claims/bad"}`)
@@ -119,7 +119,7 @@ func TestAnAnswerSaysIfNoJobIsGoingToUseIt(t *testing.T) {
 		c.call(200, "POST /items/answer", `{"key":"claims/q1","value":true}`, "Raftboard-As: ann").
 			want(`{"field":"job_stopped","message":"~claims/a is cancelled","hint":"~POST /items/retry"}`)
 		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"cancelled","forget_steps":true}`)
-		c.call(409, "POST /items/answer", `{"key":"claims/q2","value":true}`, "Raftboard-As: ann").
-			want(`{"field":"no_job","hint":"~POST /items/cancel"}`)
+		c.call(409, "POST /items/answer", `{"key":"claims/q2@2","value":true}`, "Raftboard-As: ann").want(`{"field":"changed"}`)
+		c.call(200, "POST /items/answer", `{"key":"claims/q2@1","value":true}`, "Raftboard-As: ann").want(`{"field":"no_job"}`)
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // Counter numbers the equal posts of an attempt that runs in this process. The zero value is ready.
@@ -65,6 +67,18 @@ func (c *Counter) Step(ctx context.Context) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return cmp.Or(c.steps[id], StepIn(ctx))
+}
+
+// StepOfChildren is for [Job.Step]. A goroutine that a step has started cannot be told from any other, so while a step
+// runs, the board must not count on the job to repeat the post.
+func (c *Counter) StepOfChildren(ctx context.Context) string {
+	step := c.Step(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if step == "" && len(c.steps) > 0 {
+		return leaseinfo.OwnCheckpoint
+	}
+	return step
 }
 
 // Call is for [Job.Call].

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	boardpb "raftboard/fsm/pb"
 )
@@ -21,7 +22,7 @@ func Hash(texts ...string) string {
 }
 
 // Digest is equal for lists that ask for the same work. It leaves out what a second attempt may well change:
-// the order of an object's members, the ticket of a file, and a delay, which is often computed from the clock.
+// the order of an object's members or of a list of keys or files, the ticket of a file, and a delay, which is often computed from the clock.
 func Digest(items iter.Seq2[int, *boardpb.Item]) string {
 	sum := sha256.New()
 	var record []byte
@@ -29,13 +30,15 @@ func Digest(items iter.Seq2[int, *boardpb.Item]) string {
 		record = fmt.Appendf(record[:0], "\n%s %q %q %q %t %d", canonical(item.Value), slices.Sorted(slices.Values(item.Needs)),
 			slices.Sorted(slices.Values(item.After)), item.Assignee, item.Priority != nil, item.GetPriority())
 		record = fmt.Appendf(record, " %q %q %q", item.Source, item.Summary, item.Cites)
-		for _, file := range item.Attachments {
+		for _, file := range slices.SortedFunc(slices.Values(item.Attachments), byName) {
 			record = fmt.Appendf(record, " %q %d %s", file.GetName(), file.GetSize(), file.GetSha256())
 		}
 		sum.Write(record)
 	}
 	return hex.EncodeToString(sum.Sum(nil))
 }
+
+func byName(a, b *boardpb.Attachment) int { return strings.Compare(a.GetName(), b.GetName()) }
 
 func canonical(value []byte) []byte {
 	decoder := json.NewDecoder(bytes.NewReader(value))

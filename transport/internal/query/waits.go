@@ -193,6 +193,9 @@ func (p *waitsPage) addValues(row *wirepb.AwaitedRow, inputRef string) {
 	}
 	input, result := version(inputRef), version(row.ResultRef)
 	row.Input, row.PostedWallMs = input.GetValue(), input.GetWallMs()
+	if input != nil {
+		row.InputRef = inputRef
+	}
 	switch {
 	case row.ResultRef == "":
 	case result == nil:

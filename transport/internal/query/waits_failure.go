@@ -39,7 +39,11 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait) string {
 		if a.Status == boardpb.Awaited_STATUS_DONE || !b.Scope().Reaches(a.Item) {
 			return true
 		}
-		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedyFor(b, a))
+		remedy := remedyFor(b, a)
+		if w.Partial {
+			remedy = "the job has gone on from this answer, so it waits anew only if you retry " + w.Key + " and forget its steps"
+		}
+		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedy)
 		return false
 	})
 	return text

@@ -90,6 +90,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         is_first_run = isinstance(place, Steps) and name not in _known_threads.get(place.hold, ())
         thread, config = self._thread(thread_id), config or {}
         if isinstance(place, Steps):
+            place.hold.steps.graph_runs[str(thread_id)] += 1
             _known_threads[place.hold][name] = place.hold.workspace.files_of_result()
             wrote = await self._run(place.read(f"wrote-files/{name}"))
             if wrote.value not in (None, place.hold.grant["generation"]):

@@ -22,7 +22,7 @@ from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
 
-_OWN_CHECKPOINT = "*"  # A graph does not store its nodes under names that a post could give.
+_OWN_CHECKPOINT = "*"  # Later runs may skip the post, but no step can be named for it.
 
 
 class _Calls:
@@ -72,12 +72,14 @@ def lease_of_parent(session: Session, handle: str | None) -> str:
     )
 
 
-def child_members(handle: str | None) -> Object:
+def child_members(session: Session, handle: str | None) -> Object:
     """The members of a post of children. The board needs the step to tell a post that later runs skip."""
     place = place_of_caller()
+    hold = None if place.origins else _hold_of_poster(session, handle)
+    may_be_thread_of_step = bool(hold and hold.steps.running())
     if place.steps:
         step = place.steps[-1]
-    elif place.graph_task:
+    elif place.graph_task or may_be_thread_of_step:
         step = _OWN_CHECKPOINT
     else:
         step = setting(None, "STEP") if handle == setting(None, "LEASE") else ""
@@ -138,16 +140,18 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     """The name depends on what is posted and on the step, not on the order, which may differ between attempts."""
     is_inherited = handle == setting(None, "LEASE")
     place = place_of_caller()
-    files = [(file["name"], file["sha256"]) for file in body.get("attachments", ())]
-    lasting = decode(encode(body | {"delay_ms": None, "attachments": files}))
+    files = sorted((file["name"], file["sha256"]) for file in body.get("attachments", ()))
+    lists = {name: sorted(body.get(name) or ()) for name in ("needs", "after")}
+    lasting = decode(encode(body | lists | {"delay_ms": None, "attachments": files}))
     identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
+    counted = f"{digest}/{place.graph_run}"  # After an interrupt, a node runs again and repeats its posts.
     holds = [origin.hold for origin in place.origins if origin.hold]
     for hold in *holds, *listed_holds(session):
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:
-            return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(digest)}"
-    return f"{digest}-{_shared_number(handle, digest, setting(None, 'IN') if is_inherited else '')}"
+            return f"{digest}-{_own_calls.setdefault(hold, _Calls()).next_number(counted)}"
+    return f"{digest}-{_shared_number(handle, counted, setting(None, 'IN') if is_inherited else '')}"
 
 
 def _shared_number(handle: str, digest: str, input_dir: str) -> int:

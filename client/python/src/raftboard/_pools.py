@@ -25,6 +25,7 @@ class PlaceInJob:
     origins: tuple[Origin, ...] = ()
     steps: tuple[str, ...] = ()
     graph_task: str = ""
+    graph_run: int = 0
 
 
 _OUTSIDE = PlaceInJob()
@@ -35,17 +36,23 @@ def place_of_caller() -> PlaceInJob:
     """A caller without an item of its own continues the code that submitted its function."""
     steps = tuple(call.name.text for call in enclosing_calls.get())
     if origins := own_origins():
-        return PlaceInJob(origins, steps, _graph_task())
+        return PlaceInJob(origins, steps, *_graph_task())
     parent = _submitter.get()
-    return PlaceInJob(parent.origins, steps or parent.steps, parent.graph_task)
+    return PlaceInJob(parent.origins, steps or parent.steps, parent.graph_task, parent.graph_run)
 
 
-def _graph_task() -> str:
-    """A resumed LangGraph graph skips its finished nodes, as a job skips steps. This does not import LangGraph."""
-    if any(hold.steps.has_checkpoints for hold in holds_behind()):
+def _graph_task() -> tuple[str, int]:
+    """Return the running node of a LangGraph graph, and how often this attempt has run the graph's thread.
+
+    A resumed graph skips its finished nodes, as a job skips steps. This does not import LangGraph.
+    """
+    if holds := [hold for hold in holds_behind() if hold.steps.has_checkpoints]:
         with suppress(KeyError, RuntimeError):
-            return str(sys.modules["langgraph.config"].get_config()["metadata"]["langgraph_checkpoint_ns"])
-    return ""
+            config = sys.modules["langgraph.config"].get_config()
+            thread = str(config["configurable"].get("thread_id"))
+            runs = sum(hold.steps.graph_runs[thread] for hold in holds)
+            return str(config["metadata"]["langgraph_checkpoint_ns"]), runs
+    return "", 0
 
 
 @cache

@@ -92,7 +92,7 @@ class PostCalls(WaitCalls):
             call = name_call(session, handle, body) if handle else None
         body |= given(call=call, repost_removed=needs_result or None)
         if child:
-            body |= child_members(handle)
+            body |= child_members(session, handle)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
             with needs_new_node("0.6.0", "a node that names items"):

@@ -64,7 +64,7 @@ class QueueCalls(Client):
         async with between_waits(self._session, self._run, handle, child):
             if child:
                 handle = lease_of_parent(self._session, handle)
-                members |= child_members(handle)
+                members |= child_members(self._session, handle)
                 body = encode(members)
             query = {"lease": handle}
             if attach and (files := await self._attach(attach, progress)):
@@ -102,7 +102,7 @@ class QueueCalls(Client):
     async def _post_list(
         self, items: list[Item], wait: float, lease: str | None, progress: Progress | None, child: bool
     ) -> Posted:
-        of_children = child_members(lease) if child else {}
+        of_children = child_members(self._session, lease) if child else {}
         backlog = await self._run.compute(prepare, items)
         if len(backlog.requests) > 1:  # The board takes all of one request or nothing.
             await check_backlog(self, backlog, needs_room=not wait)

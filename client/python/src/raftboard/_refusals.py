@@ -48,6 +48,8 @@ def _write_hint(answer: Object) -> str:
     key = answer.get("key", "")
     if answer.get("field") == "not_child":
         return "give each job's children their own keys, with board.post_to or with lease.key in the key"
+    if answer.get("field") == "used_child":
+        return "give each round's child its own key, or post it with board.post_to"
     if answer.get("field") == "changed_child":
         return (
             "every run must post the same children: make what varies with lease.step, give each child its own key, "

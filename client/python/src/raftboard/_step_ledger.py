@@ -4,6 +4,7 @@ import asyncio
 import os
 import re
 import threading
+from collections import Counter
 from concurrent.futures import Future
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -57,6 +58,7 @@ class StepLedger:
         self.failures = 0
         self.resumed = False  # It has skipped a step of an earlier attempt.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
+        self.graph_runs: Counter[str] = Counter()  # By the id of the graph's thread.
         self.knows_all = False  # The item had no steps at its grant to a worker, and the job has not seen the handle.
         self.confirmed_at = now()
         self._forks = _forks  # A forked child has the handle without asking for it here.

@@ -36,10 +36,13 @@ class JobWaitCalls(Client):
     async def answer(self, key: str | Awaited | Result, value: Any, *, idempotency_key: str | None = None) -> Result:
         """Complete an item that is assigned to you, with `value` as its result. Any refusal raises an Error.
 
-        It is refused if the job that asked has ended. If that job is parked or past its timeout, a warning says so.
+        Pass what `asked` has returned, and the answer is refused if the question has changed since.
+        If the job that asked has ended, or is parked or past its timeout, a warning says so.
         """
         if not isinstance(key, str | Awaited | Result):
             raise TypeError("answer takes the key of an item: answer a message with board.reply(number, text)")
+        if isinstance(key, Awaited):
+            key = key.input_ref or key.key
         body = encode({"key": key if isinstance(key, str) else key.key, "value": value})
         with needs_new_node("0.6.0", "feature level 6"):
             answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))

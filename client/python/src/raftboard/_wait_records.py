@@ -61,6 +61,7 @@ class Awaited(Record):
     status: str
     parent: str = ""
     input: Any = None
+    input_ref: str = ""
     result: Any = None
     result_ref: str = ""
     by: str = ""

@@ -77,7 +77,8 @@ An item with --needs runs only if those items succeed. An item with --after runs
 and a pattern there also covers items that are posted later.
 
 A job that posts a KEY should give --child or --accept-identical, so that its next attempt can post
-it again. The board keeps a child and its result until the parent is done, whatever keep_done says.`,
+it again. The board keeps a child and its result until the parent is done, whatever keep_done says.
+A job that has started afresh makes its earlier children run again, with the values that it posts now.`,
 		Example: `raftboard post --to claims/emails '{"name":"Ann"}'
 raftboard post claims/build '{"pr":17}' --priority 2
 raftboard post claims/ship '{"pr":17}' --needs claims/build --for deployer

@@ -79,7 +79,8 @@ func (c *backlogCheck) postPass(ctx context.Context, list *postList, opts client
 			}
 		}
 		for _, i := range unsent {
-			uploads[i] = u.Add(list.files[i], onBoard[i])
+			mayBeRedone := opts.Child && !first // a child of an earlier start runs again with the new files
+			uploads[i] = u.Add(list.files[i], onBoard[i] && !mayBeRedone)
 		}
 		if !first {
 			return nil

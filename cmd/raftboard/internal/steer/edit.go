@@ -54,7 +54,13 @@ raftboard edit claims/build --value '{"pr":18}' --for builder`},
 				}
 				return ""
 			},
-			afterwards: a.mentionDone,
+			mayRestart: true,
+			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+				a.mentionDone(ctx, b, s, total)
+				if changes.Assignee != nil {
+					a.noteFirstAssignee(ctx, b, s, *changes.Assignee)
+				}
+			},
 			remarks: func(s selection, total client.Steered) string {
 				if total.Held == 0 {
 					return ""

@@ -46,7 +46,8 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 				}
 				return b.Retry(ctx, items, opts)
 			},
-			remarks: stoppedItems,
+			remarks:    stoppedItems,
+			mayRestart: true,
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
 				a.noteOutdated(ctx, b, s, total, opts.Dependents)
 				a.notePausingSlots(ctx, b, s)
@@ -93,27 +94,26 @@ func (a *app) noteOutdated(ctx context.Context, b *client.Board, s selection, to
 	}
 	a.console.Warn("note: the old result %s in %s: %s", s.tense("stays", "would stay"), cli.CountOf(total.Outdated, "dependent"),
 		board.SomeOf(total.OutdatedKeys(), total.Outdated))
+	jobs := withWaits(ctx, b, total.OutdatedKeys())
 	switch {
-	case withDependents:
+	case withDependents, uint64(len(jobs)) == total.Outdated: // --dependents would do nothing
 	case s.DryRun:
 		a.console.Warn("hint: --dependents redoes those too, or withdraws them if a trigger posted them")
 	default:
 		a.console.Suggest("hint: to redo those too: {retry-dependents $key}", s.Pattern)
 		a.console.Warn("hint: if a trigger posted any of them, that command withdraws those instead, and the trigger posts new ones for the new result")
 	}
-	if job := firstWithWaits(ctx, b, total.OutdatedKeys()); job != "" {
-		a.console.Suggest("hint: a job keeps the results that it has waited for; to start it afresh, and run its children again: {retry-afresh $key}", job)
+	if len(jobs) > 0 {
+		a.console.Suggest("hint: a job keeps the results that it has waited for; to start it afresh, and run its children again: {retry-afresh $key}", jobs[0])
 	}
 }
 
-// firstWithWaits returns "" if no job of these items has waited. The retry has succeeded, so a failed read costs only a hint.
-func firstWithWaits(ctx context.Context, b *client.Board, keys []string) string {
-	for _, key := range keys {
-		if found, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, client.ReadOptions{}); len(found.GetWaits()) > 0 {
-			return key
-		}
-	}
-	return ""
+// withWaits keeps the items whose jobs have waited. The retry has succeeded, so a failed read costs only a hint.
+func withWaits(ctx context.Context, b *client.Board, keys []string) []string {
+	return slices.DeleteFunc(keys, func(key string) bool {
+		found, _, _ := b.Waits(ctx, &wirepb.WaitsQuery{Key: key, Limit: 1}, client.ReadOptions{})
+		return len(found.GetWaits()) == 0
+	})
 }
 
 // retryOneByOne is for those whom a hint has led to retry, although their cluster only has unpark and reopen.

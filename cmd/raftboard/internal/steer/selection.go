@@ -32,6 +32,8 @@ type action struct {
 	instead func(key string, status boardpb.ItemStatus) string
 	// belowLevel3, if set, names older commands that do the same for the selection, or returns "".
 	belowLevel3 func(selection) string
+	// mayRestart says that the action can make a job start afresh.
+	mayRestart bool
 	// afterwards, if set, tells what follows from the change.
 	afterwards func(context.Context, *client.Board, selection, client.Steered)
 }
@@ -117,6 +119,9 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	}
 	progress, items := a.console.NewProgressLine(), s.Selection
 	items.Progress = func(total client.Steered) { progress.Update("%s so far", act.summary(s, total)) }
+	if act.mayRestart {
+		defer a.noteEarlierChildren(ctx, b, s, a.unfinishedChildren(ctx, b, s))
+	}
 	total, err := act.apply(ctx, b, items)
 	a.console.ShowProgress("")
 	if err != nil {

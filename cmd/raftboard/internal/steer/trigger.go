@@ -46,7 +46,7 @@ The event stalled posts one item when PATTERN has had work that could be due, bu
 
 With --cron or --every in place of --on, the trigger is a schedule, and posts one item for each due
 time. After downtime, or while its last item still waits or runs, the missed times become one item.
-Adding a schedule again replaces its times and its --value.`,
+Adding a schedule again replaces its times. Its --tz and its --value stay unless you give them.`,
 		Example: addExample + ` --existing
 raftboard trigger add notify --on 'claims/*' --event parked --post claims/notify/
 raftboard trigger add night --on 'claims/jobs/**' --event stalled --post claims/notify/

@@ -2,6 +2,7 @@ package work
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 
@@ -23,7 +24,9 @@ func (a *app) answerCommand() *cobra.Command {
 		Long: `A job asks by posting an item with --for NAME, and waiting for it. Only that name can answer. The answer
 becomes the item's result, and the job learns who gave it. VALUE is JSON or plain text.
 Without --text, yes and no become true and false, as the dashboard's buttons do.
-If that job has ended, the answer is refused. If it is parked or past its timeout, a warning says so.`,
+If that job has ended, or is parked or past its timeout, a warning says so.
+
+The list gives each question as KEY@VERSION. With that, the answer is refused if the question has changed.`,
 		Example: `raftboard post claims/approve '"Ship it?"' --for ann
 raftboard answer claims/approve yes --as ann
 raftboard answer`,
@@ -88,7 +91,7 @@ func (a *app) listAsked(ctx context.Context, b *client.Board) error {
 	}
 	view := render.View{Table: &render.Table{Empty: "no job waits for an answer", Columns: render.Cols("KEY", "FOR", "FROM", "SINCE", "QUESTION")}}
 	for _, row := range all.Items {
-		view.Table.Row(row.Key, row.Assignee, row.Parent, render.Time(row.PostedWallMs), render.Raw(row.Input).Text())
+		view.Table.Row(cmp.Or(row.InputRef, row.Key), row.Assignee, row.Parent, render.Time(row.PostedWallMs), render.Raw(row.Input).Text())
 		view.Names = append(view.Names, row.Key)
 	}
 	view.SetList(jsonform.Asked(all), "items")

@@ -33,7 +33,7 @@ async function answer({ key, for: person }, shown, value, session) {
   if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
   if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
   /** @type {{message?: string}} */
-  const { message } = await post(session, "items/answer", { key, value }, isAuthenticated(session) ? undefined : person);
+  const { message } = await post(session, "items/answer", { key: now.ref ?? key, value }, isAuthenticated(session) ? undefined : person);
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }
 

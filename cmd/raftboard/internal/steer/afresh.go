@@ -1,0 +1,51 @@
+package steer
+
+import (
+	"context"
+
+	"raftboard/client"
+	wirepb "raftboard/transport/pb"
+)
+
+// unfinishedChildren lists those of a single item. It only feeds a note, so it ignores an error.
+func (a *app) unfinishedChildren(ctx context.Context, b *client.Board, s selection) (keys []string) {
+	if !s.isKey() || s.DryRun {
+		return nil
+	}
+	children, _ := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_CHILDREN, Key: s.Pattern, WithoutValues: true, WithoutDone: true})
+	for _, row := range children.GetItems() {
+		if row.Status != "parked" && row.Status != "cancelled" {
+			keys = append(keys, row.Key)
+		}
+	}
+	return keys
+}
+
+// noteEarlierChildren names the children that a job had before a change, if the change has made it start afresh.
+// Nothing leads from the job to them afterwards.
+func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s selection, before []string) {
+	if len(before) == 0 {
+		return
+	}
+	now, _, err := b.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_CHILDREN, Key: s.Pattern, WithoutValues: true, Limit: 1}, client.ReadOptions{})
+	if err != nil || len(now.Items) > 0 {
+		return
+	}
+	n := uint64(len(before))
+	a.console.Suggest("note: the job starts afresh, which leaves $count unfinished: $keys; to stop one: {cancel $key}",
+		countOfChildren(n), firstOf(before, n), before[0])
+}
+
+// noteFirstAssignee warns that a job's question cannot be passed on to another person.
+func (a *app) noteFirstAssignee(ctx context.Context, b *client.Board, s selection, assignee string) {
+	if !s.isKey() || s.DryRun {
+		return
+	}
+	got, _, _ := b.Get(ctx, s.Pattern, client.ReadOptions{}) // the edit has succeeded, so a failed read costs only the warning
+	item := got.GetLease()
+	isPassedOn := item.GetFirstAssignee() != "" && item.FirstAssignee != assignee
+	if isPassedOn && item.ChildOf != 0 {
+		a.console.Suggest("warning: a job has asked $first, and takes an answer from nobody else; to undo this: {assign $key $name}",
+			item.FirstAssignee, s.Pattern, item.FirstAssignee)
+	}
+}
