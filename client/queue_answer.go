@@ -168,7 +168,9 @@ func (a ownAnswer) compareWithStored(ctx context.Context) (*boardpb.Result, erro
 	message := a.key + " was already answered by " + stored.Worker
 	if stored.Worker == a.caller {
 		if leaseinfo.EqualJSON(stored.Result, a.value) {
-			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.key, Rev: at.Rev, ResultRef: stored.ResultRef, Replayed: true}, nil
+			_, number, _ := strings.Cut(stored.ResultRef, "@")
+			version, _ := strconv.ParseUint(number, 10, 64) // the board has made this ref
+			return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: a.key, Version: version, Rev: at.Rev, ResultRef: stored.ResultRef, Replayed: true}, nil
 		}
 		message += " with another value"
 	}

@@ -151,6 +151,13 @@ func TestALoopDoesNotGetTheResultOfItsLastRoundAgain(t *testing.T) {
 	r.postChild("claims/c1", `assignee: "ann"`)
 	r.wantWait(allParts+" timeout_ms: 0 partial: true", "c1:unspecified")
 	r.wantField(r.postChild("claims/c1", `assignee: "ann"`), "") // a reminder
+
+	r = withParent(t, "")
+	for range 2 {
+		r.wantWait(`items: "claims/c1" partial: true`, "c1:missing")
+		r.wantField(r.postChild("claims/c1", ""), "")
+		r.runAgain()
+	}
 }
 
 func TestAJobWhoseWaitsHaveNewNamesInEachRunIsStopped(t *testing.T) {
@@ -194,9 +201,11 @@ func TestAChildDoesNotComeAfterTheChildrenOfAnEarlierStart(t *testing.T) {
 	r.postChild("claims/c1", "")
 	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "")
 	r.startAfresh()
+	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "mixed_pattern")
 	r.postChild("claims/c2", "")
 	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "mixed_pattern")
 	r.postChild("claims/c1", "")
+	r.must(`op enqueue {items {key: "claims/c2-part" value: "1"} children: true fence {key: "claims/c2" generation: %d}}`, r.must("claim claims/c2").Generation)
 	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "")
 }
 

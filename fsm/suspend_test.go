@@ -130,6 +130,7 @@ func TestAWaitKeepsAResultThatItsItemHasReplaced(t *testing.T) {
 func TestARetriedJobWaitsAnewUnlessItHasUsedTheAnswer(t *testing.T) {
 	for use, want := range map[string]string{
 		`heartbeat {%s}`: "c1:done7",
+		`store_steps {%s steps {name: "__post__/x" value: "1"}}`:   "c1:done7",
 		`store_steps {%s steps {name: "s" value: "1"}}`:            "c1:parked",
 		`wait_for {%s name: "w" items: "claims/c*" partial: true}`: "c1:parked",
 	} {

@@ -28,7 +28,7 @@ const (
 	fieldNotOwnChild     = "not_child"        // conflict: the key of a child belongs to other work
 	fieldChangedChild    = "changed_child"    // conflict: the job has posted that child with another value
 	fieldUsedChild       = "used_child"       // conflict: this run has waited for that child already
-	fieldMixedPattern    = "mixed_pattern"    // wrong_state: a child comes after its siblings, and after other children
+	fieldMixedPattern    = "mixed_pattern"    // wrong_state: a child would come after older children too
 	fieldUnreadWaits     = "unread_waits"     // wrong_state: the job does not come back to its waits
 	fieldSupersededChild = "superseded_child" // wrong_state: a pattern matches a child of one run, and its replacement
 )
@@ -181,12 +181,12 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 		return fmt.Sprintf("this job has already waited for its child %s, so another wait would return the same result", r.Key),
 			"give each round's child its own key, or post it without a key"
 	case fieldMixedPattern:
-		return fmt.Sprintf("a child cannot come after %s, because that also matches %s, a child of another job or of an earlier start of this one",
+		return fmt.Sprintf("a child cannot come after %s, because that matches %s, a child of another job or of an earlier start of this one",
 				r.Key, strings.Join(r.Missing, "")),
 			"let the child need its siblings by their keys, or wait for them in the job; or purge the old children first"
 	case fieldUnreadWaits:
-		return fmt.Sprintf("the job of %s has not come back to more than %d of its waits, so it might never end", r.Key, leaseinfo.MaxUnreadWaits),
-			"give a wait the same name in every run, and wait once for all children instead of for each; then start the job afresh: {retry-afresh $key}"
+		return fmt.Sprintf("more than %d waits of %s have ended without any run reading their answer, so its job might never end", leaseinfo.MaxUnreadWaits, r.Key),
+			"call every wait in every run and under the same name, or wait once for all children; then start the job afresh: {retry-afresh $key}"
 	case fieldSupersededChild:
 		return fmt.Sprintf("an earlier run of %s posted the child %s, which a later run has left out, so the wait would mix the children of both",
 				r.Key, strings.Join(r.Missing, "")),

@@ -232,30 +232,26 @@ func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		}
 	}
 	slices.Sort(patterns)
-	return refuseMixedPatterns(x, o, slices.Compact(patterns))
+	return refuseMixedPatterns(x, x.Lease(o.Fence.Key), slices.Compact(patterns))
 }
 
 // mixedScan bounds refuseMixedPatterns, so that it fits into a log entry. Old generated keys come first, so it finds those.
 const mixedScan = 20_000
 
-// refuseMixedPatterns guards a child that comes after a pattern of its siblings. Unlike that of a wait, such a pattern
-// stands for all items that match, so the child would also get the results of an earlier start or of last night.
-func refuseMixedPatterns(x *state.Txn, o *boardpb.Enqueue, entries []string) *boardpb.Result {
+// refuseMixedPatterns guards a child that comes after a pattern. Unlike that of a wait, such a pattern stands for all
+// items that match, so the child would also get the results of an earlier start or of last night.
+func refuseMixedPatterns(x *state.Txn, job *boardpb.Lease, entries []string) *boardpb.Result {
 	left := mixedScan
 	for _, entry := range entries {
 		p, _ := state.ParsePattern(entry)
 		if p.Literal() {
 			continue
 		}
-		foreign, scanned := x.ForeignChild(o.Fence.Key, p, left)
+		older, scanned := x.OlderChild(job, p, left)
+		if older != "" {
+			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: entry, Field: fieldMixedPattern, Missing: []string{older}}
+		}
 		left -= scanned
-		if foreign == "" {
-			continue
-		}
-		matches := func(item *boardpb.Item) bool { return p.Match(item.Key) && !slices.Contains(item.After, entry) }
-		if slices.ContainsFunc(o.Items, matches) || x.HasChildMatching(o.Fence.Key, entry) {
-			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: entry, Field: fieldMixedPattern, Missing: []string{foreign}}
-		}
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 			keys = append(keys, item)
 			continue
 		}
-		if x.HasChildMatching(l.Key, item) {
+		if x.hasChildMatching(l.Key, item) {
 			w.OfChildren |= 1 << len(w.Patterns)
 		}
 		w.Patterns = append(w.Patterns, item)

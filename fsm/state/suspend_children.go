@@ -47,8 +47,7 @@ func (x *Txn) eachChild(key, pattern string, each func(mark *boardpb.Awaited) bo
 	})
 }
 
-// HasChildMatching leaves out the children that this Txn has marked.
-func (x *Txn) HasChildMatching(key, pattern string) (found bool) {
+func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 	x.eachChild(key, pattern, func(*boardpb.Awaited) bool {
 		found = true
 		return false
@@ -130,20 +129,25 @@ func (x *Txn) hasFinishedWaitFor(mark *boardpb.Awaited) bool {
 // HasSeenEndOf tells whether a wait has told the running attempt of a job how an item ended.
 func (x *Txn) HasSeenEndOf(job *boardpb.Lease, item string) bool {
 	return x.anyFinishedWait(job.Key, item, func(w *boardpb.JobWait) bool {
-		return w.AnsweredGeneration == job.Generation && x.Awaited(w.Key, w.Name, item).GetStatus() != awaitedPending
+		status := x.Awaited(w.Key, w.Name, item).GetStatus()
+		hadEnded := status != awaitedPending && status != boardpb.Awaited_STATUS_MISSING // a job may post what it has found missing
+		return hadEnded && w.AnsweredGeneration == job.Generation
 	})
 }
 
-// ForeignChild returns a child of a pattern that is not one of a job's present children, or "". It looks at up to limit keys.
-func (x *Txn) ForeignChild(job string, p Pattern, limit int) (child string, scanned int) {
+// OlderChild returns a child of a pattern that was there before a job's present start and is not one of its children, or "".
+// It looks at up to limit keys.
+func (x *Txn) OlderChild(job *boardpb.Lease, p Pattern, limit int) (child string, scanned int) {
 	x.LeaseKeys(p.Prefix(), func(key string) bool {
 		if scanned == limit || !strings.HasPrefix(key, p.Prefix()) {
 			return false
 		}
 		x.s.budget.Spend(2 * budget.Read)
 		scanned++
-		isOthers := key != job && p.Match(key) && x.Awaited(job, "", key) == nil
-		if isOthers && x.Lease(key).GetChildOf() != 0 {
+		if key == job.Key || !p.Match(key) || x.Awaited(job.Key, "", key) != nil {
+			return true
+		}
+		if l := x.Lease(key); l.GetChildOf() != 0 && !x.CameDuringWaits(job, l) {
 			child = strings.Clone(key)
 		}
 		return child == ""

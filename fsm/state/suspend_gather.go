@@ -204,7 +204,7 @@ func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 		switch {
 		case p.Literal():
 			count(item)
-		case x.HasChildMatching(o.Key, item):
+		case x.hasChildMatching(o.Key, item):
 			x.eachAwaited(o.Key, "", p.Prefix(), "", func(mark *boardpb.Awaited) bool { return count(mark.Item) })
 		default:
 			x.LeaseKeys(p.Prefix(), count)

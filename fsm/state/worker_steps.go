@@ -9,6 +9,7 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/fsm/values"
 	"raftboard/internal/testing/planted"
@@ -93,7 +94,9 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 
 // PutStep stages a step of a held item, or drops it if it has no value.
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
-	x.noteProgress(l)
+	if !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) { // a job may post a notice of a failure, and then give up
+		x.noteProgress(l)
+	}
 	id := jobStepID(l.Key, step.Name)
 	if x.dropStep(id); len(step.Value) > 0 {
 		v := x.s.storeStep(&boardpb.JobStep{Key: id[:len(l.Key)], Name: id[len(l.Key)+1:], Value: step.Value, Generation: l.Generation,

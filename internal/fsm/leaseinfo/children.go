@@ -11,6 +11,9 @@ import (
 // OwnCheckpoint stands for the step of a child's post if the job has its own way to skip that post in later runs.
 const OwnCheckpoint = "*"
 
+// PostStepPrefix begins the names of the steps with which clients record a job's posts.
+const PostStepPrefix = "__post__/"
+
 // MaxRepeatedChildren is the limit of one RepeatChildren.
 const MaxRepeatedChildren = 256
 

@@ -66,7 +66,7 @@ func TestAnAnswerCountsOnceAndOnlyFromItsPerson(t *testing.T) {
 		bob.call(403, answer, yes).want(`{"message":"claims/q is for ann, and you are bob"}`)
 		ann.call(413, answer, `{"key":"claims/q","value":"`+strings.Repeat("x", 600_000)+`"}`)
 		ann.call(200, answer, yes).want(`{"key":"claims/q","replayed":null}`)
-		ann.call(200, answer, `{"key":"claims/q","value":{"b":2, "a":1}}`).want(`{"replayed":true}`)
+		ann.call(200, answer, `{"key":"claims/q","value":{"b":2, "a":1}}`).want(`{"replayed":true,"version":2}`)
 		ann.call(409, answer, `{"key":"claims/q","value":null}`).want(`{"field":"answered"}`)
 		bob.call(409, answer, yes).want(`{"message":"~already answered by ann"}`)
 		c.call(200, "GET /results/claims/q", "").want(`{"result":{"a":1},"attempts":1}`)

@@ -11,10 +11,11 @@ import (
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // StepPrefix begins the names of the steps that record posts.
-const StepPrefix = "__post__/"
+const StepPrefix = leaseinfo.PostStepPrefix
 
 // Hash returns 32 characters that stand for some texts.
 func Hash(texts ...string) string {
