@@ -33,4 +33,6 @@ async function night(job) {
   return step(job, "report", { squares: Object.values(parts), failed, approved: answers[question], by: answers.rows[0].by });
 }
 
-await board.work("claims/night/**", (job) => (job.key.includes("/part/") ? part(job) : night(job)), { strict: true, concurrency: 1 });
+// Without ttlMs, one of the first children would get a lease of five minutes, which a killed worker leaves behind.
+const options = { strict: true, concurrency: 1, ttlMs: 20_000 };
+await board.work("claims/night/**", (job) => (job.key.includes("/part/") ? part(job) : night(job)), options);
