@@ -55,7 +55,9 @@ func (acc *account) refused(c *boardpb.Command, r *boardpb.Result) {
 		return
 	}
 	w := acc.live[slot{c.Board, r.Key}]
-	if w == nil || w.Generation != r.YourGeneration || w.Owner != c.Actor.GetPrincipal() || w.Loop != c.Loop {
+	namesLiveLease := w != nil && w.Generation == r.YourGeneration
+	isItsHolder := namesLiveLease && w.Owner == c.Actor.GetPrincipal() && w.Loop == c.Loop
+	if !isItsHolder { // a fence is right to refuse anybody else
 		return
 	}
 	acc.say("L7", "%s holds generation %d of %s until %d (grace until %d) and was answered %s at %d",
