@@ -57,7 +57,7 @@ func (w jobWait) results(ctx context.Context, items []string, partial bool) (*Wa
 		w.Warn(fmt.Sprintf("the board has such a warning for %d more of the inputs", marks-marksNamed))
 	}
 	if failure != "" && !partial {
-		return got, steps.Final(explained{failure, ErrWaitFailed})
+		return got, steps.Final(steps.OfFailedWait(w.name, explained{failure, ErrWaitFailed}))
 	}
 	return got, nil
 }

@@ -13,6 +13,7 @@ import (
 	"raftboard/internal/keys/stepkey"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/failkind"
+	"raftboard/internal/worker/steps"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -243,7 +244,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 func (w *worker) sendFailure(lease *Lease, cause error, pause time.Duration, park bool) (res *boardpb.Result, err error) {
 	err = w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (_ *boardpb.Result, refused error) {
 		op := &boardpb.Fail{Key: lease.Key(), Generation: lease.Generation(), Reason: reason, RetryAfterMs: wholeMillis(pause),
-			Park: park, Kind: lease.failureKind(cause), KeepsOutput: lease.keepsOutput.Load()}
+			Park: park, Kind: lease.failureKind(cause), KeepsOutput: lease.keepsOutput.Load(), FailedWait: steps.FailedWait(cause)}
 		res, refused = lease.close(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})
 		return res, refused
 	})

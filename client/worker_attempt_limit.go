@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/worker/workerlimit"
 )
 
@@ -28,6 +29,9 @@ func (e permanentError) Unwrap() error { return e.error }
 
 func isPermanent(err error) bool {
 	_, permanent := errors.AsType[permanentError](err)
+	if refused, is := errors.AsType[*Error](err); is && leaseinfo.RefusesChildForGood(refused.Result) {
+		permanent = true
+	}
 	_, shared := errors.AsType[sharedError](err)
 	return permanent && !shared
 }

@@ -196,17 +196,63 @@ func TestARetryReopensEachOfTheFailedWaitsThatOverlap(t *testing.T) {
 	}
 }
 
-func TestAChildDoesNotComeAfterTheChildrenOfAnEarlierStart(t *testing.T) {
+func TestARetryReopensTheWaitThatEndedItsJobWhateverOtherBranchesHaveStored(t *testing.T) {
+	for failedWait, want := range map[string][]string{
+		"":          nil,
+		"unknown":   nil,
+		"claims/c1": {"claims/c1", "claims/c2", "claims/c3"},
+		"claims/c2": {"claims/c2", "claims/c3"}, // the job had gone on from c1 before
+		"claims/c3": {"claims/c2", "claims/c3"}, // which overlap
+	} {
+		r := withParent(t, "")
+		for _, overlapping := range [][]string{{"claims/c1"}, {"claims/c2", "claims/c3"}} {
+			for _, key := range overlapping {
+				r.wantField(r.must(`op wait_for {%s name: %[2]q items: %[2]q}`, r.leaseOfParent(), key), "over")
+			}
+			r.must(`op store_steps {%s steps {name: %q value: "1"}}`, r.leaseOfParent(), overlapping[0])
+		}
+		r.must(`op fail {%s park: true failed_wait: %q}`, r.leaseOfParent(), failedWait)
+		r.must(`op retry_items {items {pattern: "claims/p"}}`)
+		reopened := slices.DeleteFunc([]string{"claims/c1", "claims/c2", "claims/c3"}, func(name string) bool {
+			return r.board().JobWait("claims/p", name).State == boardpb.JobWait_STATE_OVER
+		})
+		if !slices.Equal(reopened, want) {
+			t.Errorf("after %q: %v begin anew, want %v", failedWait, reopened, want)
+		}
+	}
+}
+
+func TestNoWorkerTakesAQuestion(t *testing.T) {
 	r := withParent(t, "")
+	r.must("claim_next claims/* 9s wait=1h")
+	r.postChild("claims/c1", `assignee: "w1" question: true`)
+	r.wantStatus("claims/c1", "ready")
+	if got := r.run("claim_next claims/c1 9s"); got.Outcome == boardpb.Outcome_OUTCOME_OK {
+		t.Fatal(got)
+	}
+	r.wantWait(allParts, "suspended")
+	r.must("txn claim claims/c1 ; complete claims/c1 gen=1 result=7")
+	r.wantWait(allParts, "c1:done7")
+
+	r.startAfresh()
+	r.postChild("claims/c1", `assignee: "w1"`)
+	r.must("claim_next claims/c1 9s")
+	r.refuses(boardpb.Code_CODE_BAD_REQUEST, `op enqueue {items {key: "claims/c2" value: "1" assignee: "w1" question: true}}`)
+	r.wantField(r.postChild("claims/c2", "question: true"), "assignee")
+}
+
+func TestAChildComesAfterNoPatternOfChildren(t *testing.T) {
+	r := withParent(t, "")
+	r.wantField(r.run(`op enqueue {items {key: "claims/sum" value: "1" after: "claims/c*"} items {key: "claims/c1" value: "1"} children: true fence {%s}}`,
+		r.leaseOfParent()), "mixed_pattern")
 	r.postChild("claims/c1", "")
-	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "")
+	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "mixed_pattern")
+	r.wantField(r.postChild("claims/sum", `after: "claims/c1"`), "")
+	r.must("enqueue claims/d1 1")
+	r.wantField(r.postChild("claims/d-sum", `after: "claims/d*"`), "")
 	r.startAfresh()
 	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "mixed_pattern")
-	r.postChild("claims/c2", "")
-	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "mixed_pattern")
-	r.postChild("claims/c1", "")
-	r.must(`op enqueue {items {key: "claims/c2-part" value: "1"} children: true fence {key: "claims/c2" generation: %d}}`, r.must("claim claims/c2").Generation)
-	r.wantField(r.postChild("claims/sum", `after: "claims/c*"`), "")
+	r.wantField(r.postChild("claims/d-sum", `after: "claims/d*"`), "")
 }
 
 func TestAPatternDoesNotReturnAChildBesideItsReplacement(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	boardpb "raftboard/fsm/pb"
@@ -217,7 +218,8 @@ func (w *waitWalk) work() {
 	case n < 7:
 		w.wait(l, l.Generation-1)
 	case n < 9:
-		w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", w.newItem(), lease)
+		item := strings.Replace(w.newItem(), "assignee:", w.oneOf("assignee:", "question: true assignee:"), 1)
+		w.send(l.Owner, "op enqueue {%s children: true fence {%s}}", item, lease)
 		if w.dice.IntN(3) == 0 {
 			w.runAgain(l)
 		}
@@ -230,7 +232,7 @@ func (w *waitWalk) work() {
 	case n < 15:
 		w.send(l.Owner, `op work_batch {steps {complete {%s result: "%d"}} steps {claim_next {pattern: "claims/*" duration_ms: 9000}}}`, lease, w.value())
 	case n < 17:
-		w.send(l.Owner, "fail %s gen=%d %s", l.Key, l.Generation, w.oneOf("park", "park", "retry=2s"))
+		w.send(l.Owner, "op fail {%s %s}", lease, w.oneOf("park: true", `park: true failed_wait: "x"`, "retry_after_ms: 2000"))
 	default:
 		w.send(l.Owner, `op store_steps {%s steps {name: "s" value: "1"}}`, lease)
 	}

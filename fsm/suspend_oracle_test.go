@@ -20,13 +20,14 @@ type modelJob struct {
 
 // modelWait works out the items of a wait from the commands and the leases alone.
 type modelWait struct {
-	op     *boardpb.WaitFor
-	items  map[string]bool
-	others map[string]uint64 // the children of other jobs when it began, with their places in the order of posting
-	open   []string          // the patterns that do not stand for children
-	answer map[string]string // by key, once it is over
-	isRead bool              // a later run has got the answer
-	isUsed bool              // the job has gone on from the answer
+	op        *boardpb.WaitFor
+	items     map[string]bool
+	others    map[string]uint64 // the children of other jobs when it began, with their places in the order of posting
+	open      []string          // the patterns that do not stand for children
+	answer    map[string]string // by key, once it is over
+	isRead    bool              // a later run has got the answer
+	isUsed    bool              // the job has stored something since
+	isPartial bool              // the job has asked for partial results
 }
 
 func (w *waitWalk) job(key string) *modelJob {
@@ -47,6 +48,10 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 			w.asked[key] = l.Assignee
 		}
 		w.results[key] = append(w.results[key], string(b.EntryByRef(l.ResultRef).GetValue()))
+		isGranted := l.Status().Word() == "held" && before.Lease(key).GetGeneration() != l.Generation
+		if isGranted && l.Question && l.Assignee != "" && c.GetClaim().GetKey() != key {
+			w.t.Fatalf("%v has given a worker the question %s", c, key)
+		}
 	}
 	for key, job := range w.jobs {
 		if b.JobWait(key, "") == nil {
@@ -85,6 +90,11 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 			m.isUsed = m.isRead
 		}
 	}
+	if o := c.GetFail(); o.GetFailedWait() != "" && w.jobs[o.Key] != nil {
+		for _, m := range w.jobs[o.Key].waits {
+			m.isUsed = false
+		}
+	}
 	o := c.GetWaitFor()
 	if o == nil {
 		return
@@ -92,7 +102,7 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	job := w.job(o.Key)
 	m := cmp.Or(job.waits[o.Name], &modelWait{op: o, items: map[string]bool{}, others: maps.Clone(w.marked)})
 	if job.waits[o.Name] = m; m.answer != nil {
-		m.isRead, m.isUsed = true, m.isUsed || o.Partial
+		m.isRead, m.isPartial = true, m.isPartial || o.Partial
 		return
 	}
 	wasOpen := m.open
@@ -191,7 +201,7 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 		return
 	}
 	if m.answer != nil {
-		if w.seen["reopened"]++; m.isUsed || before.Lease(l.Key).Pending() {
+		if w.seen["reopened"]++; m.isUsed || m.isPartial || before.Lease(l.Key).Pending() {
 			w.t.Fatalf("the answer of %v was withdrawn", stored)
 		}
 		m.answer, m.isRead = nil, false

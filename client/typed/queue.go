@@ -33,17 +33,18 @@ func Post[T any](ctx context.Context, b *Board, key string, input T) error {
 // But a job that runs again gets the keys of its earlier posts, and does not repeat them, if you pass the job's context.
 // A post belongs to a [Step] if the step's own goroutine makes it. [client.Board.PostTo] has the details, and takes options.
 func PostTo[T any](ctx context.Context, b *Board, queue string, input T) (key string, err error) {
-	posted, err := postTo(ctx, b, queue, input, client.PostToOptions{})
+	posted, err := postTo(ctx, b, queue, input, &boardpb.Item{}, client.PostToOptions{})
 	return posted.GetKey(), err
 }
 
-func postTo[T any](ctx context.Context, b *Board, queue string, input T, opts client.PostToOptions) (*boardpb.Result, error) {
+func postTo[T any](ctx context.Context, b *Board, queue string, input T, item *boardpb.Item, opts client.PostToOptions) (*boardpb.Result, error) {
 	value, loss, err := encodeValue("the input for "+queue, input)
 	if err != nil {
 		return nil, err
 	}
 	warnOfLoss("the input for "+queue, loss)
-	_, posted, err := b.board.PostTo(ctx, queue, []*boardpb.Item{{Value: value}}, opts)
+	item.Value = value
+	_, posted, err := b.board.PostTo(ctx, queue, []*boardpb.Item{item}, opts)
 	if err != nil {
 		return nil, b.explainUndeclared(ctx, err, undeclaredKey(err), asItem)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
 	wirepb "raftboard/transport/pb"
 )
@@ -59,7 +60,14 @@ func Sleep[In any](ctx context.Context, job *Job[In], name string, d time.Durati
 
 // PostChild is [PostTo] for an item that the job of ctx will wait for. Retention spares it until that job's item has ended.
 func PostChild[T any](ctx context.Context, b *Board, queue string, input T) (key string, err error) {
-	posted, err := postTo(ctx, b, queue, input, client.PostToOptions{Child: true})
+	posted, err := postTo(ctx, b, queue, input, &boardpb.Item{}, client.PostToOptions{Child: true})
+	return posted.GetKey(), err
+}
+
+// Ask is [PostChild] for a question to a person, who answers in the dashboard or with [Answer]. No worker takes it.
+// Wait for its key with [WaitFor].
+func Ask[T any](ctx context.Context, b *Board, queue, person string, question T) (key string, err error) {
+	posted, err := postTo(ctx, b, queue, question, &boardpb.Item{Assignee: person, Question: true}, client.PostToOptions{Child: true})
 	return posted.GetKey(), err
 }
 

@@ -2,6 +2,7 @@ package typed_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -78,4 +79,37 @@ func TestAPatternCoversTheChildrenThatARunRepeatsOrSkips(t *testing.T) {
 	result, err := typed.WaitForResult[int](ctx, board, "claims/parent")
 	wantError(t, err, nil)
 	wantWords(t, result.Value, "8")
+}
+
+func TestARetryRepeatsTheWaitForAQuestionThatNoWorkerHasTaken(t *testing.T) {
+	t.Parallel()
+	ctx, board, question := t.Context(), boardtest.New(t), ""
+	wantError(t, typed.Post(ctx, board, "claims/parent", 0), nil)
+	work := func() error {
+		opts := typed.WorkOptions{Pattern: "claims/*", UntilEmpty: true, Strict: true}
+		return typed.Work(ctx, board, opts, func(ctx context.Context, job *typed.Job[int]) (answer int, err error) {
+			if job.Key != "claims/parent" {
+				return -1, nil
+			}
+			question, err = typed.Ask(ctx, board, "claims", "test", 1)
+			wantError(t, err, nil)
+			got, err := typed.WaitFor[int](ctx, job, "ask", []string{question}, typed.WaitOptions{Timeout: 100 * time.Millisecond})
+			if errors.Is(err, client.ErrWaitFailed) {
+				_, unstored := typed.Step(ctx, job, "clean up", func() (int, error) { return 0, nil })
+				wantError(t, unstored, nil)
+			}
+			if err != nil {
+				return 0, err
+			}
+			return got.Results[question], nil
+		})
+	}
+	wantError(t, work(), client.ErrStuck)
+	wantError(t, typed.Answer(ctx, board, question, 7), nil)
+	_, err := board.Client().Retry(ctx, client.Selection{Pattern: "claims/parent"}, client.RetryOptions{})
+	wantError(t, err, nil)
+	wantError(t, work(), nil)
+	result, err := typed.WaitForResult[int](ctx, board, "claims/parent")
+	wantError(t, err, nil)
+	wantWords(t, result.Value, "7")
 }

@@ -38,7 +38,8 @@ var (
 	failOp = keyOp(operation[*boardpb.Fail]{role: writers, surface: leaseSurface, flags: needsLoop | says, usesLevel2: (*boardpb.Fail).GetPark, apply: Fail,
 		usesLevel6: failUsesLevel6,
 		check: func(o *boardpb.Fail) *boardpb.Result {
-			return firstBad(checkRetryAfter(o.RetryAfterMs), checkKey(o.Key), checkText("reason", o.Reason, state.MaxText), checkFailureKind(o.Kind))
+			return firstBad(checkRetryAfter(o.RetryAfterMs), checkKey(o.Key), checkText("reason", o.Reason, state.MaxText), checkFailureKind(o.Kind),
+				checkOptionalName("failed_wait", o.FailedWait))
 		},
 		recall: func(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 			if k.Field == fieldRetryFor {
@@ -423,6 +424,9 @@ func Fail(x *state.Txn, o *boardpb.Fail) *boardpb.Result {
 	l, r := fence(x, o.Key, o.Generation)
 	if r != nil {
 		return r
+	}
+	if o.FailedWait != "" {
+		x.GiveUpAt(l, o.FailedWait)
 	}
 	retriesForATime := retryfor.Ms(x.Loop(l.Loop)) > 0
 	r = &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation}

@@ -14,7 +14,7 @@ import (
 const fieldRetryFor = "retry_for"
 
 func failUsesLevel6(o *boardpb.Fail) bool {
-	return o.GetKeepsOutput() || o.GetKind() != boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED
+	return o.GetKeepsOutput() || o.GetFailedWait() != "" || o.GetKind() != boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED
 }
 
 func checkFailureKind(kind boardpb.FailureKind) *boardpb.Result {

@@ -6,6 +6,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -39,8 +40,8 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if marksApply(x) && (r.PostedVersion > 0 || len(l.GetNeeds())+len(l.GetAfter())+len(l.GetPrevious()) > 0) {
 		r.NeedsMarks = true
 	}
-	r.NeedsMarks = r.NeedsMarks || x.IsFed(l)    // the node counts the feeders
-	if l.GetChildOf() != 0 && l.Assignee != "" { // the node finds out whether a worker takes its own question
+	r.NeedsMarks = r.NeedsMarks || x.IsFed(l) // the node counts the feeders
+	if leaseinfo.IsAssignedChild(l) {         // the node finds out whether a worker takes what its own job has posted for it
 		r.NeedsMarks = true
 	}
 	origin := x.OriginOf(r.Key)

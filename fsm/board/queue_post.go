@@ -21,12 +21,16 @@ var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: wri
 	usesLevel5: func(o *boardpb.Enqueue) bool {
 		return o.GetAcceptIdentical() || slices.ContainsFunc(o.GetItems(), attachesProgram)
 	},
-	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" },
+	usesLevel6: func(o *boardpb.Enqueue) bool { return o.GetChildren() || o.GetStep() != "" || asksQuestion(o) },
 	keys: func(o *boardpb.Enqueue) []string {
 		return append(namesOf(o.Items, (*boardpb.Item).GetKey), fenceKey(o)...)
 	}})
 
 func isSteered(item *boardpb.Item) bool { return item.GetAssignee() != "" || len(item.GetAfter()) > 0 }
+
+func asksQuestion(o *boardpb.Enqueue) bool {
+	return slices.ContainsFunc(o.GetItems(), (*boardpb.Item).GetQuestion)
+}
 
 func fenceKey(o *boardpb.Enqueue) []string {
 	if o.GetFence() == nil {
@@ -181,7 +185,8 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 		return fullBoard(x, item.Key, need)
 	}
 	l := state.CloneLease(x.Lease(item.Key))
-	l.Priority, l.Needs, l.Assignee = item.Priority, item.Needs, item.Assignee
+	l.Priority, l.Needs = item.Priority, item.Needs
+	l.Assignee, l.Question = item.Assignee, item.Question
 	expect(x, l, expectedDependents)
 	if item.DelayMs > 0 {
 		l.DelayMs, l.FreeTMs = item.DelayMs, x.T()+item.DelayMs
@@ -207,10 +212,13 @@ func checkEnqueue(o *boardpb.Enqueue) *boardpb.Result {
 	if o.Children && o.Fence == nil {
 		return bad("children", "only a job can post children, and it must name its lease")
 	}
+	if asksQuestion(o) && !o.Children {
+		return bad("question", "only a job can ask one, and it must post it as a child")
+	}
 	if o.Step != "" && !o.Children {
 		return bad("step", "only a post of children names its step")
 	}
-	if r := checkStepOfChildren(o.Step); r != nil {
+	if r := checkOptionalName("step", o.Step); r != nil {
 		return r
 	}
 	if b := o.Backlog; b != nil {
@@ -252,6 +260,8 @@ func checkOrder(item *boardpb.Item) *boardpb.Result {
 		return bad("after", "%s comes after itself, which is a cycle", item.Key)
 	case item.Assignee != "" && state.CheckName(item.Assignee) != "":
 		return bad("assignee", "%+q: %s", clip(item.Assignee), state.CheckName(item.Assignee))
+	case item.Question && item.Assignee == "":
+		return bad("assignee", "a question needs the name of the one who is asked")
 	case item.GetPriority() > state.LastPriority:
 		return bad("priority", "%d; give 0 (first) to %d (last)", item.GetPriority(), state.LastPriority)
 	case item.DelayMs < 0 || item.DelayMs > state.MaxDelayMs:

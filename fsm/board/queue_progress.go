@@ -75,7 +75,7 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 	stuck, behind := newStuckFinder(b), newStuckFinder(b)
 	behind.also = (*boardpb.Lease).GetHasAttachments
 	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
-		if l.Pending() && l.MayGoTo(principal) && stuck.cause(l) == nil && (l.HasAttachments || behind.cause(l) != nil) {
+		if l.Pending() && leaseinfo.IsWorkFor(l, principal) && stuck.cause(l) == nil && (l.HasAttachments || behind.cause(l) != nil) {
 			n++
 		}
 		return true
@@ -89,7 +89,7 @@ func (p *Progress) add(l, cause *boardpb.Lease, principal string) {
 	case !l.Pending():
 	case cause != nil:
 		p.Stuck++
-	case !l.MayGoTo(principal):
+	case !leaseinfo.IsWorkFor(l, principal):
 		p.ForOthers++
 	}
 	if cause != nil && len(p.Parked) < parkedShown && !slices.ContainsFunc(p.Parked, func(shown *boardpb.Lease) bool { return shown.Key == cause.Key }) {

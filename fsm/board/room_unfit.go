@@ -8,6 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // A worker with until_empty does not wait for room, so it loses a result that the board refuses. If a supervisor starts
@@ -63,7 +64,7 @@ func wouldRunAgain(x *state.Txn, worker *boardpb.Process, note *boardpb.Event) b
 		return false
 	}
 	isInScope := Admit(x.Cluster(), x.Command().Actor, Reach{Board: x.BoardName(), Keys: []string{item.Key}}) == nil
-	return isInScope && matches(worker.Pattern, item.Key) && item.MayGoTo(Caller(x))
+	return isInScope && matches(worker.Pattern, item.Key) && leaseinfo.IsWorkFor(item, Caller(x))
 }
 
 // fitsNow gives up old history if that makes the room, as the write itself would.

@@ -25,10 +25,6 @@ const (
 	fieldNotAnItem  = "not_an_item" // wrong_state: the key was claimed by name, and nobody posted it
 	fieldMoreToCome = "more_coming" // wrong_state: a trigger or an open queue feeds the pattern
 
-	fieldNotOwnChild     = "not_child"        // conflict: the key of a child belongs to other work
-	fieldChangedChild    = "changed_child"    // conflict: the job has posted that child with another value
-	fieldUsedChild       = "used_child"       // conflict: this run has waited for that child already
-	fieldMixedPattern    = "mixed_pattern"    // wrong_state: a child would come after older children too
 	fieldUnreadWaits     = "unread_waits"     // wrong_state: the job does not come back to its waits
 	fieldSupersededChild = "superseded_child" // wrong_state: a pattern matches a child of one run, and its replacement
 )
@@ -170,20 +166,20 @@ func explainSuspension(r *boardpb.Result) (message, hint string) {
 	case fieldMoreToCome:
 		return fmt.Sprintf("a job cannot wait for %s, because a trigger or an open queue may still add items to it", r.Key),
 			"wait for keys or for the job's children, or post an item that comes after this pattern and wait for that"
-	case fieldNotOwnChild:
+	case leaseinfo.FieldNotOwnChild:
 		return fmt.Sprintf("%s cannot be a child of this job, because that key is taken by other work", r.Key),
 			"post children without keys, or put the key of the job's own item into theirs; {why $key} shows the item in the way"
-	case fieldChangedChild:
+	case leaseinfo.FieldChangedChild:
 		return fmt.Sprintf("this job has posted its child %s before, with another value, assignee or file", r.Key),
 			"every run must post the same children: make what varies in a step of its own, and give each child its own key; " +
 				"then retry the parent and forget its steps; {why $key} names it"
-	case fieldUsedChild:
+	case leaseinfo.FieldUsedChild:
 		return fmt.Sprintf("this job has already waited for its child %s, so another wait would return the same result", r.Key),
 			"give each round's child its own key, or post it without a key"
-	case fieldMixedPattern:
-		return fmt.Sprintf("a child cannot come after %s, because that matches %s, a child of another job or of an earlier start of this one",
+	case leaseinfo.FieldMixedPattern:
+		return fmt.Sprintf("a child cannot come after %s, which matches the child %s, because it would also get the children of other nights and starts",
 				r.Key, strings.Join(r.Missing, "")),
-			"let the child need its siblings by their keys, or wait for them in the job; or purge the old children first"
+			"wait for that pattern in the job, which gets only its own children; or let the child come after their keys"
 	case fieldUnreadWaits:
 		return fmt.Sprintf("more than %d waits of %s have ended without any run reading their answer, so its job might never end", leaseinfo.MaxUnreadWaits, r.Key),
 			"call every wait in every run and under the same name, or wait once for all children; then start the job afresh: {retry-afresh $key}"

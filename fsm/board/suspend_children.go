@@ -25,14 +25,15 @@ func checkRepeatChildren(o *boardpb.RepeatChildren) *boardpb.Result {
 			return r
 		}
 	}
-	return firstBad(checkKey(o.Key), checkStepOfChildren(o.Step))
+	return firstBad(checkKey(o.Key), checkOptionalName("step", o.Step))
 }
 
-func checkStepOfChildren(step string) *boardpb.Result {
-	if step == "" {
+// checkOptionalName checks the name of a step or a wait, which may be absent.
+func checkOptionalName(field, name string) *boardpb.Result {
+	if name == "" {
 		return nil
 	}
-	return checkStepName("step", step)
+	return checkStepName(field, name)
 }
 
 func repeatChildren(x *state.Txn, o *boardpb.RepeatChildren) *boardpb.Result {
@@ -68,7 +69,11 @@ func sumOfChild(item *boardpb.Item) []byte {
 		files = append(files, file.Name+"\x00"+file.Sha256)
 	}
 	slices.Sort(files)
-	return sumOfTexts(append([]string{string(item.Value), item.Assignee}, files...)...)
+	assignee := item.Assignee
+	if item.Question {
+		assignee += leaseinfo.NoWorker
+	}
+	return sumOfTexts(append([]string{string(item.Value), assignee}, files...)...)
 }
 
 // hasMarkFor tells whether a job has posted this child before. The mark shows that even if somebody has edited the child since.
@@ -81,7 +86,8 @@ func hasMarkFor(x *state.Txn, parent string, item *boardpb.Item) bool {
 		return true
 	}
 	// The members of an object may come in another order in each run.
-	stored := &boardpb.Item{Value: inputOf(x, x.Lease(item.Key)).GetValue(), Assignee: item.Assignee, Attachments: item.Attachments}
+	stored := &boardpb.Item{Value: inputOf(x, x.Lease(item.Key)).GetValue(), Assignee: item.Assignee, Question: item.Question,
+		Attachments: item.Attachments}
 	return bytes.Equal(mark.InputSum, sumOfChild(stored)) && leaseinfo.EqualJSON(stored.Value, item.Value)
 }
 
@@ -131,11 +137,11 @@ func postTakenChild(x *state.Txn, parent *boardpb.Lease, item *boardpb.Item) *bo
 	r := existsAlready(x, item.Key)
 	switch {
 	case x.Awaited(parent.Key, "", item.Key) == nil:
-		r.Field = fieldNotOwnChild
+		r.Field = leaseinfo.FieldNotOwnChild
 	case x.HasSeenEndOf(parent, item.Key):
-		r.Field = fieldUsedChild
+		r.Field = leaseinfo.FieldUsedChild
 	default:
-		r.Field = fieldChangedChild
+		r.Field = leaseinfo.FieldChangedChild
 	}
 	return r
 }
@@ -158,17 +164,13 @@ func isInputOf(job, item *boardpb.Lease) bool {
 // mayCloseCycle tells whether a redo links a child anew to something that waits in its turn. It spares a long chain of
 // unfinished children a search in each log entry.
 func mayCloseCycle(x *state.Txn, old *boardpb.Lease, item *boardpb.Item) bool {
-	mayWait := func(key string) bool {
-		l := x.Lease(key)
-		return len(l.GetNeeds())+len(l.GetAfter()) > 0 || l.GetWait() != ""
-	}
 	if !old.Pending() || !slices.Equal(old.After, item.After) {
 		return true
 	}
 	had := slices.Sorted(slices.Values(old.Needs))
 	return slices.ContainsFunc(item.Needs, func(key string) bool {
 		_, isOld := slices.BinarySearch(had, key)
-		return !isOld && mayWait(key)
+		return !isOld && state.WaitsForItems(x.Lease(key))
 	})
 }
 
@@ -184,7 +186,10 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 		Redo(x, l, noteOfRedoneChild)
 	}
 	old := x.Lease(item.Key)
-	w, _ := editedInput(x, item.Key, inputOf(x, old), item.Value, &boardpb.AttachmentList{Attachments: item.Attachments})
+	w, r := editedInput(x, item.Key, inputOf(x, old), item.Value, &boardpb.AttachmentList{Attachments: item.Attachments})
+	if r != nil {
+		return r
+	}
 	w.source, w.summary, w.cites = item.Source, item.Summary, item.Cites
 	next, r := storeInput(x, old, w)
 	if r != nil {
@@ -196,7 +201,8 @@ func redoChild(x *state.Txn, item *boardpb.Item) *boardpb.Result {
 		}
 	}
 	x.ReplaceNeeds(next, item.Needs)
-	next.Priority, next.Assignee, next.After = item.Priority, item.Assignee, item.After
+	next.Priority, next.After = item.Priority, item.After
+	next.Assignee, next.Question = item.Assignee, item.Question
 	x.ForgetSteps(next)
 	next.Attempts, next.Rev = 0, x.Rev()
 	x.PutLease(next)
@@ -222,36 +228,42 @@ func markChildren(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	if !x.Lease(o.Fence.Key).Posted {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: o.Fence.Key, Field: fieldNotAnItem}
 	}
-	var patterns []string // that new children come after
+	var followers []*boardpb.Item // the new children that come after others
 	for _, item := range o.Items {
-		if x.Awaited(o.Fence.Key, "", item.Key) == nil {
-			patterns = append(patterns, item.After...)
+		if len(item.After) > 0 && x.Awaited(o.Fence.Key, "", item.Key) == nil {
+			followers = append(followers, item)
 		}
 		if r := markChild(x, o, item); r != nil {
 			return r
 		}
 	}
-	slices.Sort(patterns)
-	return refuseMixedPatterns(x, x.Lease(o.Fence.Key), slices.Compact(patterns))
+	return refuseMixedPatterns(x, o, followers)
 }
 
-// mixedScan bounds refuseMixedPatterns, so that it fits into a log entry. Old generated keys come first, so it finds those.
+// mixedScan bounds refuseMixedPatterns, so that it fits into a log entry.
 const mixedScan = 20_000
 
-// refuseMixedPatterns guards a child that comes after a pattern. Unlike that of a wait, such a pattern stands for all
-// items that match, so the child would also get the results of an earlier start or of last night.
-func refuseMixedPatterns(x *state.Txn, job *boardpb.Lease, entries []string) *boardpb.Result {
-	left := mixedScan
-	for _, entry := range entries {
-		p, _ := state.ParsePattern(entry)
-		if p.Literal() {
-			continue
+// refuseMixedPatterns keeps a child from coming after a pattern of children. Unlike that of a wait, such a pattern stands for
+// all items that match, so tomorrow's job would also get today's results. It is refused today, while somebody is watching.
+func refuseMixedPatterns(x *state.Txn, o *boardpb.Enqueue, followers []*boardpb.Item) *boardpb.Result {
+	left, isChecked := mixedScan, map[string]bool{}
+	for _, follower := range followers {
+		for _, entry := range follower.After {
+			p, _ := state.ParsePattern(entry)
+			if p.Literal() || isChecked[entry] || left <= 0 {
+				continue
+			}
+			isChecked[entry] = true
+			isInput := func(key string) bool { return key != follower.Key && key != o.Fence.Key && p.Match(key) }
+			child, scanned := x.FirstChild(p.Prefix(), left, isInput)
+			if at := slices.IndexFunc(o.Items, func(item *boardpb.Item) bool { return isInput(item.Key) }); at >= 0 {
+				child = o.Items[at].Key
+			}
+			if child != "" {
+				return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: entry, Field: leaseinfo.FieldMixedPattern, Missing: []string{child}}
+			}
+			left -= scanned + len(o.Items)
 		}
-		older, scanned := x.OlderChild(job, p, left)
-		if older != "" {
-			return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: entry, Field: fieldMixedPattern, Missing: []string{older}}
-		}
-		left -= scanned
 	}
 	return nil
 }

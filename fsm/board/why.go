@@ -175,7 +175,8 @@ func whyWaits(b *state.Board, key string) (rows []WhyRow) {
 		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) || l.GetHasAttachments() && !w.TakesAttachments {
 			return true
 		}
-		if w.Next != nil && !leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop))) {
+		suitsWorker := !leaseinfo.IsQuestion(l) && leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop)))
+		if w.Next != nil && !suitsWorker {
 			return true
 		}
 		if n++; n <= whyWaiting {

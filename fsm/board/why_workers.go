@@ -21,13 +21,14 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		return []WhyRow{row}
 	}
-	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_READY || !b.AtLevel(state.Level4) {
+	needsWorker := l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY && !leaseinfo.IsQuestion(l)
+	if !needsWorker || !b.AtLevel(state.Level4) {
 		return nil
 	}
 	crew := attempts.Crew{Board: b}
 	unserved := !crew.Serves(l.Key) || strandedTest(b)(l)
 	if unserved && len(whyWaits(b, l.Key)) == 0 && !hasUnknownHolder(b, l) {
-		if isQuestion := l.ChildOf != 0 && l.Assignee != ""; isQuestion {
+		if leaseinfo.IsAssignedChild(l) {
 			return []WhyRow{{What: "unserved", About: "no worker of that name serves it, which is fine if a person is to answer"}}
 		}
 		about := "no worker serves it"
@@ -37,7 +38,7 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		return []WhyRow{{What: "unserved", About: about, Wording: hint.New("{work $key -- CMD}", l.Key)}}
 	}
 	b.Workers(func(w *boardpb.Loop) {
-		if len(rows) == whyWaiting || !matches(w.Process.Pattern, l.Key) || !l.MayGoTo(w.Principal) {
+		if len(rows) == whyWaiting || !matches(w.Process.Pattern, l.Key) || !leaseinfo.IsWorkFor(l, w.Principal) {
 			return
 		}
 		if !leaseinfo.FitsDisk(l, b.FailureStreak(w)) { // whyDisk says that once for all of them
@@ -84,7 +85,7 @@ func placeOf(p *boardpb.Process) string {
 func hasUnknownHolder(b *state.Board, item *boardpb.Lease) (found bool) {
 	space := b.Schema().Find(item.Key).Pattern
 	b.ItemsWithStatus(boardpb.ItemStatus_ITEM_STATUS_HELD, space.Prefix(), func(key string, l *boardpb.Lease) bool {
-		found = space.Match(key) && item.MayGoTo(l.Owner) && state.WorkerOf(b.Loop(l.Loop)) == ""
+		found = space.Match(key) && leaseinfo.IsWorkFor(item, l.Owner) && state.WorkerOf(b.Loop(l.Loop)) == ""
 		return !found
 	})
 	return found

@@ -91,7 +91,7 @@ func Stranded(b *state.Board, pattern, principal string) (n uint64, example *boa
 	p, spaces, _ := itemPattern(b, pattern)
 	isStranded := strandedTest(b)
 	count := func(l, cause *boardpb.Lease) {
-		if cause != nil && l.MayGoTo(principal) {
+		if cause != nil && leaseinfo.IsWorkFor(l, principal) {
 			if n++; example == nil {
 				example = state.CloneLease(cause)
 			}

@@ -6412,14 +6412,17 @@ func (x *Complete) GetAttachments() []*Attachment {
 }
 
 type Fail struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Generation    uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	RetryAfterMs  int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	Park          bool                   `protobuf:"varint,5,opt,name=park,proto3" json:"park,omitempty"`                                     // park the item, however many attempts it has left (feature level 2)
-	Kind          FailureKind            `protobuf:"varint,6,opt,name=kind,proto3,enum=raftboard.board.v1.FailureKind" json:"kind,omitempty"` // feature level 6
-	KeepsOutput   bool                   `protobuf:"varint,7,opt,name=keeps_output,json=keepsOutput,proto3" json:"keeps_output,omitempty"`    // as in Release; for a parked item it counts from the retry (feature level 6)
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Key          string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Generation   uint64                 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Reason       string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	RetryAfterMs int64                  `protobuf:"varint,4,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
+	Park         bool                   `protobuf:"varint,5,opt,name=park,proto3" json:"park,omitempty"`                                     // park the item, however many attempts it has left (feature level 2)
+	Kind         FailureKind            `protobuf:"varint,6,opt,name=kind,proto3,enum=raftboard.board.v1.FailureKind" json:"kind,omitempty"` // feature level 6
+	KeepsOutput  bool                   `protobuf:"varint,7,opt,name=keeps_output,json=keepsOutput,proto3" json:"keeps_output,omitempty"`    // as in Release; for a parked item it counts from the retry (feature level 6)
+	// The wait whose failure has ended the job. A retry then repeats that wait, and those that failed beside it, even if the
+	// job has stored steps meanwhile (feature level 6).
+	FailedWait    string `protobuf:"bytes,8,opt,name=failed_wait,json=failedWait,proto3" json:"failed_wait,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6501,6 +6504,13 @@ func (x *Fail) GetKeepsOutput() bool {
 		return x.KeepsOutput
 	}
 	return false
+}
+
+func (x *Fail) GetFailedWait() string {
+	if x != nil {
+		return x.FailedWait
+	}
+	return ""
 }
 
 // Finishes and claims several items in one log entry (feature level 3). The steps run in order, each as if it
@@ -6968,6 +6978,7 @@ type Item struct {
 	// also covers items that are posted later. At most 1,024, of which 16 may be patterns (feature level 3).
 	After         []string      `protobuf:"bytes,11,rep,name=after,proto3" json:"after,omitempty"`
 	Attachments   []*Attachment `protobuf:"bytes,12,rep,name=attachments,proto3" json:"attachments,omitempty"` // feature level 4
+	Question      bool          `protobuf:"varint,13,opt,name=question,proto3" json:"question,omitempty"`      // of a child with an assignee: it is claimed only by its key, so no worker takes it (feature level 6)
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7084,6 +7095,13 @@ func (x *Item) GetAttachments() []*Attachment {
 		return x.Attachments
 	}
 	return nil
+}
+
+func (x *Item) GetQuestion() bool {
+	if x != nil {
+		return x.Question
+	}
+	return false
 }
 
 // Backlog places an Enqueue in a longer list. Until the list is complete, the board remembers how far it
@@ -11535,7 +11553,7 @@ type InputNotes struct {
 	MoreMarks     uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
 	Gaps          *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
 	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`    // the ref of which its input is a copy, if that key has been deleted since
-	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant for a person
+	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant as a question
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11903,6 +11921,7 @@ type Lease struct {
 	Sleeping          bool     `protobuf:"varint,64,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                               // that wait is a sleep, so the item is delayed and not blocked
 	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
 	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
+	Question          bool     `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                               // as in Item
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12376,6 +12395,13 @@ func (x *Lease) GetChildOf() uint64 {
 		return x.ChildOf
 	}
 	return 0
+}
+
+func (x *Lease) GetQuestion() bool {
+	if x != nil {
+		return x.Question
+	}
+	return false
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -18503,7 +18529,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05cites\x18\x05 \x03(\tR\x05cites\x121\n" +
 	"\x04next\x18\x06 \x01(\v2\x1d.raftboard.board.v1.ClaimNextR\x04next\x12@\n" +
 	"\vattachments\x18\a \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\t\n" +
-	"\a_result\"\xe2\x01\n" +
+	"\a_result\"\x83\x02\n" +
 	"\x04Fail\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1e\n" +
 	"\n" +
@@ -18513,7 +18539,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x03R\fretryAfterMs\x12\x12\n" +
 	"\x04park\x18\x05 \x01(\bR\x04park\x123\n" +
 	"\x04kind\x18\x06 \x01(\x0e2\x1f.raftboard.board.v1.FailureKindR\x04kind\x12!\n" +
-	"\fkeeps_output\x18\a \x01(\bR\vkeepsOutput\"?\n" +
+	"\fkeeps_output\x18\a \x01(\bR\vkeepsOutput\x12\x1f\n" +
+	"\vfailed_wait\x18\b \x01(\tR\n" +
+	"failedWait\"?\n" +
 	"\tWorkBatch\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x1c.raftboard.board.v1.WorkStepR\x05steps\"\x9f\x02\n" +
 	"\bWorkStep\x12\x12\n" +
@@ -18546,7 +18574,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x05fence\x18\x04 \x01(\v2\x1c.raftboard.board.v1.LeaseRefR\x05fence\x12)\n" +
 	"\x10accept_identical\x18\x05 \x01(\bR\x0facceptIdentical\x12\x1a\n" +
 	"\bchildren\x18\x06 \x01(\bR\bchildren\x12\x12\n" +
-	"\x04step\x18\a \x01(\tR\x04step\"\xfa\x02\n" +
+	"\x04step\x18\a \x01(\tR\x04step\"\x96\x03\n" +
 	"\x04Item\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x1f\n" +
@@ -18560,7 +18588,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bassignee\x18\n" +
 	" \x01(\tR\bassignee\x12\x14\n" +
 	"\x05after\x18\v \x03(\tR\x05after\x12@\n" +
-	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachmentsB\v\n" +
+	"\vattachments\x18\f \x03(\v2\x1e.raftboard.board.v1.AttachmentR\vattachments\x12\x1a\n" +
+	"\bquestion\x18\r \x01(\bR\bquestionB\v\n" +
 	"\t_priority\"\x93\x01\n" +
 	"\aBacklog\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -19067,7 +19096,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xe0\x10\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xfc\x10\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -19145,7 +19174,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04wait\x18? \x01(\tR\x04wait\x12\x1a\n" +
 	"\bsleeping\x18@ \x01(\bR\bsleeping\x12%\n" +
 	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x19\n" +
-	"\bchild_of\x18B \x01(\x04R\achildOfB\v\n" +
+	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1a\n" +
+	"\bquestion\x18C \x01(\bR\bquestionB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +

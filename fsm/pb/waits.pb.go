@@ -319,7 +319,7 @@ type JobWait struct {
 	Patterns           []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
 	OfChildren         uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
 	Sleep              bool                   `protobuf:"varint,9,opt,name=sleep,proto3" json:"sleep,omitempty"`
-	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has gone on although results are missing, so no retry changes them
+	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has asked for partial results, and some are missing, so no retry changes them
 	UntilTMs           int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // 0: it has no timeout
 	State              JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`
 	Round              uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`     // how often the board has looked for its items; the counts are of this round
@@ -330,6 +330,9 @@ type JobWait struct {
 	Circle             []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                                                    // it was given up, because each of these items would wait for the next
 	BeganPos           uint64                 `protobuf:"varint,21,opt,name=began_pos,json=beganPos,proto3" json:"began_pos,omitempty"`                               // the next place in the order of posting when it began
 	AnsweredGeneration uint64                 `protobuf:"varint,22,opt,name=answered_generation,json=answeredGeneration,proto3" json:"answered_generation,omitempty"` // the newest attempt that got its answer
+	// How often the job had gone on from failed waits when this one began. The record without a name has the present count.
+	TimesGoneOn uint64 `protobuf:"varint,24,opt,name=times_gone_on,json=timesGoneOn,proto3" json:"times_gone_on,omitempty"`
+	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure, which no retry then changes
 	// In the record without a name.
 	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`    // as in JobStep
 	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"` // a wait has failed, and the job has not gone on since it got that answer
@@ -503,6 +506,20 @@ func (x *JobWait) GetBeganPos() uint64 {
 func (x *JobWait) GetAnsweredGeneration() uint64 {
 	if x != nil {
 		return x.AnsweredGeneration
+	}
+	return 0
+}
+
+func (x *JobWait) GetTimesGoneOn() uint64 {
+	if x != nil {
+		return x.TimesGoneOn
+	}
+	return 0
+}
+
+func (x *JobWait) GetGoneOnAt() uint64 {
+	if x != nil {
+		return x.GoneOnAt
 	}
 	return 0
 }
@@ -702,7 +719,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\xd0\x05\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\x92\x06\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -728,7 +745,10 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\bover_rev\x18\x11 \x01(\x04R\aoverRev\x12\x16\n" +
 	"\x06circle\x18\x12 \x03(\tR\x06circle\x12\x1b\n" +
 	"\tbegan_pos\x18\x15 \x01(\x04R\bbeganPos\x12/\n" +
-	"\x13answered_generation\x18\x16 \x01(\x04R\x12answeredGeneration\x12\x1d\n" +
+	"\x13answered_generation\x18\x16 \x01(\x04R\x12answeredGeneration\x12\"\n" +
+	"\rtimes_gone_on\x18\x18 \x01(\x04R\vtimesGoneOn\x12\x1c\n" +
+	"\n" +
+	"gone_on_at\x18\x19 \x01(\x04R\bgoneOnAt\x12\x1d\n" +
 	"\n" +
 	"inputs_rev\x18\x13 \x01(\x04R\tinputsRev\x12\x1f\n" +
 	"\vsaw_failure\x18\x17 \x01(\bR\n" +

@@ -103,6 +103,7 @@ func (e *encoder) enqueue(o *boardpb.Enqueue) {
 		e.textField(10, item.Assignee)
 		e.textsField(11, item.After)
 		e.filesField(12, item.Attachments)
+		e.flagField(13, item.Question)
 		e.u64(0)
 	}
 	e.flagField(2, o.SkipExisting)
@@ -211,6 +212,7 @@ func (e *encoder) fail(o *boardpb.Fail) {
 	e.flagField(5, o.Park)
 	e.signedField(6, int64(o.Kind))
 	e.flagField(7, o.KeepsOutput)
+	e.textField(8, o.FailedWait)
 }
 
 func (e *encoder) release(o *boardpb.Release) {

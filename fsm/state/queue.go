@@ -140,7 +140,7 @@ func (x *Txn) notePosting(old, l *boardpb.Lease) {
 		l.PostedVersion, l.PostedPos, l.Priority, l.Needs, l.ExpectedDependents, l.DelayMs = 0, 0, nil, nil, 0, 0
 		l.Cancelled, l.Assignee, l.After, l.NeedsPos, l.Retried, l.Poster = false, "", nil, 0, nil, ""
 		l.LostNeed, l.ExpectedBy, l.HasAttachments, l.Lineage, l.Rounds = 0, nil, false, nil, nil
-		l.FinishedOn, l.FirstAssignee, l.ChildOf = "", "", 0
+		l.FinishedOn, l.FirstAssignee, l.ChildOf, l.Question = "", "", 0, false
 		x.noteRemoval(old)
 		x.noteLost(old)
 		x.endRunsOf(old)

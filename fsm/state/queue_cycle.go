@@ -30,7 +30,7 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	}
 	needs, after := map[string]bool{}, patternMap[Pattern]{}
 	for _, key := range l.Needs {
-		if need := x.Lease(key); IsPrerequisite(need, l) && waitsForItems(need) {
+		if need := x.Lease(key); IsPrerequisite(need, l) && WaitsForItems(need) {
 			needs[key] = true
 		}
 	}
@@ -87,15 +87,15 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 // hasOnlyNeeds tells that no item comes after others, and that no job waits.
 func (x *Txn) hasOnlyNeeds() bool { return x.b.after.groups.empty() && isEmpty(x, jobWaitTable) }
 
-// waitsForItems tells whether an item, which may be nil, can be a part of a cycle.
-func waitsForItems(l *boardpb.Lease) bool {
+// WaitsForItems tells whether an item, which may be nil, can be a part of a cycle.
+func WaitsForItems(l *boardpb.Lease) bool {
 	return len(activeNeeds(l))+len(activeAfter(l)) > 0 || l.GetWait() != "" && !l.Sleeping
 }
 
 // waitsForWaiters tells whether an item may wait for one that waits in its turn, as each item of a cycle does.
 func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
 	waits := func(entry string) bool {
-		return strings.Contains(entry, "*") || waitsForItems(x.Lease(entry))
+		return strings.Contains(entry, "*") || WaitsForItems(x.Lease(entry))
 	}
 	return slices.ContainsFunc(l.Needs, waits) || slices.ContainsFunc(l.After, waits)
 }

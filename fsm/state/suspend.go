@@ -8,7 +8,6 @@ import (
 
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 )
 
@@ -53,25 +52,9 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 		w.Patterns = append(w.Patterns, item)
 	}
 	x.ensureJobRecord(l)
+	w.TimesGoneOn = x.JobWait(l.Key, "").TimesGoneOn
 	x.gather(w, &boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Needs: keys})
 	return w
-}
-
-// NoteAnswer notes that an attempt gets the answer of a wait. If it goes on with partial results, no retry changes them.
-func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
-	next := proto.CloneOf(w)
-	next.AnsweredGeneration = o.Generation
-	if o.Partial && leaseinfo.LacksResults(w) {
-		next.Partial = true
-	}
-	if !proto.Equal(next, w) {
-		x.putJobWait(next)
-	}
-	if !leaseinfo.KeepsAnswer(next) {
-		job := proto.CloneOf(x.JobWait(w.Key, ""))
-		job.SawFailure = true
-		x.putJobWait(job)
-	}
 }
 
 // eachFinishedWait visits the waits of a job that were there before this Txn, and are over.
@@ -103,25 +86,6 @@ func (x *Txn) ensureJobRecord(l *boardpb.Lease) {
 	if x.JobWait(l.Key, "") == nil {
 		x.putJobWait(&boardpb.JobWait{Key: strings.Clone(l.Key), Generation: l.Generation, Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
 	}
-}
-
-// noteProgress runs when a job stores a step or posts a child. That may rest on the failures which the job has seen, so it
-// makes them final. Another wait does not, because one that overlaps a failed wait often begins just after it.
-func (x *Txn) noteProgress(l *boardpb.Lease) {
-	job := x.JobWait(l.Key, "")
-	if !job.GetSawFailure() {
-		return
-	}
-	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
-		if w.AnsweredGeneration > 0 && !leaseinfo.KeepsAnswer(w) {
-			w = proto.CloneOf(w)
-			w.Partial = true
-			x.putJobWait(w)
-		}
-	})
-	job = proto.CloneOf(job)
-	job.SawFailure = false
-	x.putJobWait(job)
 }
 
 // settleWait stores a changed copy of a wait. If nothing is left to wait for, it ends the wait and wakes the item.
@@ -179,18 +143,6 @@ func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 	if freeTMs == 0 && w.State == waitWaiting {
 		w.State, w.OverRev = waitOver, x.Rev()
 	}
-}
-
-// reopenFailedWaits lets a retried job wait anew where it has not gone on from a failure. Nothing that the job has
-// stored rests on those answers.
-func (x *Txn) reopenFailedWaits(key string) {
-	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
-		if !leaseinfo.KeepsAnswer(w) {
-			w = proto.CloneOf(w)
-			w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
-			x.putJobWait(w)
-		}
-	})
 }
 
 // noteFirstAssignee lets a wait that begins later tell who was asked.

@@ -135,19 +135,15 @@ func (x *Txn) HasSeenEndOf(job *boardpb.Lease, item string) bool {
 	})
 }
 
-// OlderChild returns a child of a pattern that was there before a job's present start and is not one of its children, or "".
-// It looks at up to limit keys.
-func (x *Txn) OlderChild(job *boardpb.Lease, p Pattern, limit int) (child string, scanned int) {
-	x.LeaseKeys(p.Prefix(), func(key string) bool {
-		if scanned == limit || !strings.HasPrefix(key, p.Prefix()) {
+// FirstChild returns a child of any job whose key has a prefix and passes a test, or "". It looks at up to limit keys.
+// What this Txn staged does not show.
+func (x *Txn) FirstChild(prefix string, limit int, test func(key string) bool) (child string, scanned int) {
+	x.LeaseKeys(prefix, func(key string) bool {
+		if scanned == limit || !strings.HasPrefix(key, prefix) {
 			return false
 		}
-		x.s.budget.Spend(2 * budget.Read)
-		scanned++
-		if key == job.Key || !p.Match(key) || x.Awaited(job.Key, "", key) != nil {
-			return true
-		}
-		if l := x.Lease(key); l.GetChildOf() != 0 && !x.CameDuringWaits(job, l) {
+		x.s.budget.Spend(budget.Read)
+		if scanned++; test(key) && x.Lease(key).GetChildOf() != 0 {
 			child = strings.Clone(key)
 		}
 		return child == ""

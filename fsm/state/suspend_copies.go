@@ -24,7 +24,8 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 		return w
 	}
 	w = proto.CloneOf(w)
-	w.State, w.OverRev, w.Partial, w.AnsweredGeneration = waitInterrupted, 0, false, 0
+	w.State, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0
+	w.Partial, w.GoneOnAt = false, 0
 	return w
 }
 

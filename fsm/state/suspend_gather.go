@@ -141,7 +141,7 @@ func (g *gatherer) failPattern(p Pattern, status boardpb.Awaited_Status) {
 func (g *gatherer) take(key string) {
 	g.x.s.budget.Spend(3 * budget.Read)
 	g.x.noteAwaited(g.wait, key)
-	if l := g.x.Lease(key); l.Pending() && waitsForItems(l) {
+	if l := g.x.Lease(key); l.Pending() && WaitsForItems(l) {
 		g.wait.Circle = g.circleThrough(key)
 	}
 }

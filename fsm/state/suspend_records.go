@@ -259,13 +259,14 @@ func (x *Txn) putAwaited(a *boardpb.Awaited) {
 }
 
 // The fields of a Lease that belong to waits, in its packed form.
-const waitTag, sleepingTag, firstAssigneeTag, childOfTag = 63, 64, 65, 66
+const waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag = 63, 64, 65, 66, 67
 
 func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(waitTag, l.Wait)
 	e.flagField(sleepingTag, l.Sleeping)
 	e.textField(firstAssigneeTag, l.FirstAssignee)
 	e.added(childOfTag, l.ChildOf)
+	e.flagField(questionTag, l.Question)
 }
 
 func (r *reader) suspension(l *boardpb.Lease) {
@@ -278,4 +279,5 @@ func (r *reader) suspension(l *boardpb.Lease) {
 		l.FirstAssignee = r.str()
 	}
 	l.ChildOf = r.added(childOfTag)
+	l.Question = r.added(questionTag) != 0
 }

@@ -337,6 +337,7 @@ type AwaitedRow struct {
 	Child         bool             `protobuf:"varint,13,opt,name=child,proto3" json:"child,omitempty"` // the parent has marked it
 	PostedWallMs  int64            `protobuf:"varint,14,opt,name=posted_wall_ms,json=postedWallMs,proto3" json:"posted_wall_ms,omitempty"`
 	InputRef      string           `protobuf:"bytes,15,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // an answer to this version is refused once the question has changed
+	Question      bool             `protobuf:"varint,16,opt,name=question,proto3" json:"question,omitempty"`                // no worker takes it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -476,6 +477,13 @@ func (x *AwaitedRow) GetInputRef() string {
 	return ""
 }
 
+func (x *AwaitedRow) GetQuestion() bool {
+	if x != nil {
+		return x.Question
+	}
+	return false
+}
+
 var File_transport_pb_waits_proto protoreflect.FileDescriptor
 
 const file_transport_pb_waits_proto_rawDesc = "" +
@@ -512,7 +520,7 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\x04wait\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobWaitR\x04wait\x12\x1c\n" +
 	"\n" +
 	"ends_in_ms\x18\x02 \x01(\x03R\bendsInMs\x12\x18\n" +
-	"\afailure\x18\x03 \x01(\tR\afailure\"\xd5\x03\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\"\xf1\x03\n" +
 	"\n" +
 	"AwaitedRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
@@ -534,7 +542,8 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"resultMark\x12\x14\n" +
 	"\x05child\x18\r \x01(\bR\x05child\x12$\n" +
 	"\x0eposted_wall_ms\x18\x0e \x01(\x03R\fpostedWallMs\x12\x1b\n" +
-	"\tinput_ref\x18\x0f \x01(\tR\binputRefB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\tinput_ref\x18\x0f \x01(\tR\binputRef\x12\x1a\n" +
+	"\bquestion\x18\x10 \x01(\bR\bquestionB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_waits_proto_rawDescOnce sync.Once

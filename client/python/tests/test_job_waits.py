@@ -326,6 +326,16 @@ def test_a_sleep_cannot_race_a_wait_even_if_the_job_catches_that(options, strict
     assert_parked_at_once(strict, "timeout=")
 
 
+def test_a_refused_child_parks_its_parent_at_once(strict):
+    def job(lease):
+        strict.post_to("claims/part", 1, child=True)
+        strict.post_to("claims/sum", None, after=["claims/part/*"], child=True)
+
+    with pytest.raises(raftboard.Stuck):
+        strict.work(PARENT, job, until_empty=True, max_attempts=2)
+    assert_parked_at_once(strict, "wait for that pattern in the job")
+
+
 def test_a_child_needs_a_job(strict):
     with pytest.raises(ValueError, match="needs a running job"):
         strict.post("claims/a", 1, child=True)
@@ -498,3 +508,42 @@ def test_a_retry_mends_waits_that_overlap(strict, options):
     strict.retry(PARENT)
     work_async(options, job)
     assert state_of(strict).status == "done"
+
+
+@pytest.mark.parametrize("wrapped", [False, True])
+def test_a_retry_mends_parallel_branches_that_store_steps(strict, wrapped):
+    def job(lease):
+        def branch(key):
+            value = lease.wait_for(key, [key])[key]
+            return lease.step(f"after {key}", lambda: value + 1)
+
+        try:
+            with ThreadPoolExecutor(1) as pool:
+                branches = [pool.submit(branch, key) for key in keys]
+            return [branch.result() for branch in branches]
+        except WaitFailed as error:
+            if wrapped:
+                raise raftboard.Permanent("a page is missing") from error
+            raise
+
+    keys = [strict.post(f"claims/c{n}", value).key for n, value in enumerate(["bad", 1, "bad", 2])]
+    for pattern in "claims/c*", PARENT:
+        with pytest.raises(raftboard.Stuck):
+            strict.work(pattern, with_children(job), until_empty=True)
+    assert "forget" not in state_of(strict).reason
+    for key in keys[0], keys[2]:
+        strict.edit(key, value=5)
+    strict.retry("claims/*")
+    strict.work("claims/*", with_children(job), until_empty=True)
+    assert state_of(strict).result == [11, 3, 11, 5]
+
+
+def test_a_worker_does_not_answer_a_question_to_its_own_name(strict, connect):
+    def job(lease):
+        assert lease.key == PARENT
+        keys = [ann.post_to("claims/ok", "Ship it?", ask="ann"), ann.post("claims/sure", "Sure?", ask="ann").key]
+        return list(lease.wait_for("approval", keys, timeout=0, partial=True).failed)
+
+    ann = connect(name="ann")
+    ann.work("claims/**", job, until_empty=True)
+    assert [ann.answer(key, False).outcome for key in state_of(strict).result] == ["ok", "ok"]

@@ -18,6 +18,8 @@ import {
   Suspended,
   unstorable,
   WaitFailed,
+  failedWaitOf,
+  isPermanent,
 } from "./errors.js";
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";
@@ -318,9 +320,9 @@ export class Attempt {
   async #fail(error: unknown, reason: string): Promise<string> {
     const { session, grant } = this.lease;
     const { retryForMs, retryAfterMs = pauseAfter(grant.attempt), maxAttempts } = this.options;
-    const park = error instanceof Permanent;
+    const park = isPermanent(error);
     const how = park ? { park } : { retry_after_ms: retryForMs ? undefined : retryAfterMs };
-    const body = { ...how, kind: this.#kindOf(error), reason };
+    const body = { ...how, kind: this.#kindOf(error), failed_wait: failedWaitOf(error), reason };
     const answer = await this.#end("fail", body, { ...body, reason: "a hook rejected the reason; see the worker's log" });
     const isLast = !retryForMs && maxAttempts && grant.attempt >= maxAttempts;
     return park || isLast ? "it is parked" : outlook(session, answer, Boolean(retryForMs));

@@ -8,7 +8,7 @@ import { describeLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
 import { rethrowWithMethod, rethrowWithOptions, withHint } from "./hints.js";
 import { inheritedWaits } from "./inherited-waits.js";
-import { childMembers, inheritedLease, nameCall } from "./job-posts.js";
+import { asChildIfAsking, childMembers, inheritedLease, nameCall } from "./job-posts.js";
 import { encode } from "./json.js";
 import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
@@ -37,7 +37,7 @@ const LONGEST_WAIT_MS = 3_600_000;
 type Abortable = { signal?: AbortSignal };
 type MutateOptions<T> = Omit<api.WriteOptions, "idempotencyKey"> & { default?: T };
 type DeleteOptions = api.CallOptions & { ifVersion?: number; lease?: string };
-type PostToOptions = api.ItemOptions & api.WriteOptions & api.ChildOption;
+type PostToOptions = api.ItemOptions & api.WriteOptions & api.ChildOption & api.AskOption;
 type PostAllOptions = Abortable & api.ChildOption & { lease?: string; waitMs?: number };
 type PostOptions = PostToOptions & { acceptIdentical?: boolean };
 
@@ -290,7 +290,7 @@ export class Board {
   }
 
   async #post(key: string, value: unknown, options: PostOptions): Promise<api.Posted> {
-    const { lease: given, child, signal, idempotencyKey, acceptIdentical, ...item } = options;
+    const { lease: given, child, signal, idempotencyKey, acceptIdentical, ...item } = asChildIfAsking(options);
     const members = { ...itemJson({ ...item, key, value }), accept_identical: acceptIdentical || undefined };
     const lease = child ? await this.#leaseOfParent(options) : given;
     const body = { ...members, ...childMembers(child, lease) };
@@ -307,7 +307,7 @@ export class Board {
   async #postTo(queue: string, value: unknown, options: PostToOptions, more?: api.Answer): Promise<api.Answer> {
     checkText(queue, 'postTo("emails", value)');
     encode(value); // The body would leave out an undefined value.
-    const { lease: given, child, signal, idempotencyKey, ...rest } = options;
+    const { lease: given, child, signal, idempotencyKey, ...rest } = asChildIfAsking(options);
     const lease = given ?? (await (child ? this.#leaseOfParent(options) : this.#leaseOfJob(signal)));
     const item = { ...itemJson({ ...rest, value }), to: queue };
     const call = lease && (this.#callsInDoubt.get(idempotencyKey) ?? nameCall(this.#session, lease, item));
@@ -569,7 +569,7 @@ export class Board {
   async #leaseOfParent({ lease, signal }: api.WriteOptions): Promise<string> {
     const handle = lease ?? (await this.#leaseOfJob(signal));
     if (handle) return handle;
-    throw new TypeError("only a job on this board can post a child: leave out the option child, or pass { lease } of the parent");
+    throw new TypeError("only a job on this board can post a child: leave out the options child and ask, or pass { lease } of the parent");
   }
 
   #waits(attempt = this.#attempt()): Waits | undefined {

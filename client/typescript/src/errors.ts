@@ -40,6 +40,27 @@ export class WaitFailed extends Permanent {
   }
 }
 
+/** The names of the waits that have thrown these errors. */
+export const failedWaits = new WeakMap<object, string>();
+
+/** Names the wait whose failure is behind an error, so that a retry repeats it whatever other branches have stored. */
+export function failedWaitOf(error: unknown): string | undefined {
+  const causes = new Set([error]);
+  for (const cause of causes) {
+    if (!(cause instanceof Error)) continue;
+    if (failedWaits.has(cause)) return failedWaits.get(cause);
+    causes.add(cause.cause);
+    if (cause instanceof AggregateError) for (const member of cause.errors) causes.add(member);
+  }
+  return undefined;
+}
+
+const LASTING_REFUSALS_OF_CHILDREN = ["not_child", "changed_child", "used_child", "mixed_pattern"];
+
+/** Tells an error that every attempt would meet. */
+export const isPermanent = (error: unknown): boolean =>
+  error instanceof Permanent || (error instanceof RaftboardError && LASTING_REFUSALS_OF_CHILDREN.includes(error.details.field));
+
 /** Ends a job whose item now waits. If the job catches this, it can store, post and complete nothing. */
 export class Suspended extends Error {
   override name = "Suspended";

@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { setting } from "./access.js";
-import { Permanent, Suspended } from "./errors.js";
+import { failedWaitOf, Permanent, Suspended } from "./errors.js";
 import { Journal, Reporter } from "./journal.js";
 import { Lease } from "./lease.js";
 import type { Session } from "./session.js";
@@ -55,7 +55,8 @@ async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {
   console.error(String(error));
   if (!grant.lease) process.exit(1); // A batch has no lease of its own, and its worker takes the last line for the reason.
   const reason = new Journal(grant.lease, new Reporter(session)).line(String(error));
-  await lease.send("POST", "fail", { body: { park: true, reason } }).catch((cause) => session.warn(`the item was not parked: ${cause}`));
+  const body = { park: true, reason, failed_wait: failedWaitOf(error) };
+  await lease.send("POST", "fail", { body }).catch((cause) => session.warn(`the item was not parked: ${cause}`));
   process.exit(1);
 }
 

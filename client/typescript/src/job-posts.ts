@@ -7,7 +7,7 @@ import { isObject } from "./getters.js";
 import { decode, encode } from "./json.js";
 import type { Session } from "./session.js";
 import { currentStep } from "./steps.js";
-import type { Answer, Attachment } from "./types.js";
+import type { Answer, AskOption, Attachment, ChildOption } from "./types.js";
 
 /** By lease, how often its attempt has made each call. */
 const repeats = new Map<string, Map<string, number>>();
@@ -25,6 +25,14 @@ export function inheritedLease(): string | undefined {
 }
 
 const enclosingStep = (lease: string) => currentStep.getStore() ?? (lease === setting("LEASE") ? setting("STEP") : undefined);
+
+/** A question is always a child. */
+export function asChildIfAsking<Options extends AskOption & ChildOption>(options: Options): Options {
+  if (options.ask === undefined) return options;
+  // Without a name, a worker would take the question, and its result would pass for the answer.
+  if (typeof options.ask !== "string" || !options.ask) throw new TypeError('ask is the name of a person: write { ask: "ann" }');
+  return { ...options, child: true };
+}
 
 /** The members of a post of children. The board needs the step to tell a post that later runs skip. */
 export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});

@@ -313,6 +313,11 @@ export interface ChildOption {
   child?: boolean;
 }
 
+export interface AskOption {
+  /** Posts a child as a question to the person of this name. No worker takes it. */
+  ask?: string;
+}
+
 /** A key, a pattern, what a post has returned, or a list of those. */
 export type WaitKeys = string | Posted | { key: string } | Promise<WaitKeys> | Iterable<WaitKeys>;
 
@@ -341,6 +346,8 @@ export interface WaitRow<T = unknown> {
   reason?: string;
   mark?: Marks;
   child?: boolean;
+  /** It was posted with `ask`. */
+  question?: boolean;
 }
 
 /** The results of the done items by key, in the order in which you gave them. JSON and Object.values see only these. */

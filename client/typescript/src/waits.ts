@@ -1,6 +1,6 @@
 // The waits and sleeps of one attempt: when they may begin, and how they end the job.
 import { setImmediate } from "node:timers/promises";
-import { failure, hasCode, isUnsupported, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
+import { failedWaits, failure, hasCode, isUnsupported, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
 import { Gate } from "./gate.js";
 import type { Journal } from "./journal.js";
 import type { Lease } from "./lease.js";
@@ -202,7 +202,9 @@ export class Waits {
     const send = (totals?: Answer) => lease.send("POST", "wait", { body: { ...body, ...totals } });
     const answer = await (journal?.withUnsentTotals(send) ?? send()).catch(async (error) => {
       if (!hasCode(error, "wrong_state") || error.details.field !== "wait_failed") throw error;
-      throw new WaitFailed(error.details.message, this.#results(body, await readRows(lease, body.name)));
+      const failed = new WaitFailed(error.details.message, this.#results(body, await readRows(lease, body.name)));
+      failedWaits.set(failed, body.name);
+      throw failed;
     });
     if (answer.suspended) throw new Suspended(lease.grant.key, body.name);
     return body.keys && this.#results(body, await readRows(lease, body.name, answer));

@@ -66,6 +66,7 @@ const MISTAKES: [string, Parent, RegExp][] = [
   ["a repeated name", (job) => job.waitFor("w", []).then(() => job.waitFor("w", [])), /index of the loop/],
   ["a race with a sleep", (job) => Promise.race([job.waitFor("w", "claims/a"), job.sleep("s", 1)]), /option timeoutMs/],
   ["output files", (job) => Promise.all([writeFileSync(`${job.outputDir}/a`, ""), job.sleep("s", 1)]), /after the last wait/],
+  ["a child whose key is taken", (_, board) => board.post(PARENT, 1, child), /cannot be a child of this job/],
   ["its own key", (job) => job.waitFor("w", PARENT), /the wait w is refused/],
   ["a key that is no item", (job) => job.waitFor("w", "claims/typo"), /WaitFailed.*claims\/typo/],
 ];
@@ -173,6 +174,29 @@ describe("a wait", { concurrency: 4, timeout: 180_000 }, () => {
     const { options, warnings } = await run(ask);
     await (await connect({ ...options, name: "ann" })).answer("claims/ask", true);
     assert.match(warnings.join(), /claims\/parent is parked/);
+  });
+
+  test("that has ended its job begins anew at a retry, although a parallel branch has stored a step", async () => {
+    const parent: Parent = async (job) => {
+      const waiting = job.waitFor("w", "claims/late");
+      await waiting.catch(() => job.step("beside", () => 1));
+      return (await waiting)["claims/late"];
+    };
+    const { board, reason } = await run(parent);
+    assert.match(reason, /claims\/late is missing/);
+    await board.post("claims/late", 21);
+    await board.request("POST", "items/retry", { body: { pattern: PARENT, status: ["parked"] } });
+    await board.work("claims/*", (job) => (job.key === PARENT ? parent(job, board) : double(job)), quickly);
+    assert.equal((await outcomeOf(board)).result, 42);
+  });
+
+  test("for a question is not answered by a worker of the same name", async () => {
+    const { result } = await run(async (job, board) => {
+      const { principal: ask } = await board.request("GET", "/v1/whoami");
+      const keys = [await board.postTo("claims/ok", 1, { ask }), await board.post("claims/sure", 1, { ask })];
+      return (await job.waitFor("w", keys, { timeoutMs: 300, partial: true })).failed.map((row) => row.status);
+    });
+    assert.deepEqual(result, ["timed_out", "timed_out"]);
   });
 
   test("until a moment that has passed is over", async () => {

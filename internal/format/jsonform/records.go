@@ -76,6 +76,7 @@ func Lease(row *wirepb.LeaseRow) Object {
 	o.AddSet("needs", l.GetNeeds())
 	o.AddSet("unmet_needs", l.GetUnmet())
 	o.AddSet("for", l.GetAssignee())
+	o.AddSet("question", l.GetQuestion())
 	o.AddSet("after", l.GetAfter())
 	o.AddSet("wait", l.GetWait())
 	o.AddSet("sleeping", l.GetSleeping())

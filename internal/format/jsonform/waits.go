@@ -20,6 +20,7 @@ func AwaitedRow(row *wirepb.AwaitedRow) Object {
 	addAttachments(&o, "attachments", row.Attachments)
 	o.AddSet("mark", markObject(row.ResultMark))
 	o.AddSet("child", row.Child)
+	o.AddSet("question", row.Question)
 	o.AddSet("posted", Time(row.PostedWallMs))
 	return o
 }

@@ -42,7 +42,7 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 	}
 	if notes.GetForOwnPoster() {
 		warnings = append(warnings, "a job has posted this item for its own worker's name, so the worker's result counts as the answer; "+
-			"to ask a person of that name, post the question outside the worker's pattern")
+			"to ask a person of that name, post it with the option ask, and no worker takes it")
 	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))

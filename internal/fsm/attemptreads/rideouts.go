@@ -7,6 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/attempts"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 // rideOuts finds the items whose last attempts wait out a ride-out. The board stores no such wait, so this asks the rule that decides claims.
@@ -41,7 +42,7 @@ func (r *rideOuts) leftMs(l *boardpb.Lease) int64 {
 	if l.Status() != boardpb.ItemStatus_ITEM_STATUS_READY {
 		return 0
 	}
-	first := slices.IndexFunc(r.workers, func(w servingWorker) bool { return w.pattern.Match(l.Key) && l.MayGoTo(w.loop.Principal) })
+	first := slices.IndexFunc(r.workers, func(w servingWorker) bool { return w.pattern.Match(l.Key) && leaseinfo.IsWorkFor(l, w.loop.Principal) })
 	if first < 0 {
 		return 0
 	}

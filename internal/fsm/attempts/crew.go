@@ -68,7 +68,7 @@ func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 func (c *Crew) find(key string, fits func(member) bool) *boardpb.Loop {
 	item := c.Board.Lease(key)
 	for _, m := range c.list() {
-		mayHaveIt := item.MayGoTo(m.loop.Principal) && leaseinfo.FitsDisk(item, m.record)
+		mayHaveIt := leaseinfo.IsWorkFor(item, m.loop.Principal) && leaseinfo.FitsDisk(item, m.record)
 		if mayHaveIt && fits(m) && m.pattern.Match(key) {
 			return m.loop
 		}

@@ -9,6 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 )
 
 const (
@@ -171,7 +172,7 @@ func withdraw(x *state.Txn, loop *boardpb.Loop, healthyAtMs int64) {
 	if !failsEverywhere(x, loop) {
 		encourage(x, healthyAtMs, func(s *boardpb.FailureStreak) bool {
 			return slices.ContainsFunc(s.Keys, func(key string) bool {
-				return patternOf(loop.Process.Pattern).Match(key) && x.Lease(key).MayGoTo(loop.Principal)
+				return patternOf(loop.Process.Pattern).Match(key) && leaseinfo.IsWorkFor(x.Lease(key), loop.Principal)
 			})
 		})
 	}

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"reflect"
+
+	boardpb "raftboard/fsm/pb"
 )
 
 // OwnCheckpoint stands for the step of a child's post if the job has its own way to skip that post in later runs.
@@ -29,6 +31,28 @@ const Adopted = 2
 func ParentSum(key string) uint64 {
 	sum := sha256.Sum256([]byte(key))
 	return binary.BigEndian.Uint64(sum[:]) | 1
+}
+
+// IsAssignedChild tells a child, which may be nil, that is for one name without being a question. A worker or a person may finish it.
+func IsAssignedChild(l *boardpb.Lease) bool {
+	return l.GetChildOf() != 0 && l.Assignee != "" && !l.Question
+}
+
+// The cases, in Result.Field, in which the board refuses a child because of what its job does.
+const (
+	FieldNotOwnChild  = "not_child"     // conflict: the key of a child belongs to other work
+	FieldChangedChild = "changed_child" // conflict: the job has posted that child with another value
+	FieldUsedChild    = "used_child"    // conflict: this run has waited for that child already
+	FieldMixedPattern = "mixed_pattern" // wrong_state: a child would come after a pattern of children
+)
+
+// RefusesChildForGood tells those cases. Every further attempt would meet them, so the job's item is to be parked.
+func RefusesChildForGood(r *boardpb.Result) bool {
+	switch r.GetField() {
+	case FieldNotOwnChild, FieldChangedChild, FieldUsedChild, FieldMixedPattern:
+		return true
+	}
+	return false
 }
 
 // EqualJSON ignores white space and the order of members.

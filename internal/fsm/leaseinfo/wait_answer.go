@@ -7,5 +7,6 @@ func LacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || le
 
 // KeepsAnswer tells whether a wait has an answer that outlasts a retry of its job.
 func KeepsAnswer(w *boardpb.JobWait) bool {
-	return w.State == boardpb.JobWait_STATE_OVER && (w.Partial || !LacksResults(w))
+	hasGoneOn := w.Partial || w.GoneOnAt > 0
+	return w.State == boardpb.JobWait_STATE_OVER && (hasGoneOn || !LacksResults(w))
 }

@@ -64,7 +64,7 @@ func (f *Fleet) findSlot(l *boardpb.Lease, fits func(w worker, slot uint32) bool
 		})
 	}
 	for _, w := range f.workers {
-		if !w.pattern.Match(l.Key) || !l.MayGoTo(w.loop.Principal) || !leaseinfo.FitsDisk(l, f.board.FailureStreak(w.loop)) {
+		if !w.pattern.Match(l.Key) || !leaseinfo.IsWorkFor(l, w.loop.Principal) || !leaseinfo.FitsDisk(l, f.board.FailureStreak(w.loop)) {
 			continue
 		}
 		for slot := range Slots(w.loop) {

@@ -211,6 +211,7 @@ type (
 		RetryAfter  int64        `json:"retry_after_ms" doc:"How long nobody can claim the item."`
 		RetryHeader jsonform.Raw `json:"retry_after" doc:"Instead of retry_after_ms: the seconds or the date of a provider's header Retry-After."`
 		Park        bool         `json:"park" doc:"Take the item out of the queue until somebody retries it."`
+		FailedWait  string       `json:"failed_wait" doc:"The wait whose failure has ended your job. A retry then repeats it, even if the job has stored steps meanwhile."`
 		KeepsOutput bool         `json:"keeps_output" doc:"This host has the output of the job, so the next attempt waits for its workers for up to an hour."`
 		Kind        string       `json:"kind" enum:"crash check time_limit" doc:"The job was killed, its finished work was rejected, or you stopped it at its time limit. Leave it out for any other failure. retry_for_ms gives crash and check no extra tries."`
 		lastReport
@@ -239,7 +240,7 @@ func (in failure) op() (*boardpb.Fail, error) {
 		return nil, badRequest("kind", "use crash, check or time_limit, or leave it out", "%q is no kind of failure", in.Kind)
 	}
 	ms, err := delayMs("retry_after", in.RetryHeader, in.RetryAfter, 0)
-	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind, KeepsOutput: in.KeepsOutput}, err
+	return &boardpb.Fail{Reason: in.Reason, RetryAfterMs: ms, Park: in.Park, Kind: kind, KeepsOutput: in.KeepsOutput, FailedWait: in.FailedWait}, err
 }
 
 func (in release) op() (*boardpb.Release, error) {

@@ -68,6 +68,7 @@ type newItem struct {
 	Needs       []string         `json:"needs" doc:"Items that must be done first. They are on the board, or earlier in the list."`
 	After       []string         `json:"after" doc:"Keys and patterns of the items that must have ended first, whether done, parked or cancelled."`
 	For         string           `json:"for" doc:"The only principal that can claim the item."`
+	Ask         *string          `json:"ask" doc:"Instead of for, in a child: the person who is to answer. No worker takes the item. A single item with ask is always a child."`
 	Expected    uint32           `json:"expected_dependents" doc:"How many items of later requests will need this one. keep_done spares it until they are posted."`
 	Source      string           `json:"source" doc:"Where the value comes from."`
 	Summary     string           `json:"summary" doc:"What the value says, on one line."`
@@ -83,7 +84,7 @@ type itemsToPost struct {
 	SkipExisting bool      `json:"skip_existing" doc:"Leave an item that exists as it is. Otherwise it is a conflict."`
 	Identical    bool      `json:"accept_identical" doc:"Leave an item as it is if it exists with the same value, files and options. Any other is a conflict."`
 	Child        bool      `json:"child" doc:"With lease: mark the items as children of yours. Retention spares them until it has ended, and its job may post them again."`
-	Step         string    `json:"step" doc:"With child: the step in which your job makes this post, so that later runs skip it. Send * if it skips the post in a way of its own."`
+	Step         string    `json:"step" doc:"With child: the name of the step that your job is in. The board then does not expect this post from the runs that skip that step. Send * if your job has another way to skip it, such as a checkpoint."`
 	Backlog      *struct {
 		ID     string `json:"id" required:"true" doc:"A name for the whole list, such as its hash."`
 		Offset uint64 `json:"offset" doc:"How many items of the list come before these."`
@@ -101,9 +102,10 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	}
 	if single {
 		in.Items = []newItem{in.newItem}
+		in.Child = in.Child || in.Ask != nil
 	}
 	if in.Child && in.Lease == nil {
-		return nil, badRequest("child", "add ?lease= with the handle of the parent's claim, or leave out child", "only a job can post a child")
+		return nil, badRequest("child", "add ?lease= with the handle of the parent's claim, or leave out child and ask", "only a job can post a child")
 	}
 	if in.Step != "" && !in.Child {
 		return nil, badRequest("step", `add "child":true, or leave out step`, "only a post of children names its step")
@@ -116,9 +118,15 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 		if it.Value == nil {
 			return nil, badRequest("value", "give every item a value, which may be null", "the item %.256q has no value", it.Key)
 		}
+		if it.Ask != nil {
+			if it.For != "" {
+				return nil, badRequest("ask", "leave out the assignee, which is for handing out work", "ask already says whom the item is for")
+			}
+			it.For = *it.Ask
+		}
 		op.Items = append(op.Items, &boardpb.Item{Key: it.Key, Value: it.Value, Priority: it.Priority, DelayMs: it.Delay, Needs: it.Needs,
-			After: it.After, Assignee: it.For, ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites,
-			Attachments: it.Attachments.Messages()})
+			After: it.After, Assignee: it.For, Question: it.Ask != nil,
+			ExpectedDependents: it.Expected, Source: it.Source, Summary: it.Summary, Cites: it.Cites, Attachments: it.Attachments.Messages()})
 	}
 	held, err := q.parseLease(in.Lease)
 	if err != nil {

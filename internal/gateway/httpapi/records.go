@@ -38,7 +38,7 @@ func recordShapes() shapes {
 			last_failure?:Previous rounds?:Rounds
 			status free_in_ms?:int priority?:int needs?:[string] unmet_needs?:int partial_refs?:[string] partial_omitted?:int
 			heartbeat_at?:time for? after?:[string] blocked_by?:[string] held_back? rule? retried?:Retried time_limit_ms?:int poster?
-			path? item? running?:Attempt landing?:Landing has_attachments?:bool retries?:Retries wait? sleeping?:bool`,
+			path? item? running?:Attempt landing?:Landing has_attachments?:bool retries?:Retries wait? sleeping?:bool question?:bool`,
 		"Retries": "failures:int paused_ms:int retry_for_ms:int needs_second_slot?:bool",
 		"Landing": "stage branch generation:int since:time commit? files?:[string] files_changed?:int ignored?:[string] problem? ref? only_on? command? sent_back?:bool",
 		"Event": `rev:int sub:int time:time t_ms:int kind key? author? acting_for? loop? execution? seq?:int idempotency_key?

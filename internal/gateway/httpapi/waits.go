@@ -35,7 +35,7 @@ func waitRoutes() group {
 	}, shapes: shapes{
 		"JobWait": "name state sleep?:bool patterns?:[string] pending:int done:int failed:int since:time ends_in_ms?:int failure?",
 		"AwaitedItem": `key status parent? input?:any input_ref? result?:any result_ref? by? for? reason? unreadable? attachments?:[Attachment]
-			mark?:MarkedRef child?:bool posted?:time`,
+			mark?:MarkedRef child?:bool question?:bool posted?:time`,
 	}}
 }
 
@@ -91,7 +91,7 @@ func waitFor(q *request, in *newWait) (jsonform.Object, error) {
 	}
 	if failure := page.Waits[0].Failure; failure != "" && !in.Partial {
 		return nil, refuse(&boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: h.Key, Field: "wait_failed", Message: failure,
-			Hint: `fail your item with "park":true, or send "partial":true to go on without those results`})
+			Hint: `fail your item with "park":true and this wait's name in "failed_wait", or send "partial":true to go on without those results`})
 	}
 	return append(jsonform.Obj("suspended", false), ownWaitJSON(h, page)...), nil
 }

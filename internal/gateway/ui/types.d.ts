@@ -228,6 +228,7 @@ type AwaitedRow = {
   for?: string;
   reason?: string;
   unreadable?: string;
+  question?: boolean;
   posted?: string;
 };
 type Waits = { waits: Wait[]; items: AwaitedRow[]; parents?: string[]; next?: string };

@@ -31,6 +31,9 @@ func Digest(items iter.Seq2[int, *boardpb.Item]) string {
 		record = fmt.Appendf(record[:0], "\n%s %q %q %q %t %d", canonical(item.Value), slices.Sorted(slices.Values(item.Needs)),
 			slices.Sorted(slices.Values(item.After)), item.Assignee, item.Priority != nil, item.GetPriority())
 		record = fmt.Appendf(record, " %q %q %q", item.Source, item.Summary, item.Cites)
+		if item.Question {
+			record = append(record, " question"...)
+		}
 		for _, file := range slices.SortedFunc(slices.Values(item.Attachments), byName) {
 			record = fmt.Appendf(record, " %q %d %s", file.GetName(), file.GetSize(), file.GetSha256())
 		}

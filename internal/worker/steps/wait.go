@@ -98,3 +98,19 @@ func hasFiles(dir string) (found bool) {
 	})
 	return found
 }
+
+type failedWaitError struct {
+	error
+	name string
+}
+
+func (e failedWaitError) Unwrap() error { return e.error }
+
+// OfFailedWait notes in an error that the wait of this name lacks results, and keeps its text.
+func OfFailedWait(name string, err error) error { return failedWaitError{err, name} }
+
+// FailedWait returns that name, or "".
+func FailedWait(err error) string {
+	failed, _ := errors.AsType[failedWaitError](err)
+	return failed.name
+}

@@ -25,7 +25,7 @@ async function night(job) {
   const children = await Promise.all(numbers.map((n) => board.postTo("claims/night/part", n, { child: true })));
   const parts = await job.waitFor("parts", children, { partial: true });
   const text = await step(job, "draft", `Publish ${Object.keys(parts).length} parts? ${parts.failed.length} failed.`);
-  const question = await board.postTo("claims/night/approval", text, { assignee: "ann", child: true });
+  const question = await board.postTo("claims/night/approval", text, { ask: "ann" });
   const answers = await job.waitFor("approval", question);
   await step(job, "publish", answers[question]);
   await job.sleep("cool-off", 30_000);

@@ -9,6 +9,7 @@ import (
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/fsm/triggercause"
 )
@@ -68,8 +69,7 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 // isHeldByItsPoster tells a child that a job has assigned to its own name, and that somebody of that name now works on.
 // The board cannot know whether that is wanted, or whether the job has asked the person who runs its worker.
 func isHeldByItsPoster(l *boardpb.Lease, input *boardpb.Entry) bool {
-	isAssignedChild := l.GetChildOf() != 0 && l.Assignee != ""
-	return isAssignedChild && l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Assignee == input.GetAuthor()
+	return leaseinfo.IsAssignedChild(l) && l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Assignee == input.GetAuthor()
 }
 
 // deletedCause tells whether e, which may be nil, is a trigger's copy of a version that has been deleted.

@@ -13,6 +13,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/question"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -58,14 +59,14 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 			return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: q.Key, Field: "name",
 				Message: fmt.Sprintf("%s has no wait named %.256q", q.Key, q.Name), Hint: hint.Shell(list), HintWording: list}
 		}
-		p.out.Waits = append(p.out.Waits, presentJobWait(b, w))
+		p.out.Waits = append(p.out.Waits, presentJobWait(b, w, q.Generation > 0))
 		b.AwaitedItems(q.Key, q.Name, q.After, func(a *boardpb.Awaited) bool { return p.addItem(a, w.State == boardpb.JobWait_STATE_OVER) })
 	case wirepb.WaitsQuery_LIST_CHILDREN:
 		b.AwaitedItems(q.Key, "", q.After, func(mark *boardpb.Awaited) bool { return p.addItem(mark, false) })
 	default:
 		p.out.Parents, p.out.Unawaited = board.Parents(b, q.Key), question.WhyUnawaited(b, b.Lease(q.Key))
 		b.JobWaits(q.Key, q.After, func(w *boardpb.JobWait) bool {
-			if row := presentJobWait(b, w); p.fits(w.Name, row) {
+			if row := presentJobWait(b, w, false); p.fits(w.Name, row) {
 				p.out.Waits = append(p.out.Waits, row)
 			}
 			return p.out.Next == ""
@@ -160,6 +161,7 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 		row.Parent = a.Key
 	}
 	l := b.Lease(a.Item)
+	row.Question = leaseinfo.IsQuestion(l)
 	switch {
 	case asRecorded, a.Status >= boardpb.Awaited_STATUS_MISSING:
 		row.Status, row.By, row.ResultRef, row.Reason = recordedStatus(a), a.By, a.ResultRef, lackOf(a)

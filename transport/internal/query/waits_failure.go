@@ -11,13 +11,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-func presentJobWait(b *state.Board, w *boardpb.JobWait) *wirepb.JobWaitRow {
+// presentJobWait words a failure for the job itself if forJob is set. If that job ends with the failure, a plain retry helps.
+func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.JobWaitRow {
 	row := &wirepb.JobWaitRow{Wait: proto.CloneOf(w)}
 	if b.Scope() != nil { // they may lie beyond the reader's keys
 		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
 	}
 	if w.State == boardpb.JobWait_STATE_OVER {
-		row.Failure = failureOfWait(b, w)
+		isFinal := w.Partial || w.GoneOnAt > 0 && !forJob
+		row.Failure = failureOfWait(b, w, isFinal)
 	} else if w.UntilTMs > 0 {
 		row.EndsInMs = max(1, w.UntilTMs-b.T())
 	}
@@ -26,7 +28,7 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait) *wirepb.JobWaitRow {
 
 // failureOfWait is "" if a wait has all its results. The text becomes the reason of a parked item, which has a limit,
 // so it names only the first item that lacks one.
-func failureOfWait(b *state.Board, w *boardpb.JobWait) string {
+func failureOfWait(b *state.Board, w *boardpb.JobWait, isFinal bool) string {
 	if len(w.Circle) > 0 {
 		return fmt.Sprintf("the wait %q was refused, because the job would wait for itself", w.Name)
 	}
@@ -40,7 +42,7 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait) string {
 			return true
 		}
 		remedy := remedyFor(b, a)
-		if w.Partial {
+		if isFinal {
 			remedy = "the job has gone on from this answer, so it waits anew only if you retry " + w.Key + " and forget its steps"
 		}
 		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedy)

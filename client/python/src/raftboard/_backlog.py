@@ -79,6 +79,15 @@ def item_json(item: Item) -> Object:
     )
 
 
+def asking(members: Object, person: str | None) -> Object:
+    """Make the members of an item those of a question, if a person is named."""
+    if person is None:
+        return members
+    if not (isinstance(person, str) and person):
+        raise TypeError(f"ask is the name of a person, and not {person!r:.60}: write ask='ann'")
+    return members | {"ask": person}
+
+
 def prerequisites(row: Object) -> list[str]:
     return [*row.get("needs", ()), *row.get("after", ())]
 

@@ -204,7 +204,8 @@ class Claim:
             cause = None
         can_park = is_posted(grant) or (hold.adopted and hold.is_strict)  # A handle alone brings no input.
         if self.delivered and cause is not None and hold.is_hopeless(cause) and can_park:
-            return post(f"{path}/fail", reason=failure_reason(hold, cause), park=True)
+            reason = failure_reason(hold, cause)
+            return post(f"{path}/fail", reason=reason, park=True, failed_wait=hold.failed_wait(cause))
         if self.delivered and cause is not None and not is_interruption(cause):
             return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
         return post(f"{path}/release", refund=cause is not None or not self.delivered)

@@ -161,6 +161,7 @@ SYNONYMS = {
     "needs": "depends_on requires blocked_by",
     "assignee": "assign assign_to assigned_to for_ owner",
     "child": "children parent",
+    "ask": "approver human person question",
     "children": "child cascade recursive",
     "partial": "return_exceptions allow_failures",
     "tz": "timezone time_zone zone",

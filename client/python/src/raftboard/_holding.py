@@ -60,8 +60,20 @@ def failure_request(
         retry_after = retry_delay(hold.grant)
     hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
-    level6 = given(kind=kind, keeps_output=hold.journal.keeps_output or None)
+    level6 = given(kind=kind, keeps_output=hold.journal.keeps_output or None, failed_wait=hold.failed_wait(cause))
     return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **level6)
+
+
+def _stems_from(cause: object, origin: BaseException) -> bool:
+    """Follow exception groups and `raise ... from`, which may form a circle."""
+    left, seen = [cause], set()
+    while left:
+        if (error := left.pop()) is origin:
+            return True
+        if isinstance(error, BaseException) and id(error) not in seen:
+            seen.add(id(error))
+            left += [error.__cause__, *(error.exceptions if isinstance(error, BaseExceptionGroup) else ())]
+    return False
 
 
 def _without_kind(request: Request, refusal: Error) -> Request | None:
@@ -109,6 +121,7 @@ class Hold:
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
         self.unfit_values: list[BaseException] = []  # The same for its result and its steps.
+        self.failed_waits: list[tuple[BaseException, str]] = []  # Their errors and names.
         self.rejections: list[BaseException] = []  # Refusals of work that the job has finished.
         self.board_retries = False  # Its worker has `retry_for`, so the board chooses the pause after a failure.
         self.pause: float | None = None  # The seconds for which its ending has delayed the item.
@@ -175,6 +188,13 @@ class Hold:
         if isinstance(cause, BaseExceptionGroup):
             return any(map(self.is_unfit, cause.exceptions))
         return isinstance(cause, BaseException) and (cause is self.unfit_files or cause in self.unfit_values)
+
+    def failed_wait(self, cause: object) -> str | None:
+        """Name the wait whose failure is the cause, so that a retry repeats it whatever other threads have stored."""
+        for error, name in self.failed_waits:
+            if _stems_from(cause, error):
+                return name
+        return None
 
     def kind_of(self, cause: object) -> str | None:
         """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""

@@ -23,6 +23,7 @@ from ._session import Session
 from ._steps import NoSteps
 
 _OWN_CHECKPOINT = "*"  # Later runs may skip the post, but no step can be named for it.
+_LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern")  # Every attempt would meet them.
 
 
 class _Calls:
@@ -67,7 +68,7 @@ def lease_of_parent(session: Session, handle: str | None) -> str:
     if handle := lease_of_job(session) if handle is None else handle:
         return handle
     raise ValueError(
-        "child=True needs a running job as the parent: post inside a job or the block of a claim, "
+        "a child or a question needs a running job as its parent: post inside a job or the block of a claim, "
         "and from a thread of your own pass lease=lease"
     )
 
@@ -103,6 +104,8 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
     except Error as error:
         if child and error.code == "not_active":
             raise NoSteps(error.json) from None
+        if error.json.get("field") in _LASTING_REFUSALS:
+            hold.unfit_values.append(error)
         raise
     finally:
         hold.gate.leave(call, failed=failed)

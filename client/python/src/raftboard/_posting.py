@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
-from ._backlog import Item, item_json
+from ._backlog import Item, asking, item_json
 from ._disk import Attach
 from ._errors import LeaseLost, UnknownOutcome, needs_new_node
 from ._job_posts import between_waits, child_members, lease_of_job, lease_of_parent, name_call, was_ended_by_job
@@ -31,6 +31,7 @@ class PostCalls(WaitCalls):
         lease: ItemGrant | str | None = None,
         idempotency_key: str | None = None,
         child: bool = False,
+        ask: str | None = None,
     ) -> str:
         """Add an item to a queue such as "emails", and return its new key. The keys sort by time.
 
@@ -38,10 +39,11 @@ class PostCalls(WaitCalls):
         nothing twice, also from a ThreadPoolExecutor. In a batch, or in another thread or process, pass the `lease`.
         """
         item = Item(queue, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        handle = handle_of(lease)
+        handle, child = handle_of(lease), child or ask is not None
         async with between_waits(self._session, self._run, handle, child):
             handle = lease_of_parent(self._session, handle) if child else handle
-            return (await self._post_unnamed(item, attach, progress, handle, idempotency_key, child=child)).key
+            posted = await self._post_unnamed(item, attach, progress, handle, idempotency_key, child=child, ask=ask)
+        return posted.key
 
     async def post_and_wait(
         self,
@@ -79,8 +81,9 @@ class PostCalls(WaitCalls):
         idempotency_key: str | None,
         needs_result: bool = False,
         child: bool = False,
+        ask: str | None = None,
     ) -> Result:
-        session, body = self._session, item_json(item)
+        session, body = self._session, asking(item_json(item), ask)
         body["to"] = body.pop("key")
         if attach and (files := await self._attach(attach, progress)):
             body["attachments"] = files

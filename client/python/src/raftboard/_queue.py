@@ -5,7 +5,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
-from ._backlog import Item, Posted, item_json, prepare
+from ._backlog import Item, Posted, asking, item_json, prepare
 from ._block import claim_block
 from ._causes import StopWork, Suspended, SuspendedProgram
 from ._claiming import AdoptedClaim, BorrowedClaim, Claim
@@ -48,6 +48,7 @@ class QueueCalls(Client):
         idempotency_key: str | None = None,
         accept_identical: bool = False,
         child: bool = False,
+        ask: str | None = None,
     ) -> Result:
         """Post one item, or raise Conflict if the key exists. `Item` explains the options.
 
@@ -55,10 +56,12 @@ class QueueCalls(Client):
         With `accept_identical`, it is no conflict if the item exists with the same value, files and options.
 
         A job passes `child=True` for an item that it will wait for. The board keeps that item until the job's own has
-        ended, and the job may post it again when it runs again.
+        ended, and the job may post it again when it runs again. With `ask="ann"`, the item is a child that only Ann
+        can answer, and that no worker takes.
         """
         item = Item(key, value, priority=priority, delay=delay, needs=needs, after=after, assignee=assignee)
-        members = item_json(item) | given(accept_identical=bool(accept_identical) or None)
+        child = child or ask is not None
+        members = asking(item_json(item), ask) | given(accept_identical=bool(accept_identical) or None)
         body = encode(members)
         handle, level = handle_of(lease), 6 if child else 5 if accept_identical else 3
         async with between_waits(self._session, self._run, handle, child):

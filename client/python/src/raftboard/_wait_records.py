@@ -68,6 +68,7 @@ class Awaited(Record):
     reason: str = ""
     unreadable: str = ""
     child: bool = False
+    question: bool = False
 
     @property
     def assignee(self) -> str:

@@ -87,6 +87,7 @@ async def run_wait(
         failure = WaitFailed(problem | {"hint": "pass partial=True to go on with the results that there are"})
         failure.results = results
         hold.unfit_values.append(failure)
+        hold.failed_waits.append((failure, name))
         raise failure
     return results
 

@@ -28,7 +28,7 @@ import (
 // applyFlags leaves a priority and an assignee that the item has, and adds to its lists.
 func applyFlags(f cli.ItemFlags, item *boardpb.Item) {
 	item.Priority, item.Assignee = cmp.Or(item.Priority, f.Priority), cmp.Or(item.Assignee, f.Assignee)
-	item.DelayMs = time.Duration(f.Delay).Milliseconds()
+	item.DelayMs, item.Question = time.Duration(f.Delay).Milliseconds(), f.Question
 	item.Needs, item.After = joined(item.Needs, f.Needs), joined(item.After, f.After)
 }
 
@@ -49,7 +49,7 @@ func (a *app) postCommand() *cobra.Command {
 	var from fromFlags
 	var keys, attach []string
 	var identical, wantsResult bool
-	var to *string
+	var to, asked *string
 	single, backlog := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
 	c := cli.Leaf(cli.Verb{Use: "post KEY|--to QUEUE VALUE|-|@FILE | post --from FILE|- --to QUEUE|--key TEMPLATE",
 		Short: "Add an item to a queue, or one item for each row of a file",
@@ -90,8 +90,13 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 			if err := order.Check(); err != nil {
 				return err
 			}
-			if err := checkParent(); err != nil && from.post.Child {
-				return err
+			if asked != nil {
+				if err := applyAsk(*asked, &order, &from); err != nil {
+					return err
+				}
+			}
+			if from.post.Child && !isInJob() {
+				return exitcode.Usagef("leave out --child; in a batch, set RAFTBOARD_LEASE to the lease of one item", "--child works only inside a command of work or run")
 			}
 			defer func() { a.endPost() }()
 			files, err := transfer.Find(attach)
@@ -170,6 +175,10 @@ date > 'day 1.log'; ls day*.log | raftboard post --from - --attach-from line`,
 	transfer.AttachFlag(c.Flags(), &attach)
 	c.Flags().BoolVar(&identical, "accept-identical", false, "succeed without a change if the item exists with the same value, files and options")
 	c.Flags().BoolVar(&from.post.Child, "child", false, "in a job, mark the items as its children, which it may post again and wait for")
+	c.Flags().Func("ask", "in a job, post a child as a question to the person of this `name`; no worker takes it", func(name string) error {
+		asked = &name
+		return nil
+	})
 	c.Flags().BoolVar(&wantsResult, "result", false, "wait until a worker has done the item, and print only its result")
 	backlog.Lookup("wait").Usage = "wait this long for --result (default: forever), or with --from for room on a full board (default: stop)"
 	c.Flags().AddFlagSet(single)

@@ -7,6 +7,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/job"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/internal/worker/posts"
 )
 
@@ -16,11 +17,24 @@ type postMode struct {
 	result           *resultFlags // nil unless the post waits for it
 }
 
-// checkParent refuses --child before any file is read or uploaded.
-func checkParent() error {
-	if parent, _ := posts.Inherited(); parent == nil {
-		return exitcode.Usagef("leave out --child; in a batch, set RAFTBOARD_LEASE to the lease of one item", "--child works only inside a command of work or run")
+// isInJob tells whether a post has a parent. Ask it before any file is read or uploaded.
+func isInJob() bool {
+	parent, _ := posts.Inherited()
+	return parent != nil
+}
+
+// applyAsk sets the options that --ask stands for.
+func applyAsk(name string, order *cli.ItemFlags, from *fromFlags) error {
+	switch why := state.CheckName(name); {
+	case why != "":
+		return exitcode.Usagef("give the name that the person has in her token or in --as, such as --ask ann", "--ask %q is no name: %s", name, why)
+	case order.Assignee != "" || from.read.AssigneeFrom != "":
+		return exitcode.Usagef("use --ask for a question to a person, and --for to hand out work", "--ask already says whom the item is for")
+	case !isInJob():
+		return exitcode.Usagef("outside a job, use --for "+name+"; in a batch, set RAFTBOARD_LEASE to the lease of one item",
+			"--ask works only inside a command of work or run")
 	}
+	order.Assignee, order.Question, from.post.Child = name, true, true
 	return nil
 }
 

@@ -18,6 +18,7 @@ type ItemFlags struct {
 	Delay        LongDuration
 	Needs, After []string
 	Assignee     string
+	Question     bool // post --ask has named the assignee
 }
 
 // ItemUsage is the help text of each of the ItemFlags.

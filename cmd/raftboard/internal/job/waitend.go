@@ -33,6 +33,8 @@ type EndedByWait struct {
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason"`
 	Process int     `json:"process"`
+	// FailedWait is the name of the wait if it lacks results.
+	FailedWait string `json:"failed_wait,omitempty"`
 
 	dir StepDir
 }
@@ -40,8 +42,9 @@ type EndedByWait struct {
 func (e *EndedByWait) Error() string { return e.Reason }
 
 // End asks the worker to end the job.
-func (d StepDir) End(verdict Verdict, reason string) error {
-	line, _ := json.Marshal(EndedByWait{Verdict: verdict, Reason: reason, Process: os.Getpid()}) // it has only texts and a number
+func (d StepDir) End(ending EndedByWait) error {
+	ending.Process = os.Getpid()
+	line, _ := json.Marshal(ending) // it has only texts and a number
 	return appendToFile(d.path(endedFile), append(line, '\n'))
 }
 

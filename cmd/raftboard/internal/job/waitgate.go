@@ -22,9 +22,10 @@ import (
 // A wait may end its job, so it lets running steps and posts finish, and holds back new ones. Each process locks a file of its
 // own before it looks for those of the other kind. So at least one of any two sees the other, and a killed one holds up nobody.
 const (
-	gate        = "gate"         // has those files, whose names begin with their kind
-	waitTurn    = "wait-turn"    // is locked by the wait that talks to the board
-	failedPosts = "posts-failed" // has a file for each post that has failed, until the same post succeeds
+	gate         = "gate"          // has those files, whose names begin with their kind
+	waitTurn     = "wait-turn"     // is locked by the wait that talks to the board
+	failedPosts  = "posts-failed"  // has a file for each post that has failed, until the same post succeeds
+	refusedChild = "child-refused" // says why the board has refused a child that it would refuse in every attempt
 
 	kindCall, kindWait, kindSleep = "call-", "wait-", "wait-sleep-"
 
@@ -155,4 +156,20 @@ func (d StepDir) FailedPost() (failure string, found bool) {
 	}
 	text, _ := os.ReadFile(d.path(failedPosts, files[0].Name())) // the log has it too
 	return string(text), true
+}
+
+// NoteRefusedChild records a refusal that every attempt would meet.
+func (d StepDir) NoteRefusedChild(reason string) {
+	if d != NoDir {
+		_ = os.WriteFile(d.path(refusedChild), []byte(reason), 0o644) // without it, the item is parked after its last attempt
+	}
+}
+
+// RefusedChild returns that refusal, or "".
+func (d StepDir) RefusedChild() string {
+	if d == NoDir {
+		return ""
+	}
+	reason, _ := os.ReadFile(d.path(refusedChild)) // most jobs have none
+	return string(reason)
 }

@@ -28,7 +28,7 @@ func TestAStepBeginsAfterAWaitOnlyIfTheJobGoesOn(t *testing.T) {
 		if open(); !passes() {
 			t.Error("a wait that is over holds a step back")
 		}
-		if err := dir.End(Suspend, ""); err != nil || passes() {
+		if err := dir.End(EndedByWait{Verdict: Suspend}); err != nil || passes() {
 			t.Errorf("a step began after a suspension (%v)", err)
 		}
 	})

@@ -20,6 +20,7 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
@@ -378,7 +379,9 @@ func steeringNote(row *wirepb.LeaseRow, now int64) string {
 		return ""
 	}
 	notes := []string{cli.HeldBackText(row.GetHeldBack(), row.GetRule())}
-	if l.GetAssignee() != "" {
+	if leaseinfo.IsQuestion(l) {
+		notes = append(notes, "asks "+l.Assignee)
+	} else if l.GetAssignee() != "" {
 		notes = append(notes, "for "+l.GetAssignee())
 	}
 	if limit := l.GetTimeLimitMs(); limit > 0 && l.Status() == boardpb.ItemStatus_ITEM_STATUS_HELD {

@@ -233,7 +233,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 		}
 		return ctx.Err()
 	case exited:
-		if err := a.finish(f, lease, exit); err != nil {
+		if err := a.finish(f, lease, afterRefusedChild(files.in, exit)); err != nil {
 			return err
 		}
 		return &exitcode.Silent{Status: exit.Status}

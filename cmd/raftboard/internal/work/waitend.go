@@ -39,8 +39,9 @@ const (
 // waitError is a failure of step --wait-for or --sleep, with what it means for the item.
 type waitError struct {
 	error
-	verdict job.Verdict
-	onBoard bool // the attempt has ended there
+	verdict    job.Verdict
+	onBoard    bool   // the attempt has ended there
+	failedWait string // the name of the wait if it lacks results
 }
 
 func (e *waitError) Unwrap() error { return e.error }
@@ -51,7 +52,10 @@ func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, a
 	switch cmd.CommandPath() {
 	case "raftboard post":
 		printsKeys := cmd.Flag("output").Value.String() == "name" || slices.Contains(args, "name")
-		if printsKeys || hasFlag(args, "--child") {
+		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is && leaseinfo.RefusesChildForGood(refused.Result) {
+			job.OwnStepDir().NoteRefusedChild(reasonFor(err))
+		}
+		if printsKeys || hasFlag(args, "--child") || hasFlag(args, "--ask") {
 			if unnoted := job.OwnStepDir().NotePost(args, reasonFor(err)); unnoted != nil {
 				console.WarnOfLoss("warning: a wait of this job will not know that this post has failed: %v", unnoted)
 			}
@@ -106,7 +110,8 @@ func endJob(ctx context.Context, cause error) {
 		cancel()
 	}
 	signal.Ignore(os.Interrupt, syscall.SIGTERM)
-	isNoted := workerReadsNotes() && dir.End(ending.verdict, reasonFor(cause)) == nil
+	note := job.EndedByWait{Verdict: ending.verdict, Reason: reasonFor(cause), FailedWait: ending.failedWait}
+	isNoted := workerReadsNotes() && dir.End(note) == nil
 	isOnBoard := ending.onBoard && workerReadsBoard()
 	for isNoted || isOnBoard { // until the worker or its guard kills this process
 		time.Sleep(time.Second)
@@ -122,11 +127,24 @@ func afterWait(ending error) error {
 	case wait.Verdict == job.Suspend:
 		return client.ErrSuspended
 	case wait.Verdict == job.Park:
-		return client.Permanent(wait)
+		return client.Permanent(steps.OfFailedWait(wait.FailedWait, wait))
 	case wait.Verdict == job.StopWorker:
 		return fmt.Errorf("%w: %w", client.ErrStopWork, wait)
 	}
 	return wait
+}
+
+// afterRefusedChild parks the item of a command that has failed after a post which every attempt would see refused.
+// in is its $RAFTBOARD_IN.
+func afterRefusedChild(in string, ending error) error {
+	_, exited := errors.AsType[*job.ExitError](ending)
+	if !exited {
+		return ending
+	}
+	if refusal := job.StepDirOf(in).RefusedChild(); refusal != "" {
+		return client.Permanent(errors.New(refusal))
+	}
+	return ending
 }
 
 // stopAfterWait stops a job that runs on after a wait has ended its attempt, and has left no note: a program that has caught

@@ -171,7 +171,11 @@ func (w *stepWait) closeGate(ctx context.Context) (err error) {
 // checkJob refuses a wait that would lose files, or miss an item.
 func (w *stepWait) checkJob(ctx context.Context) error {
 	if failure, found := job.OwnStepDir().FailedPost(); found && w.sleep == nil {
-		return fmt.Errorf("the wait %q might miss an item, because a post of this job has failed: %s", w.name, failure)
+		err := fmt.Errorf("the wait %q might miss an item, because a post of this job has failed: %s", w.name, failure)
+		if job.OwnStepDir().RefusedChild() != "" {
+			return steps.Final(err)
+		}
+		return err
 	}
 	const named = 3
 	if files := job.ListFiles(cli.Getenv("RAFTBOARD_OUT")); len(files) > 0 {
@@ -223,14 +227,14 @@ func (w *stepWait) judge(cause error) *waitError {
 	case errors.Is(cause, client.ErrStopWork):
 		verdict = job.StopWorker
 	}
-	return &waitError{error: words, verdict: verdict}
+	return &waitError{error: words, verdict: verdict, failedWait: steps.FailedWait(cause)}
 }
 
 // failOnBoard tells whether the attempt has ended.
 func (w *stepWait) failOnBoard(ctx context.Context, loop *client.Loop, ending *waitError) bool {
 	const longestReason = 1000
 	reason := endedAtWait + reasonFor(ending)
-	op := &boardpb.Fail{Key: w.held.Key, Generation: w.held.Generation, Park: ending.verdict == job.Park,
+	op := &boardpb.Fail{Key: w.held.Key, Generation: w.held.Generation, Park: ending.verdict == job.Park, FailedWait: ending.failedWait,
 		Reason: strings.ToValidUTF8(reason[:min(len(reason), longestReason)], "")}
 	for {
 		_, err := loop.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Fail{Fail: op}})

@@ -415,7 +415,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	result, err := runner.Run(ctx, input, place.Env, log)
 	w.storePendingSteps(files.in, lease)
 	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
-	return done, w.explain(lease, err)
+	return done, afterRefusedChild(files.in, w.explain(lease, err))
 }
 
 // runnerFor returns a runner for the one command whose $RAFTBOARD_IN is in.

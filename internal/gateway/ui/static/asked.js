@@ -29,7 +29,7 @@ async function withoutThoseOfWorkers(get, rows, me) {
     name,
     serves: matcher(process.pattern ?? ""),
   }));
-  return rows.filter((row) => !running.some(({ name, serves }) => name === row.for && serves.test(row.key)));
+  return rows.filter((row) => row.question || !running.some(({ name, serves }) => name === row.for && serves.test(row.key)));
 }
 
 /** Without authentication, anybody may act under any name. @param {AwaitedRow} row @param {Pick<Session, "me">} session */
