@@ -111,12 +111,12 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 	case !item.GetPosted():
 		return a.notFound()
 	case item.Status() == boardpb.ItemStatus_ITEM_STATUS_DONE:
-	case item.Assignee == "":
+	case item.Assignee == "" && !item.Question:
 		return a.refuse(boardpb.Code_CODE_WRONG_STATE, "unassigned", a.key+" is assigned to nobody, so it is work for a worker and not a question",
 			hint.New("check the key; to do that work yourself, claim the item and complete it"))
 	case item.FirstAssignee != "" && item.FirstAssignee != item.Assignee:
 		return a.refuse(boardpb.Code_CODE_FORBIDDEN, "for",
-			fmt.Sprintf("%s is now for %s, but only the answer of %s counts, who was asked first", a.key, item.Assignee, item.FirstAssignee),
+			fmt.Sprintf("%s is now for %s, but only the answer of %s counts, who was asked first", a.key, cmp.Or(item.Assignee, "nobody"), item.FirstAssignee),
 			hint.New("assign it back: {assign $key $name}; or let the job ask again", a.key, item.FirstAssignee))
 	case item.Assignee != a.caller:
 		return a.refuse(boardpb.Code_CODE_FORBIDDEN, "for", fmt.Sprintf("%s is for %s, and you are %s", a.key, item.Assignee, a.caller),

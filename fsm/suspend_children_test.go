@@ -224,21 +224,53 @@ func TestARetryReopensTheWaitThatEndedItsJobWhateverOtherBranchesHaveStored(t *t
 
 func TestNoWorkerTakesAQuestion(t *testing.T) {
 	r := withParent(t, "")
-	r.must("claim_next claims/* 9s wait=1h")
+	r.must("claim_next claims/* 9s wait=60s")
 	r.postChild("claims/c1", `assignee: "w1" question: true`)
 	r.wantStatus("claims/c1", "ready")
 	if got := r.run("claim_next claims/c1 9s"); got.Outcome == boardpb.Outcome_OUTCOME_OK {
 		t.Fatal(got)
 	}
-	r.wantWait(allParts, "suspended")
+	r.must(`op edit_items {items {pattern: "claims/c1"} assignee: ""}`)
+	r.wantStatus("claims/c1", "ready")
+	r.must(`op edit_items {items {pattern: "claims/c1"} assignee: "w1"}`)
 	r.must("txn claim claims/c1 ; complete claims/c1 gen=1 result=7")
 	r.wantWait(allParts, "c1:done7")
 
 	r.startAfresh()
 	r.postChild("claims/c1", `assignee: "w1"`)
-	r.must("claim_next claims/c1 9s")
+	r.wantStatus("claims/c1", "held") // the waiting claim has it
 	r.refuses(boardpb.Code_CODE_BAD_REQUEST, `op enqueue {items {key: "claims/c2" value: "1" assignee: "w1" question: true}}`)
 	r.wantField(r.postChild("claims/c2", "question: true"), "assignee")
+	r.wantField(r.postChild("claims/c2", `assignee: "human" question: true`), "assignee")
+}
+
+func TestAQuestionFiresItsTriggersOnceAndStallsNoQueue(t *testing.T) {
+	r := withParent(t, "")
+	const ask = `assignee: "ann" question: true`
+	wantPosted := func(want string) {
+		t.Helper()
+		r.settle()
+		var got []string
+		for trigger := range r.board().Triggers {
+			got = append(got, fmt.Sprint(trigger.Name, ":", trigger.Posted))
+		}
+		if fmt.Sprint(got) != want {
+			t.Fatalf("the triggers have posted %v, want %s", got, want)
+		}
+	}
+	r.postChild("claims/c1", ask)
+	r.must(`op trigger_add {name: "ask" on: "*" post: "claims/note-" event: TRIGGER_EVENT_QUESTION existing: true}`)
+	r.must(`op trigger_add {name: "bob" on: "bob" post: "claims/note-" event: TRIGGER_EVENT_QUESTION existing: true}`)
+	r.must(`op trigger_add {name: "stall" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000}`)
+	r.must(`op trigger_add {name: "write" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_WRITE}`)
+	r.postChild("claims/c1", ask)
+	r.postChild("claims/c2", ask)
+	wantPosted("[ask:2 bob:0 stall:0 write:1]")
+	r.startAfresh()
+	r.postChild("claims/c2", ask)
+	r.wantWait(allParts, "suspended")
+	r.tickAfter(30_000)
+	wantPosted("[ask:3 bob:0 stall:0 write:2]")
 }
 
 func TestAChildComesAfterNoPatternOfChildren(t *testing.T) {

@@ -64,6 +64,7 @@ func walkWaits(t *testing.T, seed uint64, seen map[string]int) {
 	}
 	w.must(`op trigger_add {name: "log" on: "claims/a1" post: "notes/" event: TRIGGER_EVENT_DONE}`)
 	w.must(`op trigger_add {name: "stall" on: "claims/*" post: "notes/s-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 20000}`)
+	w.must(`op trigger_add {name: "ask" on: "*" post: "notes/q-" event: TRIGGER_EVENT_QUESTION}`)
 	w.must(`op queue_set {pattern: "claims/*" max_running: 6 fair: true budgets {name: "usd" limit: 100}}`)
 	w.must(`op trigger_add {name: "often" post: "claims/b-" schedule {every_ms: 3000}}`)
 	w.must("op cluster_set {attachment_grace_ms: 1000}")

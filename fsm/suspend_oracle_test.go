@@ -27,6 +27,8 @@ type modelWait struct {
 	answer    map[string]string // by key, once it is over
 	isRead    bool              // a later run has got the answer
 	isUsed    bool              // the job has stored something since
+	isMended  bool              // an item whose failure it has recorded was retried
+	isRetried bool              // so was the job, which has not got the answer since
 	isPartial bool              // the job has asked for partial results
 }
 
@@ -49,7 +51,7 @@ func (w *waitWalk) check(before *state.Board, c *boardpb.Command, got *boardpb.R
 		}
 		w.results[key] = append(w.results[key], string(b.EntryByRef(l.ResultRef).GetValue()))
 		isGranted := l.Status().Word() == "held" && before.Lease(key).GetGeneration() != l.Generation
-		if isGranted && l.Question && l.Assignee != "" && c.GetClaim().GetKey() != key {
+		if isGranted && l.Question && c.GetClaim().GetKey() != key {
 			w.t.Fatalf("%v has given a worker the question %s", c, key)
 		}
 	}
@@ -102,7 +104,7 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	job := w.job(o.Key)
 	m := cmp.Or(job.waits[o.Name], &modelWait{op: o, items: map[string]bool{}, others: maps.Clone(w.marked)})
 	if job.waits[o.Name] = m; m.answer != nil {
-		m.isRead, m.isPartial = true, m.isPartial || o.Partial
+		m.isRead, m.isRetried, m.isPartial = true, false, m.isPartial || o.Partial
 		return
 	}
 	wasOpen := m.open
@@ -193,18 +195,31 @@ func (w *waitWalk) checkForgotten(old, l *boardpb.Lease, job *modelJob, c *board
 	}
 }
 
+func (m *modelWait) noteRetries(before *state.Board, items map[string]*boardpb.Lease) {
+	if m.answer != nil && !before.Lease(m.op.Key).Pending() && items[m.op.Key].Pending() {
+		m.isRetried = true
+	}
+	for key, answer := range m.answer {
+		status, _, _ := strings.Cut(answer, " ")
+		hadFailed := slices.Contains([]string{"STATUS_PARKED", "STATUS_CANCELLED", "STATUS_WRONG_PERSON"}, status)
+		m.isMended = m.isMended || hadFailed && items[key].Pending()
+	}
+}
+
 func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string]*boardpb.Lease) {
 	b, l := w.board(), items[m.op.Key]
 	stored := b.JobWait(m.op.Key, m.op.Name)
+	m.noteRetries(before, items)
 	if stored.State == boardpb.JobWait_STATE_OVER {
 		w.checkAnswer(m, stored)
 		return
 	}
 	if m.answer != nil {
-		if w.seen["reopened"]++; m.isUsed || m.isPartial || before.Lease(l.Key).Pending() {
+		isFinal := m.isPartial || m.isUsed && !m.isMended
+		if w.seen["reopened"]++; isFinal || !m.isRetried {
 			w.t.Fatalf("the answer of %v was withdrawn", stored)
 		}
-		m.answer, m.isRead = nil, false
+		m.answer, m.isRead, m.isUsed, m.isMended, m.isRetried = nil, false, false, false, false
 	}
 	if l.Wait != m.op.Name {
 		return

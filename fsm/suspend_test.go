@@ -127,11 +127,11 @@ func TestAWaitKeepsAResultThatItsItemHasReplaced(t *testing.T) {
 	}
 }
 
-func TestARetriedJobWaitsAnewUnlessItHasUsedTheAnswer(t *testing.T) {
+func TestAJobThatIsRetriedWithItsChildWaitsAnewUnlessItHasAskedForPartialResults(t *testing.T) {
 	for use, want := range map[string]string{
 		`heartbeat {%s}`: "c1:done7",
 		`store_steps {%s steps {name: "__post__/x" value: "1"}}`:   "c1:done7",
-		`store_steps {%s steps {name: "s" value: "1"}}`:            "c1:parked",
+		`store_steps {%s steps {name: "s" value: "1"}}`:            "c1:done7",
 		`wait_for {%s name: "w" items: "claims/c*" partial: true}`: "c1:parked",
 	} {
 		r := withParent(t, "")
@@ -143,6 +143,41 @@ func TestARetriedJobWaitsAnewUnlessItHasUsedTheAnswer(t *testing.T) {
 		r.must(`op retry_items {items {pattern: "claims/*"}}`)
 		r.finishItem("claims/c1")
 		r.wantWait(allParts, want)
+	}
+}
+
+func TestAJobThatHasGoneOnFromAFailureWaitsAnewOnlyIfItsChildIsRetriedToo(t *testing.T) {
+	const (
+		job   = `op retry_items {items {pattern: "claims/p"}}`
+		child = `op retry_items {items {pattern: "claims/c1"}}`
+		reads = "reads"
+	)
+	for _, test := range []struct {
+		steps []string
+		want  string
+	}{
+		{[]string{job}, "c1:parked"},
+		{[]string{child, job}, "suspended"},
+		{[]string{job, child}, "suspended"},
+		{[]string{job, reads, child}, "c1:parked"},
+	} {
+		r := withParent(t, "")
+		r.postChild("claims/c1", "")
+		r.must("fail claims/c1 gen=%d park", r.must("claim claims/c1").Generation)
+		r.wantWait(allParts, "c1:parked")
+		r.must(`op store_steps {%s steps {name: "s" value: "1"}}`, r.leaseOfParent())
+		r.must("fail claims/p gen=1 park")
+		for _, step := range test.steps {
+			if step == reads {
+				r.wantWait(allParts, "c1:parked")
+			} else {
+				r.must("%s", step)
+			}
+		}
+		if warns := r.board().JobWait("claims/p", "").StoredAfterFailure; warns != (test.want == "suspended") {
+			t.Errorf("%v: the next run gets a warning: %v", test.steps, warns)
+		}
+		r.wantWait(allParts, test.want)
 	}
 }
 

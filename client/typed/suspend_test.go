@@ -104,7 +104,9 @@ func TestARetryRepeatsTheWaitForAQuestionThatNoWorkerHasTaken(t *testing.T) {
 			return got.Results[question], nil
 		})
 	}
-	wantError(t, work(), client.ErrStuck)
+	if _, isParked := errors.AsType[*client.StuckError](work()); !isParked {
+		t.Fatal("the timeout has not parked the job")
+	}
 	wantError(t, typed.Answer(ctx, board, question, 7), nil)
 	_, err := board.Client().Retry(ctx, client.Selection{Pattern: "claims/parent"}, client.RetryOptions{})
 	wantError(t, err, nil)

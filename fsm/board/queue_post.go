@@ -262,6 +262,8 @@ func checkOrder(item *boardpb.Item) *boardpb.Result {
 		return bad("assignee", "%+q: %s", clip(item.Assignee), state.CheckName(item.Assignee))
 	case item.Question && item.Assignee == "":
 		return bad("assignee", "a question needs the name of the one who is asked")
+	case item.Question && item.Assignee == boardpb.Human:
+		return bad("assignee", "a question counts only from the one who is asked, so give her name; only a message can go to %q", boardpb.Human)
 	case item.GetPriority() > state.LastPriority:
 		return bad("priority", "%d; give 0 (first) to %d (last)", item.GetPriority(), state.LastPriority)
 	case item.DelayMs < 0 || item.DelayMs > state.MaxDelayMs:

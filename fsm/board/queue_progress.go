@@ -16,7 +16,7 @@ type Progress struct {
 	Counts    *boardpb.NamespaceCounts
 	Stuck     uint64           // blocked items that cannot run until somebody acts
 	Parked    []*boardpb.Lease // some parked items that match, and causes of stuck ones; without either, some cancelled items
-	ForOthers uint64           // pending items that are not stuck, and are assigned to another name than the one that asks
+	ForOthers uint64           // pending items that are not stuck, and are questions or assigned to another name than the one that asks
 }
 
 // ProgressOf is ProgressFor for a caller to whom no item is assigned.

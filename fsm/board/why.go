@@ -175,7 +175,7 @@ func whyWaits(b *state.Board, key string) (rows []WhyRow) {
 		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) || l.GetHasAttachments() && !w.TakesAttachments {
 			return true
 		}
-		suitsWorker := !leaseinfo.IsQuestion(l) && leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop)))
+		suitsWorker := !l.GetQuestion() && leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop)))
 		if w.Next != nil && !suitsWorker {
 			return true
 		}

@@ -117,7 +117,9 @@ func whyCancelled(l *boardpb.Lease) WhyRow {
 
 // whySteered says who may claim an item and when, and why it came back.
 func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
-	if l.GetAssignee() != "" && l.State != done {
+	if l.GetQuestion() && l.State != done {
+		rows = append(rows, WhyRow{What: "question", Who: l.Assignee, About: "it is for a person, so no worker takes it"})
+	} else if l.GetAssignee() != "" && l.State != done {
 		rows = append(rows, WhyRow{What: "assigned", Who: l.Assignee, About: "nobody else can claim it", Wording: hint.New("{unassign $key}", key)})
 	}
 	if l.GetHasAttachments() && l.State == free {

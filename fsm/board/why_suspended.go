@@ -52,7 +52,11 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			return true
 		}
 		keepsAnswer := leaseinfo.KeepsAnswer(w)
-		mayWaitAnew := !keepsAnswer && l.State == parked
+		mayWaitAnew := (!keepsAnswer || leaseinfo.MayBeginAnew(w)) && l.State == parked
+		advice := ", so retry that first"
+		if keepsAnswer {
+			advice = ", and the job has gone on without it; to wait for it anew, retry that first"
+		}
 		b.AwaitedItems(l.Key, w.Name, "", func(a *boardpb.Awaited) bool {
 			item := b.Lease(a.Item)
 			wasSentBack := a.ResultRef != "" && a.ResultRef != item.GetResultRef()
@@ -61,14 +65,18 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			case keepsAnswer && wasSentBack:
 				rows = append(rows, whyOldResult(l, a))
 			case mayWaitAnew && item.Cancelled:
-				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled, so retry that first", Wording: hint.New("{retry-cancelled $key}", a.Item)})
+				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled" + advice, Wording: hint.New("{retry-cancelled $key}", a.Item)})
 			case mayWaitAnew && item.State == parked:
-				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is parked, so retry that first", Wording: bringBack(b, item)})
+				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is parked" + advice, Wording: bringBack(b, item)})
 			}
 			return len(rows) < whyWaiting
 		})
 		return len(rows) < whyWaiting
 	})
+	if l.State == parked && b.JobWait(l.Key, "").GetStoredAfterFailure() {
+		rows = append(rows, WhyRow{What: "steps", About: "a retry keeps what its job stored after the wait had failed; forget that only if it was made from the failure",
+			Wording: hint.New("{retry-afresh $key}", l.Key)})
+	}
 	return rows
 }
 
@@ -99,7 +107,7 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if unawaited := question.WhyUnawaited(b, l); unawaited != nil {
 		return append(rows, WhyRow{What: "asked", Who: l.Assignee, About: unawaited.Message, Wording: unawaited.HintWording})
 	}
-	isOpenQuestion := l.Assignee != "" && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY
+	isOpenQuestion := (l.Question || l.Assignee != "") && l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY
 	if isOpenQuestion && len(parents) > 0 {
 		row := WhyRow{What: "asked", Who: cmp.Or(l.FirstAssignee, l.Assignee), About: "the job takes an answer only from the name that it has asked",
 			Wording: hint.New("{answer $key}", l.Key)}

@@ -101,7 +101,7 @@ const (
 	TriggerEvent_TRIGGER_EVENT_DONE        TriggerEvent = 2
 	TriggerEvent_TRIGGER_EVENT_PARKED      TriggerEvent = 3
 	TriggerEvent_TRIGGER_EVENT_INVALIDATED TriggerEvent = 4 // a version of a key
-	TriggerEvent_TRIGGER_EVENT_QUESTION    TriggerEvent = 5 // a message to "human"; the pattern matches the name of its author
+	TriggerEvent_TRIGGER_EVENT_QUESTION    TriggerEvent = 5 // a message to "human", or an item that is a question; the pattern matches the name of its author
 	TriggerEvent_TRIGGER_EVENT_STALLED     TriggerEvent = 6 // the pattern has had work that could be due, but no completion (feature level 5)
 	TriggerEvent_TRIGGER_EVENT_SCHEDULE    TriggerEvent = 7 // a time of its schedule has come (feature level 6)
 )
@@ -11548,14 +11548,15 @@ func (x *ReadPair) GetCount() uint64 {
 
 // InputNotes is what a job must know about the values that it starts from.
 type InputNotes struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
-	MoreMarks     uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
-	Gaps          *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
-	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`    // the ref of which its input is a copy, if that key has been deleted since
-	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant as a question
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Marks              []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
+	MoreMarks          uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
+	Gaps               *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
+	DeletedCause       string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`                      // the ref of which its input is a copy, if that key has been deleted since
+	ForOwnPoster       bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"`                   // it is a child for the name under which its parent ran, so it may be meant as a question
+	StoredAfterFailure bool                   `protobuf:"varint,6,opt,name=stored_after_failure,json=storedAfterFailure,proto3" json:"stored_after_failure,omitempty"` // as in JobWait
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *InputNotes) Reset() {
@@ -11619,6 +11620,13 @@ func (x *InputNotes) GetDeletedCause() string {
 func (x *InputNotes) GetForOwnPoster() bool {
 	if x != nil {
 		return x.ForOwnPoster
+	}
+	return false
+}
+
+func (x *InputNotes) GetStoredAfterFailure() bool {
+	if x != nil {
+		return x.StoredAfterFailure
 	}
 	return false
 }
@@ -19062,7 +19070,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bReadPair\x12\x16\n" +
 	"\x06reader\x18\x01 \x01(\tR\x06reader\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"\xd9\x01\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\x8b\x02\n" +
 	"\n" +
 	"InputNotes\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1d\n" +
@@ -19070,7 +19078,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"more_marks\x18\x02 \x01(\x04R\tmoreMarks\x121\n" +
 	"\x04gaps\x18\x03 \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12#\n" +
 	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\x12$\n" +
-	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\"\x8d\x01\n" +
+	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\x120\n" +
+	"\x14stored_after_failure\x18\x06 \x01(\bR\x12storedAfterFailure\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +

@@ -332,12 +332,16 @@ type JobWait struct {
 	AnsweredGeneration uint64                 `protobuf:"varint,22,opt,name=answered_generation,json=answeredGeneration,proto3" json:"answered_generation,omitempty"` // the newest attempt that got its answer
 	// How often the job had gone on from failed waits when this one began. The record without a name has the present count.
 	TimesGoneOn uint64 `protobuf:"varint,24,opt,name=times_gone_on,json=timesGoneOn,proto3" json:"times_gone_on,omitempty"`
-	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure, which no retry then changes
+	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure
+	// Such a wait begins anew only once both of these hold, in either order.
+	ItemRetried bool `protobuf:"varint,27,opt,name=item_retried,json=itemRetried,proto3" json:"item_retried,omitempty"` // an item whose failure it has recorded has been put back into the queue
+	JobRetried  bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"`    // its own item has, and the job has not got the answer since
 	// In the record without a name.
-	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`    // as in JobStep
-	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"` // a wait has failed, and the job has not gone on since it got that answer
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	InputsRev          uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`                              // as in JobStep
+	SawFailure         bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`                           // a wait has failed, and the job has not gone on since it got that answer
+	StoredAfterFailure bool   `protobuf:"varint,26,opt,name=stored_after_failure,json=storedAfterFailure,proto3" json:"stored_after_failure,omitempty"` // a failed wait is to begin anew, and the job keeps what it has stored since the failure
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *JobWait) Reset() {
@@ -524,6 +528,20 @@ func (x *JobWait) GetGoneOnAt() uint64 {
 	return 0
 }
 
+func (x *JobWait) GetItemRetried() bool {
+	if x != nil {
+		return x.ItemRetried
+	}
+	return false
+}
+
+func (x *JobWait) GetJobRetried() bool {
+	if x != nil {
+		return x.JobRetried
+	}
+	return false
+}
+
 func (x *JobWait) GetInputsRev() uint64 {
 	if x != nil {
 		return x.InputsRev
@@ -534,6 +552,13 @@ func (x *JobWait) GetInputsRev() uint64 {
 func (x *JobWait) GetSawFailure() bool {
 	if x != nil {
 		return x.SawFailure
+	}
+	return false
+}
+
+func (x *JobWait) GetStoredAfterFailure() bool {
+	if x != nil {
+		return x.StoredAfterFailure
 	}
 	return false
 }
@@ -719,7 +744,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\x92\x06\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\x88\a\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -748,11 +773,15 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x13answered_generation\x18\x16 \x01(\x04R\x12answeredGeneration\x12\"\n" +
 	"\rtimes_gone_on\x18\x18 \x01(\x04R\vtimesGoneOn\x12\x1c\n" +
 	"\n" +
-	"gone_on_at\x18\x19 \x01(\x04R\bgoneOnAt\x12\x1d\n" +
+	"gone_on_at\x18\x19 \x01(\x04R\bgoneOnAt\x12!\n" +
+	"\fitem_retried\x18\x1b \x01(\bR\vitemRetried\x12\x1f\n" +
+	"\vjob_retried\x18\x1c \x01(\bR\n" +
+	"jobRetried\x12\x1d\n" +
 	"\n" +
 	"inputs_rev\x18\x13 \x01(\x04R\tinputsRev\x12\x1f\n" +
 	"\vsaw_failure\x18\x17 \x01(\bR\n" +
-	"sawFailure\"V\n" +
+	"sawFailure\x120\n" +
+	"\x14stored_after_failure\x18\x1a \x01(\bR\x12storedAfterFailure\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +

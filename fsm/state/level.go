@@ -214,6 +214,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 
 	"SnapshotRecord": 90,
 	"Enqueue":        6,
+	"Item":           13,
 	"RemovedGroup":   8,
 	"WaitFor":        1,
 	"RepeatChildren": 1,

@@ -17,7 +17,8 @@ func isDone(l *boardpb.Lease) bool    { return l.Status() == boardpb.ItemStatus_
 func countLease(c *boardpb.NamespaceCounts, l *boardpb.Lease, sign int) {
 	n := uint64(sign) // -1 wraps, and adding it subtracts
 	countStatus(c, l.Status(), n)
-	if l.GetAssignee() != "" && l.Pending() {
+	isForSomebody := l.GetAssignee() != "" || l.GetQuestion()
+	if isForSomebody && l.Pending() {
 		c.Assigned += n
 	}
 }

@@ -52,6 +52,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 		w.Patterns = append(w.Patterns, item)
 	}
 	x.ensureJobRecord(l)
+	x.setStoredAfterFailure(l.Key, false)
 	w.TimesGoneOn = x.JobWait(l.Key, "").TimesGoneOn
 	x.gather(w, &boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Needs: keys})
 	return w

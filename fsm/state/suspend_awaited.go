@@ -14,7 +14,7 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// This file passes each change of an item on to the active waits for it.
+// This file passes each change of an item on to the waits for it.
 
 const (
 	awaitedPending = boardpb.Awaited_STATUS_UNSPECIFIED
@@ -59,6 +59,8 @@ func (x *Txn) tellWaitsFrom(key, from string) {
 		}
 		if isActiveWait(w) || planted.Bug("M73") && w.GetState() == waitOver { // the bug: an answer changes afterwards
 			x.tellWait(proto.CloneOf(w), key)
+		} else if w.GetState() == waitOver {
+			x.noteRetriedItem(w, key)
 		}
 		return true
 	})

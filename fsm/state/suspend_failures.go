@@ -7,13 +7,13 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A retry lets a failed wait begin anew, unless the job has stored something that may rest on the failure.
-// This file keeps track of that.
+// A retry of a job lets its failed waits begin anew. If the job has stored something since, that may rest on the failure. The
+// wait then keeps its answer, unless the job has given up at it, or somebody has also retried one of the items that it lacks.
 
 // NoteAnswer notes that an attempt gets the answer of a wait. If it goes on with partial results, no retry changes them.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	next := proto.CloneOf(w)
-	next.AnsweredGeneration = o.Generation
+	next.AnsweredGeneration, next.JobRetried = o.Generation, false
 	if o.Partial && leaseinfo.LacksResults(w) {
 		next.Partial = true
 	}
@@ -47,8 +47,9 @@ func (x *Txn) noteProgress(l *boardpb.Lease) {
 	})
 }
 
-// GiveUpAt notes that the failure of a wait has ended a job. Whatever the job has stored since that wait began thus came from a
-// parallel branch, or from cleaning up, and makes no failure final. It ignores a wait that has not failed in this attempt.
+// GiveUpAt notes that the failure of a wait has ended a job. What the job has stored since that wait began most likely came from
+// a parallel branch, or from cleaning up, so it makes no failure final. The board cannot be sure, so the next run gets a warning.
+// A wait that has not failed in this attempt is ignored.
 func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 	failed := x.JobWait(l.Key, name)
 	if failed.GetAnsweredGeneration() != l.Generation || !leaseinfo.LacksResults(failed) {
@@ -59,18 +60,51 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 			w = proto.CloneOf(w)
 			w.GoneOnAt = 0
 			x.putJobWait(w)
+			x.setStoredAfterFailure(l.Key, true)
 		}
 	})
 }
 
-// reopenFailedWaits lets a retried job wait anew where it has not gone on from a failure. Nothing that the job has
-// stored rests on those answers.
+func (x *Txn) setStoredAfterFailure(key string, stored bool) {
+	if job := x.JobWait(key, ""); job.StoredAfterFailure != stored {
+		job = proto.CloneOf(job)
+		job.StoredAfterFailure = stored
+		x.putJobWait(job)
+	}
+}
+
+// reopenFailedWaits runs when an item that has waits is retried.
 func (x *Txn) reopenFailedWaits(key string) {
 	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
-		if !leaseinfo.KeepsAnswer(w) {
+		if leaseinfo.MayBeginAnew(w) {
 			w = proto.CloneOf(w)
-			w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
-			x.putJobWait(w)
+			w.JobRetried = true
+			x.reopenIfDue(w)
 		}
 	})
+}
+
+// noteRetriedItem runs when an item of a wait that is over has changed.
+func (x *Txn) noteRetriedItem(w *boardpb.JobWait, key string) {
+	if w.ItemRetried || !leaseinfo.MayBeginAnew(w) {
+		return
+	}
+	if leaseinfo.NeedsRetry(x.Awaited(w.Key, w.Name, key)) && x.Lease(key).Pending() {
+		w = proto.CloneOf(w)
+		w.ItemRetried = true
+		x.reopenIfDue(w)
+	}
+}
+
+// reopenIfDue stores a changed copy of a failed wait.
+func (x *Txn) reopenIfDue(w *boardpb.JobWait) {
+	hasGoneOn := w.GoneOnAt > 0
+	if w.JobRetried && (w.ItemRetried || !hasGoneOn) {
+		if hasGoneOn {
+			x.setStoredAfterFailure(w.Key, true)
+		}
+		w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
+		w.GoneOnAt, w.ItemRetried, w.JobRetried = 0, false, false
+	}
+	x.putJobWait(w)
 }

@@ -181,12 +181,14 @@ func (x *Txn) HasJobWaits() bool { return !isEmpty(x, jobWaitTable) }
 // questionScan bounds HasOpenQuestion, which only words a notice.
 const questionScan = 256
 
-// HasOpenQuestion tells whether a pattern has a ready item with an assignee that a job has waited for.
+// HasOpenQuestion tells whether a pattern has a ready item with an assignee that a job is waiting for.
 func (x *Txn) HasOpenQuestion(p Pattern) (found bool) {
 	left := questionScan
-	eachPair(&x.b.suspend.asked.pairs, p.Prefix(), func(key, _ string) bool {
-		x.s.budget.Spend(budget.Read)
-		found, left = p.Match(key) && isReady(x.Lease(key)), left-1
+	eachPair(&x.b.suspend.asked.pairs, p.Prefix(), func(key, id string) bool {
+		x.s.budget.Spend(2 * budget.Read)
+		job, name, _ := strings.Cut(id, "\x00")
+		name, _, _ = strings.Cut(name, "\x00")
+		found, left = p.Match(key) && isReady(x.Lease(key)) && isActiveWait(x.JobWait(job, name)), left-1
 		return !found && left > 0
 	})
 	return found

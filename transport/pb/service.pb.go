@@ -6540,7 +6540,7 @@ type QueueAnswer struct {
 	// blocked items that come after a pattern which no item has matched.
 	Parked        []*pb.Lease `protobuf:"bytes,3,rep,name=parked,proto3" json:"parked,omitempty"`
 	Open          bool        `protobuf:"varint,4,opt,name=open,proto3" json:"open,omitempty"`                            // a rule says that more items are coming
-	ForOthers     uint64      `protobuf:"varint,5,opt,name=for_others,json=forOthers,proto3" json:"for_others,omitempty"` // ready, delayed, held and blocked items, not stuck, that are assigned to another name than the caller's
+	ForOthers     uint64      `protobuf:"varint,5,opt,name=for_others,json=forOthers,proto3" json:"for_others,omitempty"` // ready, delayed, held and blocked items, not stuck, that are questions, or assigned to another name than the caller's
 	Rules         []*RuleRow  `protobuf:"bytes,6,rep,name=rules,proto3" json:"rules,omitempty"`                           // those that overlap the pattern, as far as the caller may read them
 	Sums          []*pb.Count `protobuf:"bytes,7,rep,name=sums,proto3" json:"sums,omitempty"`                             // of all attempts at the items that are on the board, by name
 	Owed          uint64      `protobuf:"varint,8,opt,name=owed,proto3" json:"owed,omitempty"`                            // items that triggers have yet to post, because the board is full. counts has them as blocked

@@ -336,8 +336,9 @@ type AwaitedRow struct {
 	ResultMark    *pb.Mark         `protobuf:"bytes,12,opt,name=result_mark,json=resultMark,proto3" json:"result_mark,omitempty"`
 	Child         bool             `protobuf:"varint,13,opt,name=child,proto3" json:"child,omitempty"` // the parent has marked it
 	PostedWallMs  int64            `protobuf:"varint,14,opt,name=posted_wall_ms,json=postedWallMs,proto3" json:"posted_wall_ms,omitempty"`
-	InputRef      string           `protobuf:"bytes,15,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"` // an answer to this version is refused once the question has changed
-	Question      bool             `protobuf:"varint,16,opt,name=question,proto3" json:"question,omitempty"`                // no worker takes it
+	InputRef      string           `protobuf:"bytes,15,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`        // an answer to this version is refused once the question has changed
+	Question      bool             `protobuf:"varint,16,opt,name=question,proto3" json:"question,omitempty"`                       // no worker takes it
+	InputFiles    uint32           `protobuf:"varint,17,opt,name=input_files,json=inputFiles,proto3" json:"input_files,omitempty"` // how many attachments input_ref has
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -484,6 +485,13 @@ func (x *AwaitedRow) GetQuestion() bool {
 	return false
 }
 
+func (x *AwaitedRow) GetInputFiles() uint32 {
+	if x != nil {
+		return x.InputFiles
+	}
+	return 0
+}
+
 var File_transport_pb_waits_proto protoreflect.FileDescriptor
 
 const file_transport_pb_waits_proto_rawDesc = "" +
@@ -520,7 +528,7 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\x04wait\x18\x01 \x01(\v2\x1b.raftboard.board.v1.JobWaitR\x04wait\x12\x1c\n" +
 	"\n" +
 	"ends_in_ms\x18\x02 \x01(\x03R\bendsInMs\x12\x18\n" +
-	"\afailure\x18\x03 \x01(\tR\afailure\"\xf1\x03\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\"\x92\x04\n" +
 	"\n" +
 	"AwaitedRow\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
@@ -543,7 +551,9 @@ const file_transport_pb_waits_proto_rawDesc = "" +
 	"\x05child\x18\r \x01(\bR\x05child\x12$\n" +
 	"\x0eposted_wall_ms\x18\x0e \x01(\x03R\fpostedWallMs\x12\x1b\n" +
 	"\tinput_ref\x18\x0f \x01(\tR\binputRef\x12\x1a\n" +
-	"\bquestion\x18\x10 \x01(\bR\bquestionB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
+	"\bquestion\x18\x10 \x01(\bR\bquestion\x12\x1f\n" +
+	"\vinput_files\x18\x11 \x01(\rR\n" +
+	"inputFilesB\x1fZ\x1draftboard/transport/pb;wirepbb\x06proto3"
 
 var (
 	file_transport_pb_waits_proto_rawDescOnce sync.Once

@@ -336,6 +336,11 @@ def test_a_refused_child_parks_its_parent_at_once(strict):
     assert_parked_at_once(strict, "wait for that pattern in the job")
 
 
+def test_a_lenient_board_raises_when_its_child_is_refused(board):
+    with pytest.raises(raftboard.Conflict, match="their own keys"), board.claim(PARENT):
+        board.post(PARENT, "Ship it?", ask="ann")
+
+
 def test_a_child_needs_a_job(strict):
     with pytest.raises(ValueError, match="needs a running job"):
         strict.post("claims/a", 1, child=True)
@@ -450,7 +455,7 @@ def test_a_child_that_varies_between_runs_does_not_count_twice(strict):
     with strict.claim(PARENT) as lease:
         strict.post_to("claims/part", "first draft", child=True)
         lease.release()
-    with pytest.raises(raftboard.Error, match="would mix"), strict.claim(PARENT) as lease:
+    with pytest.raises(raftboard.Error, match=r"would mix.*board\.retry"), strict.claim(PARENT) as lease:
         strict.post_to("claims/part", "second draft", child=True)
         lease.wait_for("parts", "claims/part/*")
     assert state_of(strict).status == "parked"
@@ -510,21 +515,18 @@ def test_a_retry_mends_waits_that_overlap(strict, options):
     assert state_of(strict).status == "done"
 
 
-@pytest.mark.parametrize("wrapped", [False, True])
-def test_a_retry_mends_parallel_branches_that_store_steps(strict, wrapped):
+@pytest.mark.parametrize("reworded", [False, True])
+def test_a_retry_mends_parallel_branches_that_store_steps(strict, reworded, caplog):
     def job(lease):
         def branch(key):
             value = lease.wait_for(key, [key])[key]
             return lease.step(f"after {key}", lambda: value + 1)
 
-        try:
-            with ThreadPoolExecutor(1) as pool:
-                branches = [pool.submit(branch, key) for key in keys]
-            return [branch.result() for branch in branches]
-        except WaitFailed as error:
-            if wrapped:
-                raise raftboard.Permanent("a page is missing") from error
-            raise
+        with ThreadPoolExecutor(1) as pool:
+            branches = [pool.submit(branch, key) for key in keys]
+        if reworded and any(branch.exception() for branch in branches):
+            raise raftboard.Permanent("a page is missing")
+        return [branch.result() for branch in branches]
 
     keys = [strict.post(f"claims/c{n}", value).key for n, value in enumerate(["bad", 1, "bad", 2])]
     for pattern in "claims/c*", PARENT:
@@ -536,6 +538,32 @@ def test_a_retry_mends_parallel_branches_that_store_steps(strict, wrapped):
     strict.retry("claims/*")
     strict.work("claims/*", with_children(job), until_empty=True)
     assert state_of(strict).result == [11, 3, 11, 5]
+    assert caplog.text.count("keeps the steps and children that it stored after") == 1
+
+
+def test_a_retry_repeats_the_timeout_that_has_ended_a_job(strict):
+    def job(lease):
+        try:
+            return lease.wait_for("late", "claims/late", timeout=0)["claims/late"]
+        except WaitFailed:
+            lease.step("clean up", lambda: None)
+            raise raftboard.Permanent("too late") from None
+
+    strict.post("claims/late", 21)
+    with pytest.raises(raftboard.Stuck):
+        strict.work(PARENT, job, until_empty=True)
+    strict.work("claims/late", with_children(job), until_empty=True)
+    strict.retry(PARENT)
+    strict.work(PARENT, job, until_empty=True)
+    assert state_of(strict).result == 42
+
+
+def test_permanent_parks_the_item_of_a_program_of_work(strict, node, options, python_environment):
+    flags = f"--endpoints={node.grpc[0]}", "-b", options["board"], "--until-empty", "--max-attempts=2"
+    code = "import raftboard\nwith raftboard.connect() as board, board.adopt(): raise raftboard.Permanent('bad page')"
+    command = node.binary, "work", PARENT, *flags, "--", sys.executable, "-c", code
+    subprocess.run(command, env=python_environment, capture_output=True, check=False)
+    assert_parked_at_once(strict, "bad page")
 
 
 def test_a_worker_does_not_answer_a_question_to_its_own_name(strict, connect):

@@ -24,6 +24,9 @@ const (
 func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_SET, boardpb.Kind_KIND_POST:
+		if asksQuestion(x, ev) {
+			return append(x.TriggersOn(onWrite, ev.Key), x.TriggersOn(onQuestion, ev.Author)...)
+		}
 		return x.TriggersOn(onWrite, ev.Key)
 	case boardpb.Kind_KIND_COMPLETE:
 		return x.TriggersOn(onDone, ev.Key)
@@ -39,6 +42,15 @@ func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 		}
 	}
 	return nil
+}
+
+// asksQuestion tells the write of a question's input, which a post or an edit makes.
+func asksQuestion(x *state.Txn, ev *boardpb.Event) bool {
+	if !x.HasJobWaits() { // only a job can ask
+		return false
+	}
+	l := x.Lease(ev.Key)
+	return l.GetQuestion() && l.Pending() && state.PostedVersion(l, x.Key(ev.Key)) == ev.Version
 }
 
 func messageOf(x *state.Txn, ev *boardpb.Event) *boardpb.Posted {
@@ -82,12 +94,12 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 
 func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *boardpb.Firing) {
 	version := state.Ref{Kind: state.RefKey, Key: ev.Key, Number: ev.Version}
-	switch event {
-	case onDone, onParked:
+	switch {
+	case event == onDone, event == onParked:
 		return ofEnding(x, ev.Key, ev.Generation, ev.Holder)
-	case onInvalidated:
+	case event == onInvalidated:
 		f = ofInvalidation(x, x.Invalidation(version.String()), version)
-	case onQuestion:
+	case ev.Kind == boardpb.Kind_KIND_MESSAGE:
 		f = ofQuestion(messageOf(x, ev).Message)
 	default:
 		f = ofVersion(x, version)

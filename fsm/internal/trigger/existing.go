@@ -29,7 +29,12 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 	case onInvalidated:
 		c.invalidations()
 	case onQuestion:
-		c.questions()
+		if t.FromKey == "" {
+			c.questions()
+		}
+		if !c.stopped && p.x.HasJobWaits() {
+			c.questionsOfJobs()
+		}
 	default:
 		c.writes()
 	}
@@ -114,5 +119,18 @@ func (c *catchUp) questions() {
 			f = ofQuestion(p.Message)
 		}
 		return p.Message.Rev < c.trigger.Rev && c.visit("", p.Message.Sequence, f)
+	})
+}
+
+func (c *catchUp) questionsOfJobs() {
+	c.x.ItemKeys(c.trigger.FromKey, func(key string, status boardpb.ItemStatus) bool {
+		if status != boardpb.ItemStatus_ITEM_STATUS_READY || !c.x.Lease(key).GetQuestion() {
+			return c.visit(key, 0, nil)
+		}
+		input := state.Ref{Kind: state.RefKey, Key: key, Number: state.PostedVersion(c.x.Lease(key), c.x.Key(key))}
+		if e := c.x.HeaderAt(key, input.Number); e.GetRev() >= c.trigger.Rev || !c.on.Match(e.GetAuthor()) {
+			return c.visit(key, 0, nil)
+		}
+		return c.visit(key, 0, ofVersion(c.x, input))
 	})
 }

@@ -11,6 +11,7 @@ func AwaitedRow(row *wirepb.AwaitedRow) Object {
 	o.AddSet("parent", row.Parent)
 	o.AddSet("input", Raw(row.Input))
 	o.AddSet("input_ref", row.InputRef)
+	o.AddSet("input_files", uint64(row.InputFiles))
 	o.AddSet("result", Raw(row.Result))
 	o.AddSet("result_ref", row.ResultRef)
 	o.AddSet("by", row.By)

@@ -44,6 +44,10 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 		warnings = append(warnings, "a job has posted this item for its own worker's name, so the worker's result counts as the answer; "+
 			"to ask a person of that name, post it with the option ask, and no worker takes it")
 	}
+	if notes.GetStoredAfterFailure() {
+		warnings = append(warnings, "the job keeps the steps and children that it stored after one of its waits had failed; "+
+			"if they were made from that failure, retry the item and forget its steps")
+	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
 	}

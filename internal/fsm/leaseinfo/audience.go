@@ -12,17 +12,14 @@ const WithFiles = "\x01"
 // NoWorker is the audience of questions. No name equals it.
 const NoWorker = "\x03"
 
-// IsQuestion tells an item, which may be nil, that is claimed only by its key. Without an assignee, it is ordinary work again.
-func IsQuestion(l *boardpb.Lease) bool { return l.GetQuestion() && l.Assignee != "" }
-
 // IsWorkFor tells whether a worker of this name may take an item, which may be nil.
 func IsWorkFor(l *boardpb.Lease, principal string) bool {
-	return l.MayGoTo(principal) && !IsQuestion(l)
+	return l.MayGoTo(principal) && !l.GetQuestion()
 }
 
 // Audience says who may claim an item by a pattern. It stands wherever the queues take an assignee. The item may be nil.
 func Audience(l *boardpb.Lease) string {
-	if IsQuestion(l) {
+	if l.GetQuestion() {
 		return NoWorker
 	}
 	if l.GetHasAttachments() {

@@ -51,6 +51,7 @@ func whyWithoutJob(l *boardpb.Lease) *boardpb.Result {
 type askingJob struct {
 	key         string
 	hasWaited   bool // a wait for it is over
+	hasAnswer   bool // that wait keeps an earlier answer
 	mayWaitAnew bool // a retry of the job would repeat a wait for it
 }
 
@@ -65,6 +66,7 @@ func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited boo
 		job, w := &jobs[len(jobs)-1], b.JobWait(a.Key, a.Name)
 		if a.Name != "" && w != nil {
 			job.hasWaited = job.hasWaited || w.State == boardpb.JobWait_STATE_OVER
+			job.hasAnswer = job.hasAnswer || a.ResultRef != "" && leaseinfo.KeepsAnswer(w)
 			job.mayWaitAnew = job.mayWaitAnew || !leaseinfo.KeepsAnswer(w)
 		}
 		isAwaited = a.Name != "" && b.Lease(a.Key).GetWait() == a.Name
@@ -87,6 +89,9 @@ func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 		if advice = hint.New("{retry $key}", j.key); l.GetCancelled() {
 			advice = hint.New("{retry-cancelled $key}", j.key)
 		}
+	case j.hasAnswer:
+		r.Field, r.Message = fieldWaitOver, name+" goes on with the earlier answer to this question, unless somebody cancels it or starts it afresh"
+		advice = hint.New("{cancel $key}", j.key)
 	case j.hasWaited:
 		r.Field, r.Message = fieldWaitOver, name+" has stopped waiting for this question, so it uses an answer only if it waits again"
 	default:

@@ -26,7 +26,7 @@ type Items struct {
 	Parked            int
 	Blocking          int // parked ones that other items need
 	Cancelled         int // that other items need, which may be cancelled too
-	Blocked, Later    int // by their needs; posted with a delay, or asleep
+	Blocked, Later    int // by their needs; posted with a delay, asleep, or a question
 }
 
 // Add counts an item, or with sign -1 takes it away.
@@ -34,7 +34,7 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	switch status := l.Status(); {
 	case !l.Posted:
 		return
-	case l.Sleeping:
+	case l.Sleeping, l.Question && l.Pending():
 		c.Later += sign
 		return
 	case status == boardpb.ItemStatus_ITEM_STATUS_READY:

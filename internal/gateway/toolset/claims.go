@@ -255,7 +255,9 @@ func describeItem(row *wirepb.LeaseRow, kept bool) string {
 	if l.HasAttachments {
 		line += ", with input files"
 	}
-	if l.Assignee != "" {
+	if l.Question {
+		line += ", a question to " + cmp.Or(l.FirstAssignee, l.Assignee)
+	} else if l.Assignee != "" {
 		line += ", assigned to " + l.Assignee
 	}
 	if row.HeldBack != "" {

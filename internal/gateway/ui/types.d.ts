@@ -197,6 +197,7 @@ type Claim = {
   result_ref?: string;
   previous?: Attempt[];
   for?: string;
+  question?: boolean;
   after?: string[];
   blocked_by?: string[];
   retried?: Retried;

@@ -55,10 +55,12 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 		}
 	})
 	input := b.HeaderAt(l.GetKey(), l.GetPostedVersion())
-	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l), ForOwnPoster: isHeldByItsPoster(l, input)}
+	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l), ForOwnPoster: isHeldByItsPoster(l, input),
+		StoredAfterFailure: b.JobWait(l.GetKey(), "").GetStoredAfterFailure()}
+	isAboutWaits := notes.ForOwnPoster || notes.StoredAfterFailure
 	if cause, deleted := deletedCause(b, input); deleted {
 		notes.DeletedCause = versionRef(cause.Key, cause.Number)
-	} else if count == 0 && notes.Gaps == nil && !notes.ForOwnPoster {
+	} else if count == 0 && notes.Gaps == nil && !isAboutWaits {
 		return nil
 	}
 	named := min(count, inputMarksNamed)

@@ -13,7 +13,6 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/question"
 	"raftboard/transport/internal/refusal"
 	wirepb "raftboard/transport/pb"
@@ -161,7 +160,7 @@ func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 		row.Parent = a.Key
 	}
 	l := b.Lease(a.Item)
-	row.Question = leaseinfo.IsQuestion(l)
+	row.Question = l.GetQuestion()
 	switch {
 	case asRecorded, a.Status >= boardpb.Awaited_STATUS_MISSING:
 		row.Status, row.By, row.ResultRef, row.Reason = recordedStatus(a), a.By, a.ResultRef, lackOf(a)
@@ -196,7 +195,7 @@ func (p *waitsPage) addValues(row *wirepb.AwaitedRow, inputRef string) {
 	input, result := version(inputRef), version(row.ResultRef)
 	row.Input, row.PostedWallMs = input.GetValue(), input.GetWallMs()
 	if input != nil {
-		row.InputRef = inputRef
+		row.InputRef, row.InputFiles = inputRef, uint32(len(input.Attachments))
 	}
 	switch {
 	case row.ResultRef == "":

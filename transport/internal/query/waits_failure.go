@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -18,8 +19,7 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 		row.Wait.Circle, row.Wait.Patterns, row.Wait.OfChildren = nil, nil, 0
 	}
 	if w.State == boardpb.JobWait_STATE_OVER {
-		isFinal := w.Partial || w.GoneOnAt > 0 && !forJob
-		row.Failure = failureOfWait(b, w, isFinal)
+		row.Failure = failureOfWait(b, w, w.GoneOnAt > 0 && !forJob)
 	} else if w.UntilTMs > 0 {
 		row.EndsInMs = max(1, w.UntilTMs-b.T())
 	}
@@ -28,7 +28,7 @@ func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.Job
 
 // failureOfWait is "" if a wait has all its results. The text becomes the reason of a parked item, which has a limit,
 // so it names only the first item that lacks one.
-func failureOfWait(b *state.Board, w *boardpb.JobWait, isFinal bool) string {
+func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 	if len(w.Circle) > 0 {
 		return fmt.Sprintf("the wait %q was refused, because the job would wait for itself", w.Name)
 	}
@@ -42,7 +42,7 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, isFinal bool) string {
 			return true
 		}
 		remedy := remedyFor(b, a)
-		if isFinal {
+		if w.Partial || hasGoneOn && !leaseinfo.NeedsRetry(a) {
 			remedy = "the job has gone on from this answer, so it waits anew only if you retry " + w.Key + " and forget its steps"
 		}
 		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedy)

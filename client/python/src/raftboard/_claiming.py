@@ -371,7 +371,7 @@ class BorrowedClaim(Claim):
 
     async def _settle(self, cause: BaseException | None) -> None:
         # The exception would otherwise only fail the attempt, by the exit status.
-        parks = any(hold.is_unfit(cause) or hold.is_runaway(cause) for hold in self.holds)
+        parks = any(hold.is_hopeless(cause) if hold.is_strict else hold.is_unfit(cause) for hold in self.holds)
         excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):
             return await super()._settle(cause)

@@ -119,9 +119,9 @@ class Client(Guiding):
     async def _write(self, request: Request, hint: str = "") -> Result:
         return self._checked(await self._send(request), hint)
 
-    def _checked(self, answer: Object, hint: str = "") -> Result:
+    def _checked(self, answer: Object, hint: str = "", must_raise: bool = False) -> Result:
         try:
-            return checked(answer, self._raises, hint)
+            return checked(answer, self._raises or must_raise, hint)
         except Refused as error:
             error.hint = error.json["hint"] = self._for_caller(error.hint)
             raise

@@ -65,14 +65,15 @@ def failure_request(
 
 
 def _stems_from(cause: object, origin: BaseException) -> bool:
-    """Follow exception groups and `raise ... from`, which may form a circle."""
+    """Follow groups and chains of exceptions, which may form a circle."""
     left, seen = [cause], set()
     while left:
         if (error := left.pop()) is origin:
             return True
         if isinstance(error, BaseException) and id(error) not in seen:
             seen.add(id(error))
-            left += [error.__cause__, *(error.exceptions if isinstance(error, BaseExceptionGroup) else ())]
+            members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+            left += [error.__cause__, error.__context__, *members]
     return False
 
 

@@ -73,7 +73,9 @@ class QueueCalls(Client):
             if attach and (files := await self._attach(attach, progress)):
                 body = encode(members | {"attachments": files})
             with needs_new_node(f"0.{level}.0", f"feature level {level}"):
-                return await self._write(Request("POST", "items", body, query, key=idempotency_key or None))
+                answer = await self._send(Request("POST", "items", body, query, key=idempotency_key or None))
+            # A job that overlooked the refusal of its child would wait for another job's item.
+            return self._checked(answer, must_raise=child)
 
     async def post_all(
         self,

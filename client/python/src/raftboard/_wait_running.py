@@ -30,6 +30,16 @@ UNWINDING_TIME = 10.0  # For the `finally` blocks of a suspended job. Then its w
 MAX_MARK_WARNINGS = 10
 
 _LASTING_REFUSALS = ("bad_request", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace")
+_START_AFRESH = "; then start the job afresh with board.retry({key!r}, forget_steps=True)"
+_HINTS = {  # A node words its hints for HTTP.
+    "other_wait": "every run must post the same children in the same order: make what varies with lease.step, "
+    "let parallel posts differ in their values, give each wait its own name, and let parallel waits name keys"
+    + _START_AFRESH,
+    "unread_waits": "call every wait in every run under the same name, or wait once for all children" + _START_AFRESH,
+    "superseded_child": "make what varies with lease.step and post after that step, or wait for the children's keys"
+    + _START_AFRESH,
+    "not_an_item": "post it as an item first, with board.post({key!r}, value)",
+}
 
 
 class _WaitCall:
@@ -175,6 +185,8 @@ async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
         except Error as error:
             if error.code in _LASTING_REFUSALS:
                 error.message = f"the wait {name!r:.80} is refused: {error.message}"
+                if hint := _HINTS.get(error.json.get("field", "")):
+                    error.hint = hint.format(key=hold.name)
                 hold.unfit_values.append(error)
             raise
 

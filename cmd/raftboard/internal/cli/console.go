@@ -63,7 +63,8 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return exitcode.Usagef("-o json", "%v", err)
 	}
-	if g.Timeout <= 0 {
+	limitsWait := g.typed["wait-for"] && g.typed["timeout"] // a job that computes it may be past its deadline when it runs again
+	if g.Timeout <= 0 && !limitsWait {
 		return exitcode.Usagef("--timeout 10s", "--timeout %v must be above zero", g.Timeout)
 	}
 	if !slices.Contains([]string{"auto", "always", "never"}, g.color) {

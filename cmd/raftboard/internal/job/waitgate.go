@@ -3,6 +3,7 @@ package job
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -158,18 +159,26 @@ func (d StepDir) FailedPost() (failure string, found bool) {
 	return string(text), true
 }
 
-// NoteRefusedChild records a refusal that every attempt would meet.
-func (d StepDir) NoteRefusedChild(reason string) {
+// RefusedChild is a post that the board would refuse in every attempt.
+type RefusedChild struct {
+	Reason string `json:"reason"`
+	Status int    `json:"status"` // of the post
+}
+
+// NoteRefusedChild records such a post.
+func (d StepDir) NoteRefusedChild(refused RefusedChild) {
 	if d != NoDir {
-		_ = os.WriteFile(d.path(refusedChild), []byte(reason), 0o644) // without it, the item is parked after its last attempt
+		text, _ := json.Marshal(refused)                    // it has only a text and a number
+		_ = os.WriteFile(d.path(refusedChild), text, 0o644) // without it, the item is parked after its last attempt
 	}
 }
 
-// RefusedChild returns that refusal, or "".
-func (d StepDir) RefusedChild() string {
+// RefusedChild returns the last such post, if the job has made one.
+func (d StepDir) RefusedChild() (refused RefusedChild, found bool) {
 	if d == NoDir {
-		return ""
+		return refused, false
 	}
-	reason, _ := os.ReadFile(d.path(refusedChild)) // most jobs have none
-	return string(reason)
+	text, err := os.ReadFile(d.path(refusedChild))
+	found = err == nil && json.Unmarshal(text, &refused) == nil
+	return refused, found
 }

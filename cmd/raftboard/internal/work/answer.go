@@ -92,7 +92,11 @@ func (a *app) listAsked(ctx context.Context, b *client.Board) error {
 	}
 	view := render.View{Table: &render.Table{Empty: "no job waits for an answer", Columns: render.Cols("KEY", "FOR", "FROM", "SINCE", "QUESTION")}}
 	for _, row := range all.Items {
-		view.Table.Row(cmp.Or(row.InputRef, row.Key), row.Assignee, row.Parent, render.Time(row.PostedWallMs), render.Raw(row.Input).Text())
+		question := render.Raw(row.Input).Text()
+		if row.InputFiles > 0 { // first, because a long cell is cut
+			question = "(with files) " + question
+		}
+		view.Table.Row(cmp.Or(row.InputRef, row.Key), row.Assignee, row.Parent, render.Time(row.PostedWallMs), question)
 		view.Names = append(view.Names, row.Key)
 	}
 	view.SetList(jsonform.Asked(all), "items")

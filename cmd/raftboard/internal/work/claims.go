@@ -20,7 +20,6 @@ import (
 	"raftboard/fsm/state"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/worker/landnote"
 	wirepb "raftboard/transport/pb"
@@ -379,8 +378,8 @@ func steeringNote(row *wirepb.LeaseRow, now int64) string {
 		return ""
 	}
 	notes := []string{cli.HeldBackText(row.GetHeldBack(), row.GetRule())}
-	if leaseinfo.IsQuestion(l) {
-		notes = append(notes, "asks "+l.Assignee)
+	if l.GetQuestion() {
+		notes = append(notes, "asks "+cmp.Or(l.FirstAssignee, l.Assignee))
 	} else if l.GetAssignee() != "" {
 		notes = append(notes, "for "+l.GetAssignee())
 	}

@@ -53,7 +53,7 @@ func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, a
 	case "raftboard post":
 		printsKeys := cmd.Flag("output").Value.String() == "name" || slices.Contains(args, "name")
 		if refused, is := errors.AsType[*exitcode.Refused](cli.Refused(err)); is && leaseinfo.RefusesChildForGood(refused.Result) {
-			job.OwnStepDir().NoteRefusedChild(reasonFor(err))
+			job.OwnStepDir().NoteRefusedChild(job.RefusedChild{Reason: reasonFor(err), Status: int(exitcode.From(refused))})
 		}
 		if printsKeys || hasFlag(args, "--child") || hasFlag(args, "--ask") {
 			if unnoted := job.OwnStepDir().NotePost(args, reasonFor(err)); unnoted != nil {
@@ -134,15 +134,15 @@ func afterWait(ending error) error {
 	return wait
 }
 
-// afterRefusedChild parks the item of a command that has failed after a post which every attempt would see refused.
-// in is its $RAFTBOARD_IN.
+// afterRefusedChild parks the item of a command that has exited with the status of a post which every attempt would see refused,
+// as a shell does under set -e. in is its $RAFTBOARD_IN.
 func afterRefusedChild(in string, ending error) error {
-	_, exited := errors.AsType[*job.ExitError](ending)
+	exit, exited := errors.AsType[*job.ExitError](ending)
 	if !exited {
 		return ending
 	}
-	if refusal := job.StepDirOf(in).RefusedChild(); refusal != "" {
-		return client.Permanent(errors.New(refusal))
+	if refused, found := job.StepDirOf(in).RefusedChild(); found && refused.Status == int(exit.Status) {
+		return client.Permanent(errors.New(refused.Reason))
 	}
 	return ending
 }

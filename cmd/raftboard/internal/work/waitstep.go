@@ -102,7 +102,7 @@ func (w *stepWait) readFlags(c *cobra.Command, args []string) error {
 	case slices.ContainsFunc(w.lists, func(list string) bool { return strings.HasPrefix(list, "--") }):
 		return exitcode.Usagef(`put a variable in quotes, as in --wait-for "$keys"`, "--wait-for is followed by another flag instead of its keys")
 	case hasTimeout: // whoever types it means the wait, so each call keeps its usual time
-		w.opts.Timeout = w.g.Timeout
+		w.opts.Timeout = cmp.Or(w.g.Timeout, -1) // in the options, 0 is no limit
 		flag := c.Flag("timeout")
 		return flag.Value.Set(cmp.Or(cli.Getenv(cli.VariableOf(flag)), flag.DefValue))
 	}
@@ -172,7 +172,7 @@ func (w *stepWait) closeGate(ctx context.Context) (err error) {
 func (w *stepWait) checkJob(ctx context.Context) error {
 	if failure, found := job.OwnStepDir().FailedPost(); found && w.sleep == nil {
 		err := fmt.Errorf("the wait %q might miss an item, because a post of this job has failed: %s", w.name, failure)
-		if job.OwnStepDir().RefusedChild() != "" {
+		if _, isLasting := job.OwnStepDir().RefusedChild(); isLasting {
 			return steps.Final(err)
 		}
 		return err

@@ -84,7 +84,7 @@ function summary(match, parents = []) {
         Wait: claim && waitStatus(claim) && waitSentence(claim),
         [parents.length > 1 ? "Parents" : "Parent"]: parents.length > 0 && parents.map((key) => html`<div>${itemsLink(key)}</div>`),
         "Ready in": claim?.status === "delayed" && !waitStatus(claim) && duration(claim.free_in_ms ?? 0),
-        "Assigned to": claim?.for,
+        [claim?.question ? "Question to" : "Assigned to"]: claim?.for,
         Holder: holderLink(match),
         Host: place(claim?.running?.process),
         [(claim?.previous?.length ?? 0) > (claim?.status === "held" ? 0 : 1) ? "Last began" : "Began"]: moment(claim?.acquired_at),
