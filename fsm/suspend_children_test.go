@@ -224,7 +224,7 @@ func TestARetryReopensTheWaitThatEndedItsJobWhateverOtherBranchesHaveStored(t *t
 
 func TestNoWorkerTakesAQuestion(t *testing.T) {
 	r := withParent(t, "")
-	r.must("claim_next claims/* 9s wait=60s")
+	r.run("claim_next claims/c* 9s wait=60s key=idle")
 	r.postChild("claims/c1", `assignee: "w1" question: true`)
 	r.wantStatus("claims/c1", "ready")
 	if got := r.run("claim_next claims/c1 9s"); got.Outcome == boardpb.Outcome_OUTCOME_OK {
