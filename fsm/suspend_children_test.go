@@ -258,7 +258,7 @@ func TestAQuestionFiresItsTriggersOnceAndStallsNoQueue(t *testing.T) {
 			t.Fatalf("the triggers have posted %v, want %s", got, want)
 		}
 	}
-	r.postChild("claims/c1", ask)
+	r.postChild("claims/c1", ask+" delay_ms: 1000")
 	r.must(`op trigger_add {name: "ask" on: "*" post: "claims/note-" event: TRIGGER_EVENT_QUESTION existing: true}`)
 	r.must(`op trigger_add {name: "bob" on: "bob" post: "claims/note-" event: TRIGGER_EVENT_QUESTION existing: true}`)
 	r.must(`op trigger_add {name: "stall" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000}`)
@@ -271,6 +271,11 @@ func TestAQuestionFiresItsTriggersOnceAndStallsNoQueue(t *testing.T) {
 	r.wantWait(allParts, "suspended")
 	r.tickAfter(30_000)
 	wantPosted("[ask:3 bob:0 stall:0 write:2]")
+	r.must(`op cancel_items {items {pattern: "claims/c*"}}`)
+	r.must(`op retry_items {items {pattern: "claims/c1" statuses: ITEM_STATUS_CANCELLED}}`)
+	r.startAfresh()
+	r.postChild("claims/c2", ask)
+	wantPosted("[ask:5 bob:0 stall:0 write:3]")
 }
 
 func TestAChildComesAfterNoPatternOfChildren(t *testing.T) {

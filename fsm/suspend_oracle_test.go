@@ -27,7 +27,7 @@ type modelWait struct {
 	answer    map[string]string // by key, once it is over
 	isRead    bool              // a later run has got the answer
 	isUsed    bool              // the job has stored something since
-	isMended  bool              // an item whose failure it has recorded was retried
+	isMended  bool              // an item that it lacks was retried, or was done while the job was parked
 	isRetried bool              // so was the job, which has not got the answer since
 	isPartial bool              // the job has asked for partial results
 }
@@ -94,7 +94,7 @@ func (w *waitWalk) learn(c *boardpb.Command, items map[string]*boardpb.Lease) {
 	}
 	if o := c.GetFail(); o.GetFailedWait() != "" && w.jobs[o.Key] != nil {
 		for _, m := range w.jobs[o.Key].waits {
-			m.isUsed = false
+			m.isUsed = m.isUsed && m.isPartial
 		}
 	}
 	o := c.GetWaitFor()
@@ -200,9 +200,11 @@ func (m *modelWait) noteRetries(before *state.Board, items map[string]*boardpb.L
 		m.isRetried = true
 	}
 	for key, answer := range m.answer {
-		status, _, _ := strings.Cut(answer, " ")
-		hadFailed := slices.Contains([]string{"STATUS_PARKED", "STATUS_CANCELLED", "STATUS_WRONG_PERSON"}, status)
-		m.isMended = m.isMended || hadFailed && items[key].Pending()
+		wasRetried := !before.Lease(key).Pending() && items[key].Pending()
+		cameLate := items[key].Status().Word() == "done" && !before.Lease(m.op.Key).Pending()
+		if isLacking := !strings.HasPrefix(answer, "STATUS_DONE"); isLacking && (wasRetried || cameLate) {
+			m.isMended = true
+		}
 	}
 }
 
@@ -215,11 +217,12 @@ func (w *waitWalk) checkWait(m *modelWait, before *state.Board, items map[string
 		return
 	}
 	if m.answer != nil {
-		isFinal := m.isPartial || m.isUsed && !m.isMended
-		if w.seen["reopened"]++; isFinal || !m.isRetried {
+		isFinal, needsMending := m.isPartial && m.isUsed, m.isPartial || m.isUsed
+		mayBeRepeated := !isFinal && (m.isMended || !needsMending)
+		if w.seen["reopened"]++; !mayBeRepeated || !m.isRetried {
 			w.t.Fatalf("the answer of %v was withdrawn", stored)
 		}
-		m.answer, m.isRead, m.isUsed, m.isMended, m.isRetried = nil, false, false, false, false
+		*m = modelWait{op: m.op, items: m.items, others: m.others, open: m.open}
 	}
 	if l.Wait != m.op.Name {
 		return

@@ -127,57 +127,58 @@ func TestAWaitKeepsAResultThatItsItemHasReplaced(t *testing.T) {
 	}
 }
 
-func TestAJobThatIsRetriedWithItsChildWaitsAnewUnlessItHasAskedForPartialResults(t *testing.T) {
-	for use, want := range map[string]string{
-		`heartbeat {%s}`: "c1:done7",
-		`store_steps {%s steps {name: "__post__/x" value: "1"}}`:   "c1:done7",
-		`store_steps {%s steps {name: "s" value: "1"}}`:            "c1:done7",
-		`wait_for {%s name: "w" items: "claims/c*" partial: true}`: "c1:parked",
-	} {
-		r := withParent(t, "")
-		r.postChild("claims/c1", "")
-		r.must("fail claims/c1 gen=%d park", r.must("claim claims/c1").Generation)
-		r.wantWait(allParts, "c1:parked")
-		r.must("op "+use, r.leaseOfParent())
-		r.must("fail claims/p gen=1 park")
-		r.must(`op retry_items {items {pattern: "claims/*"}}`)
-		r.finishItem("claims/c1")
-		r.wantWait(allParts, want)
-	}
-}
-
-func TestAJobThatHasGoneOnFromAFailureWaitsAnewOnlyIfItsChildIsRetriedToo(t *testing.T) {
+func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 	const (
-		job   = `op retry_items {items {pattern: "claims/p"}}`
-		child = `op retry_items {items {pattern: "claims/c1"}}`
-		reads = "reads"
+		store      = `op store_steps {%s steps {name: "s" value: "1"}}`
+		notify     = `op store_steps {%s steps {name: "__post__/x" value: "1"}}`
+		partial    = `op wait_for {%s name: "w" items: "claims/c*" partial: true}`
+		park       = `op fail {%s park: true}`
+		retryJob   = `op retry_items {items {pattern: "claims/p"}}`
+		claimJob   = "claim claims/p"
+		parkChild  = "txn claim claims/c1 ; fail claims/c1 gen=1 park"
+		retryChild = `op retry_items {items {pattern: "claims/c1"}}`
+		endChild   = "txn claim claims/c1 ; complete claims/c1 gen=1 result=7"
+
+		sameAnswer = `its next run gets the same answer at "w", with results missing; if that is why it has failed, start it afresh`
+		keepsStep  = `its next run keeps what it stored after a wait had failed ("s"); if that rests on the failure, start it afresh`
 	)
-	for _, test := range []struct {
-		steps []string
-		want  string
+	for name, test := range map[string]struct {
+		afterTimeout []string
+		isRepeated   bool
+		why          string
 	}{
-		{[]string{job}, "c1:parked"},
-		{[]string{child, job}, "suspended"},
-		{[]string{job, child}, "suspended"},
-		{[]string{job, reads, child}, "c1:parked"},
+		"nothing stored":             {[]string{notify, park, retryJob}, true, ""},
+		"a step":                     {[]string{store, park, retryJob}, false, sameAnswer},
+		"the child is retried first": {[]string{store, park, parkChild, retryChild, retryJob}, true, keepsStep},
+		"the child is retried last":  {[]string{store, park, parkChild, retryJob, retryChild}, true, keepsStep},
+		"the job runs already":       {[]string{store, park, parkChild, retryJob, claimJob, retryChild}, false, ""},
+		"done while parked":          {[]string{store, park, endChild, retryJob}, true, keepsStep},
+		"done while it ran":          {[]string{store, endChild, park, retryJob}, false, sameAnswer},
+		"partial":                    {[]string{partial, park, retryJob}, false, sameAnswer},
+		"partial and mended":         {[]string{partial, park, endChild, retryJob}, true, ""},
+		"partial and a step":         {[]string{partial, store, park, endChild, retryJob}, false, sameAnswer},
 	} {
-		r := withParent(t, "")
-		r.postChild("claims/c1", "")
-		r.must("fail claims/c1 gen=%d park", r.must("claim claims/c1").Generation)
-		r.wantWait(allParts, "c1:parked")
-		r.must(`op store_steps {%s steps {name: "s" value: "1"}}`, r.leaseOfParent())
-		r.must("fail claims/p gen=1 park")
-		for _, step := range test.steps {
-			if step == reads {
-				r.wantWait(allParts, "c1:parked")
-			} else {
-				r.must("%s", step)
+		t.Run(name, func(t *testing.T) {
+			r := withParent(t, "")
+			r.postChild("claims/c1", "")
+			r.wantWait(allParts+" timeout_ms: 0", "c1:unspecified")
+			for _, command := range test.afterTimeout {
+				r.must("%s", strings.Replace(command, "%s", r.leaseOfParent(), 1))
 			}
-		}
-		if warns := r.board().JobWait("claims/p", "").StoredAfterFailure; warns != (test.want == "suspended") {
-			t.Errorf("%v: the next run gets a warning: %v", test.steps, warns)
-		}
-		r.wantWait(allParts, test.want)
+			if isRepeated := r.board().JobWait("claims/p", "w").State != boardpb.JobWait_STATE_OVER; isRepeated != test.isRepeated {
+				t.Errorf("the wait begins anew: %v", isRepeated)
+			}
+			rows, _ := board.Why(r.board(), "claims/p")
+			var why string
+			for _, row := range rows {
+				if row.What == leaseinfo.WhyKeeps {
+					why += row.About
+				}
+			}
+			if why != test.why {
+				t.Errorf("why says %q, want %q", why, test.why)
+			}
+		})
 	}
 }
 

@@ -150,6 +150,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	}
 	rows = append(rows, whyWaitedFor(b, l)...)
 	rows = append(rows, whyAnswers(b, l)...)
+	rows = append(rows, whyKept(b, l)...)
 	rows = append(rows, whyFamily(b, l)...)
 	rows = append(rows, whyRounds(b, l)...)
 	if lost := lostNeed(b, l); lost != "" {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -73,11 +74,50 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		})
 		return len(rows) < whyWaiting
 	})
-	if l.State == parked && b.JobWait(l.Key, "").GetStoredAfterFailure() {
-		rows = append(rows, WhyRow{What: "steps", About: "a retry keeps what its job stored after the wait had failed; forget that only if it was made from the failure",
-			Wording: hint.New("{retry-afresh $key}", l.Key)})
+	return rows
+}
+
+// whyKept says what a job that is parked, or has just been retried, keeps of its failed waits.
+func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
+	job := b.JobWait(l.Key, "")
+	if job == nil || l.State == held || l.Cancelled {
+		return nil
+	}
+	afresh, keepsSteps := hint.New("{retry-afresh $key}", l.Key), job.StoredAfterFailure
+	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
+		hasGoneOn := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
+		switch {
+		case !hasGoneOn, l.State != parked && !w.JobRetried:
+		case w.Mended && leaseinfo.MayBeginAnew(w):
+			keepsSteps = keepsSteps || w.GoneOnAt > 0
+		case len(rows) == 0:
+			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
+			rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
+		}
+		return true
+	})
+	if keepsSteps {
+		about := "its next run keeps what it stored after a wait had failed (" + storedSince(b, l.Key, job.WallMs) + "); if that rests on the failure, start it afresh"
+		rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
 	}
 	return rows
+}
+
+// storedSince names the newest steps of a job from a time on.
+func storedSince(b *state.Board, key string, wallMs int64) string {
+	var steps []*boardpb.JobStep
+	b.Steps(key, "", func(step *boardpb.JobStep) bool {
+		if step.WallMs >= wallMs && !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) {
+			steps = append(steps, &boardpb.JobStep{Name: step.Name, WallMs: step.WallMs})
+		}
+		return true
+	})
+	if len(steps) == 0 {
+		return "children"
+	}
+	slices.SortStableFunc(steps, func(a, b *boardpb.JobStep) int { return cmp.Compare(b.WallMs, a.WallMs) })
+	names := namesOf(steps[:min(len(steps), whyWaiting)], func(step *boardpb.JobStep) string { return strconv.Quote(step.Name) })
+	return SomeOf(names, uint64(len(steps)))
 }
 
 func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
@@ -90,15 +130,22 @@ func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {
 
 // whyFamily leads from an item to its children, and to the jobs that have it as a child or in a wait.
 func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
-	children, unfinished := 0, 0
+	children, unfinished, failed := 0, 0, 0
 	b.AwaitedItems(l.Key, "", "", func(mark *boardpb.Awaited) bool {
-		if children++; b.Lease(mark.Item).Pending() {
+		children++
+		if child := b.Lease(mark.Item); child.Pending() {
 			unfinished++
+		} else if child.GetState() == parked {
+			failed++
 		}
 		return true
 	})
 	if children > 0 {
-		rows = append(rows, WhyRow{What: "children", About: fmt.Sprintf("%d of %d have ended", children-unfinished, children), Wording: hint.New("{waits $key}", l.Key)})
+		about := fmt.Sprintf("%d of %d have ended", children-unfinished, children)
+		if failed > 0 {
+			about += fmt.Sprintf(", %d of them parked or cancelled", failed)
+		}
+		rows = append(rows, WhyRow{What: "children", About: about, Wording: hint.New("{waits $key}", l.Key)})
 	}
 	parents := Parents(b, l.Key)
 	if len(parents) > 0 {

@@ -312,14 +312,14 @@ type JobWait struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Key                string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Name               string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that began it
-	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`               // of the board then
-	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`                   // of the attempt that began it
+	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`                                 // of the board then
+	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`             // in the record without a name: when the job first went on from a failure
 	ItemsSum           []byte                 `protobuf:"bytes,6,opt,name=items_sum,json=itemsSum,proto3" json:"items_sum,omitempty"`        // a hash of WaitFor.items
 	Patterns           []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
 	OfChildren         uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
 	Sleep              bool                   `protobuf:"varint,9,opt,name=sleep,proto3" json:"sleep,omitempty"`
-	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has asked for partial results, and some are missing, so no retry changes them
+	Partial            bool                   `protobuf:"varint,10,opt,name=partial,proto3" json:"partial,omitempty"`                     // the job has asked for partial results, and some are missing
 	UntilTMs           int64                  `protobuf:"varint,11,opt,name=until_t_ms,json=untilTMs,proto3" json:"until_t_ms,omitempty"` // 0: it has no timeout
 	State              JobWait_State          `protobuf:"varint,12,opt,name=state,proto3,enum=raftboard.board.v1.JobWait_State" json:"state,omitempty"`
 	Round              uint32                 `protobuf:"varint,13,opt,name=round,proto3" json:"round,omitempty"`     // how often the board has looked for its items; the counts are of this round
@@ -333,9 +333,9 @@ type JobWait struct {
 	// How often the job had gone on from failed waits when this one began. The record without a name has the present count.
 	TimesGoneOn uint64 `protobuf:"varint,24,opt,name=times_gone_on,json=timesGoneOn,proto3" json:"times_gone_on,omitempty"`
 	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure
-	// Such a wait begins anew only once both of these hold, in either order.
-	ItemRetried bool `protobuf:"varint,27,opt,name=item_retried,json=itemRetried,proto3" json:"item_retried,omitempty"` // an item whose failure it has recorded has been put back into the queue
-	JobRetried  bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"`    // its own item has, and the job has not got the answer since
+	// Such a wait, or one with partial results, begins anew only once both of these hold, in either order.
+	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried, or was done while the job was parked
+	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since
 	// In the record without a name.
 	InputsRev          uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`                              // as in JobStep
 	SawFailure         bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`                           // a wait has failed, and the job has not gone on since it got that answer
@@ -528,9 +528,9 @@ func (x *JobWait) GetGoneOnAt() uint64 {
 	return 0
 }
 
-func (x *JobWait) GetItemRetried() bool {
+func (x *JobWait) GetMended() bool {
 	if x != nil {
-		return x.ItemRetried
+		return x.Mended
 	}
 	return false
 }
@@ -744,7 +744,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\x88\a\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\xfd\x06\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -773,8 +773,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x13answered_generation\x18\x16 \x01(\x04R\x12answeredGeneration\x12\"\n" +
 	"\rtimes_gone_on\x18\x18 \x01(\x04R\vtimesGoneOn\x12\x1c\n" +
 	"\n" +
-	"gone_on_at\x18\x19 \x01(\x04R\bgoneOnAt\x12!\n" +
-	"\fitem_retried\x18\x1b \x01(\bR\vitemRetried\x12\x1f\n" +
+	"gone_on_at\x18\x19 \x01(\x04R\bgoneOnAt\x12\x16\n" +
+	"\x06mended\x18\x1b \x01(\bR\x06mended\x12\x1f\n" +
 	"\vjob_retried\x18\x1c \x01(\bR\n" +
 	"jobRetried\x12\x1d\n" +
 	"\n" +

@@ -60,7 +60,7 @@ func (x *Txn) tellWaitsFrom(key, from string) {
 		if isActiveWait(w) || planted.Bug("M73") && w.GetState() == waitOver { // the bug: an answer changes afterwards
 			x.tellWait(proto.CloneOf(w), key)
 		} else if w.GetState() == waitOver {
-			x.noteRetriedItem(w, key)
+			x.noteMendedItem(w, key)
 		}
 		return true
 	})

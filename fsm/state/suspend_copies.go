@@ -25,7 +25,7 @@ func (f *forking) waitThen(w *boardpb.JobWait) *boardpb.JobWait {
 	}
 	w = proto.CloneOf(w)
 	w.State, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0
-	w.Partial, w.GoneOnAt, w.ItemRetried, w.JobRetried = false, 0, false, false
+	w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
 	return w
 }
 

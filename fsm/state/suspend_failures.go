@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -8,9 +10,9 @@ import (
 )
 
 // A retry of a job lets its failed waits begin anew. If the job has stored something since, that may rest on the failure. The
-// wait then keeps its answer, unless the job has given up at it, or somebody has also retried one of the items that it lacks.
+// wait then keeps its answer, unless the job has given up at it, or one of the items that it lacks has been mended.
 
-// NoteAnswer notes that an attempt gets the answer of a wait. If it goes on with partial results, no retry changes them.
+// NoteAnswer notes that an attempt gets the answer of a wait.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	next := proto.CloneOf(w)
 	next.AnsweredGeneration, next.JobRetried = o.Generation, false
@@ -20,26 +22,28 @@ func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	if !proto.Equal(next, w) {
 		x.putJobWait(next)
 	}
-	if !leaseinfo.KeepsAnswer(next) {
+	if isUnusedFailure(next) {
 		job := proto.CloneOf(x.JobWait(w.Key, ""))
 		job.SawFailure = true
 		x.putJobWait(job)
 	}
 }
 
-// noteProgress runs when a job stores a step or posts a child. That may rest on the failures which the job has seen, so it
-// makes them final. Another wait does not, because one that overlaps a failed wait often begins just after it.
+func isUnusedFailure(w *boardpb.JobWait) bool { return leaseinfo.LacksResults(w) && w.GoneOnAt == 0 }
+
+// noteProgress runs when a job stores a step or posts a child. That may rest on the failures which the job has seen, so the job
+// has gone on from them. Another wait does not count, because one that overlaps a failed wait often begins just after it.
 func (x *Txn) noteProgress(l *boardpb.Lease) {
 	job := x.JobWait(l.Key, "")
 	if !job.GetSawFailure() {
 		return
 	}
 	job = proto.CloneOf(job)
-	job.SawFailure = false
+	job.SawFailure, job.WallMs = false, cmp.Or(job.WallMs, x.Wall())
 	job.TimesGoneOn++
 	x.putJobWait(job)
 	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
-		if w.AnsweredGeneration > 0 && !leaseinfo.KeepsAnswer(w) {
+		if w.AnsweredGeneration > 0 && isUnusedFailure(w) {
 			w = proto.CloneOf(w)
 			w.GoneOnAt = job.TimesGoneOn
 			x.putJobWait(w)
@@ -48,7 +52,7 @@ func (x *Txn) noteProgress(l *boardpb.Lease) {
 }
 
 // GiveUpAt notes that the failure of a wait has ended a job. What the job has stored since that wait began most likely came from
-// a parallel branch, or from cleaning up, so it makes no failure final. The board cannot be sure, so the next run gets a warning.
+// a parallel branch, or from cleaning up, so it does not count. The board cannot be sure, so the next run gets a warning.
 // A wait that has not failed in this attempt is ignored.
 func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 	failed := x.JobWait(l.Key, name)
@@ -56,7 +60,7 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 		return
 	}
 	x.eachFinishedWait(l.Key, func(w *boardpb.JobWait) {
-		if w.GoneOnAt > failed.TimesGoneOn {
+		if w.GoneOnAt > failed.TimesGoneOn && !w.Partial {
 			w = proto.CloneOf(w)
 			w.GoneOnAt = 0
 			x.putJobWait(w)
@@ -76,7 +80,7 @@ func (x *Txn) setStoredAfterFailure(key string, stored bool) {
 // reopenFailedWaits runs when an item that has waits is retried.
 func (x *Txn) reopenFailedWaits(key string) {
 	x.eachFinishedWait(key, func(w *boardpb.JobWait) {
-		if leaseinfo.MayBeginAnew(w) {
+		if leaseinfo.LacksResults(w) {
 			w = proto.CloneOf(w)
 			w.JobRetried = true
 			x.reopenIfDue(w)
@@ -84,27 +88,38 @@ func (x *Txn) reopenFailedWaits(key string) {
 	})
 }
 
-// noteRetriedItem runs when an item of a wait that is over has changed.
-func (x *Txn) noteRetriedItem(w *boardpb.JobWait, key string) {
-	if w.ItemRetried || !leaseinfo.MayBeginAnew(w) {
+// noteMendedItem runs when an item of a wait that is over has changed. A late result that comes while the job goes on is no
+// sign that somebody wants the wait repeated.
+func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
+	if w.Mended || !leaseinfo.MayBeginAnew(w) {
 		return
 	}
-	if leaseinfo.NeedsRetry(x.Awaited(w.Key, w.Name, key)) && x.Lease(key).Pending() {
-		w = proto.CloneOf(w)
-		w.ItemRetried = true
-		x.reopenIfDue(w)
+	recorded, item, job := x.Awaited(w.Key, w.Name, key), x.Lease(key), x.Lease(w.Key)
+	if recorded == nil || recorded.Status == awaitedDone {
+		return
 	}
+	wasRetried := cameBack(x.LeaseBefore(key), item)
+	cameLate := isDone(item) && !job.Pending()
+	if !wasRetried && !cameLate {
+		return
+	}
+	w = proto.CloneOf(w)
+	w.Mended = true
+	if isHeld(job) { // this run would get no warning of its steps
+		w.JobRetried = false
+	}
+	x.reopenIfDue(w)
 }
 
 // reopenIfDue stores a changed copy of a failed wait.
 func (x *Txn) reopenIfDue(w *boardpb.JobWait) {
-	hasGoneOn := w.GoneOnAt > 0
-	if w.JobRetried && (w.ItemRetried || !hasGoneOn) {
-		if hasGoneOn {
+	mayChange := !leaseinfo.KeepsAnswer(w) || w.Mended && leaseinfo.MayBeginAnew(w)
+	if w.JobRetried && mayChange {
+		if w.GoneOnAt > 0 {
 			x.setStoredAfterFailure(w.Key, true)
 		}
 		w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
-		w.GoneOnAt, w.ItemRetried, w.JobRetried = 0, false, false
+		w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
 	}
 	x.putJobWait(w)
 }

@@ -545,15 +545,15 @@ def test_a_retry_repeats_the_timeout_that_has_ended_a_job(strict):
     def job(lease):
         try:
             return lease.wait_for("late", "claims/late", timeout=0)["claims/late"]
-        except WaitFailed:
+        except WaitFailed as error:
             lease.step("clean up", lambda: None)
-            raise raftboard.Permanent("too late") from None
+            raise raftboard.Permanent("too late") from error
 
     strict.post("claims/late", 21)
     with pytest.raises(raftboard.Stuck):
         strict.work(PARENT, job, until_empty=True)
-    strict.work("claims/late", with_children(job), until_empty=True)
     strict.retry(PARENT)
+    strict.work("claims/late", with_children(job), until_empty=True)
     strict.work(PARENT, job, until_empty=True)
     assert state_of(strict).result == 42
 

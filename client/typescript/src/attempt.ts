@@ -7,8 +7,10 @@ import { join } from "node:path";
 import { format, inspect } from "node:util";
 import { forOtherDisks, NeedsOtherDisk } from "./disk-names.js";
 import {
+  failedWaitOf,
   failure,
   hasCode,
+  isPermanent,
   isTransient,
   isUnsupported,
   PauseWorker,
@@ -18,8 +20,6 @@ import {
   Suspended,
   unstorable,
   WaitFailed,
-  failedWaitOf,
-  isPermanent,
 } from "./errors.js";
 import { fetchInputs } from "./files.js";
 import { describeLostGetters } from "./getters.js";

@@ -24,10 +24,14 @@ const (
 func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_SET, boardpb.Kind_KIND_POST:
-		if asksQuestion(x, ev) {
+		if input := inputOfQuestion(x, ev.Key); input != nil && input.Version == ev.Version {
 			return append(x.TriggersOn(onWrite, ev.Key), x.TriggersOn(onQuestion, ev.Author)...)
 		}
 		return x.TriggersOn(onWrite, ev.Key)
+	case boardpb.Kind_KIND_REOPEN, boardpb.Kind_KIND_UNPARK:
+		if input := inputOfQuestion(x, ev.Key); input != nil && input.Rev != ev.Rev { // a new input fires by itself
+			return x.TriggersOn(onQuestion, input.Author)
+		}
 	case boardpb.Kind_KIND_COMPLETE:
 		return x.TriggersOn(onDone, ev.Key)
 	case boardpb.Kind_KIND_PARK:
@@ -44,13 +48,20 @@ func matching(x *state.Txn, ev *boardpb.Event) []*boardpb.Trigger {
 	return nil
 }
 
-// asksQuestion tells the write of a question's input, which a post or an edit makes.
-func asksQuestion(x *state.Txn, ev *boardpb.Event) bool {
+// inputOfQuestion is nil unless an item is a question that has no answer yet. It may lack the value.
+func inputOfQuestion(x *state.Txn, key string) *boardpb.Entry {
 	if !x.HasJobWaits() { // only a job can ask
-		return false
+		return nil
 	}
-	l := x.Lease(ev.Key)
-	return l.GetQuestion() && l.Pending() && state.PostedVersion(l, x.Key(ev.Key)) == ev.Version
+	l := x.Lease(key)
+	if !l.GetQuestion() || !l.Pending() {
+		return nil
+	}
+	return x.HeaderAt(key, state.PostedVersion(l, x.Key(key)))
+}
+
+func ofQuestionOfJob(x *state.Txn, key string) *boardpb.Firing {
+	return ofVersion(x, state.Ref{Kind: state.RefKey, Key: key, Number: inputOfQuestion(x, key).Version})
 }
 
 func messageOf(x *state.Txn, ev *boardpb.Event) *boardpb.Posted {
@@ -101,6 +112,8 @@ func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *b
 		f = ofInvalidation(x, x.Invalidation(version.String()), version)
 	case ev.Kind == boardpb.Kind_KIND_MESSAGE:
 		f = ofQuestion(messageOf(x, ev).Message)
+	case event == onQuestion:
+		f = ofQuestionOfJob(x, ev.Key)
 	default:
 		f = ofVersion(x, version)
 		f.Author = ev.Author

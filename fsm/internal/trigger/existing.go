@@ -123,14 +123,11 @@ func (c *catchUp) questions() {
 }
 
 func (c *catchUp) questionsOfJobs() {
-	c.x.ItemKeys(c.trigger.FromKey, func(key string, status boardpb.ItemStatus) bool {
-		if status != boardpb.ItemStatus_ITEM_STATUS_READY || !c.x.Lease(key).GetQuestion() {
-			return c.visit(key, 0, nil)
+	c.x.ItemKeys(c.trigger.FromKey, func(key string, _ boardpb.ItemStatus) bool {
+		var f *boardpb.Firing
+		if input := inputOfQuestion(c.x, key); input != nil && input.Rev < c.trigger.Rev && c.on.Match(input.Author) {
+			f = ofQuestionOfJob(c.x, key)
 		}
-		input := state.Ref{Kind: state.RefKey, Key: key, Number: state.PostedVersion(c.x.Lease(key), c.x.Key(key))}
-		if e := c.x.HeaderAt(key, input.Number); e.GetRev() >= c.trigger.Rev || !c.on.Match(e.GetAuthor()) {
-			return c.visit(key, 0, nil)
-		}
-		return c.visit(key, 0, ofVersion(c.x, input))
+		return c.visit(key, 0, f)
 	})
 }

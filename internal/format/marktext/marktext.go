@@ -46,7 +46,7 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 	}
 	if notes.GetStoredAfterFailure() {
 		warnings = append(warnings, "the job keeps the steps and children that it stored after one of its waits had failed; "+
-			"if they were made from that failure, retry the item and forget its steps")
+			"if they rest on that failure, retry the item and forget its steps")
 	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))

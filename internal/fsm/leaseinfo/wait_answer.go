@@ -2,6 +2,9 @@ package leaseinfo
 
 import boardpb "raftboard/fsm/pb"
 
+// WhyKeeps is the kind of the rows of why that say what a retried job keeps of its failed waits.
+const WhyKeeps = "keeps"
+
 // LacksResults tells whether a wait that is over has failed.
 func LacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
 
@@ -11,14 +14,8 @@ func KeepsAnswer(w *boardpb.JobWait) bool {
 	return w.State == boardpb.JobWait_STATE_OVER && (hasGoneOn || !LacksResults(w))
 }
 
-// MayBeginAnew tells whether retries can make a wait that is over begin anew.
-func MayBeginAnew(w *boardpb.JobWait) bool { return LacksResults(w) && !w.Partial }
-
-// NeedsRetry tells an item of a wait, which may be nil, that gets a result only if somebody retries it.
-func NeedsRetry(a *boardpb.Awaited) bool {
-	switch a.GetStatus() {
-	case boardpb.Awaited_STATUS_PARKED, boardpb.Awaited_STATUS_CANCELLED, boardpb.Awaited_STATUS_WRONG_PERSON:
-		return true
-	}
-	return false
+// MayBeginAnew tells whether retries can make a wait that is over begin anew. None can once steps may rest on partial results.
+func MayBeginAnew(w *boardpb.JobWait) bool {
+	isFinal := w.Partial && w.GoneOnAt > 0
+	return LacksResults(w) && !isFinal
 }

@@ -67,7 +67,7 @@ func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited boo
 		if a.Name != "" && w != nil {
 			job.hasWaited = job.hasWaited || w.State == boardpb.JobWait_STATE_OVER
 			job.hasAnswer = job.hasAnswer || a.ResultRef != "" && leaseinfo.KeepsAnswer(w)
-			job.mayWaitAnew = job.mayWaitAnew || !leaseinfo.KeepsAnswer(w)
+			job.mayWaitAnew = job.mayWaitAnew || !leaseinfo.KeepsAnswer(w) || leaseinfo.MayBeginAnew(w)
 		}
 		isAwaited = a.Name != "" && b.Lease(a.Key).GetWait() == a.Name
 		return !isAwaited

@@ -42,7 +42,9 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 			return true
 		}
 		remedy := remedyFor(b, a)
-		if w.Partial || hasGoneOn && !leaseinfo.NeedsRetry(a) {
+		needsRetry := b.Lease(a.Item).GetState() == boardpb.LeaseState_LEASE_STATE_PARKED
+		isMendable := leaseinfo.MayBeginAnew(w) && (w.Mended || needsRetry)
+		if (w.Partial || hasGoneOn) && !isMendable {
 			remedy = "the job has gone on from this answer, so it waits anew only if you retry " + w.Key + " and forget its steps"
 		}
 		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedy)

@@ -64,17 +64,14 @@ def failure_request(
     return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **level6)
 
 
-def _stems_from(cause: object, origin: BaseException) -> bool:
-    """Follow groups and chains of exceptions, which may form a circle."""
-    left, seen = [cause], set()
-    while left:
-        if (error := left.pop()) is origin:
-            return True
-        if isinstance(error, BaseException) and id(error) not in seen:
-            seen.add(id(error))
-            members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
-            left += [error.__cause__, error.__context__, *members]
-    return False
+def _causes_of(error: object) -> Iterator[BaseException]:
+    """Follow exception groups and `raise ... from`, which may form a circle. The nearest causes come first."""
+    found, seen = [error], set()
+    for cause in found:
+        if isinstance(cause, BaseException) and id(cause) not in seen:
+            seen.add(id(cause))
+            yield cause
+            found += [cause.__cause__, *(cause.exceptions if isinstance(cause, BaseExceptionGroup) else ())]
 
 
 def _without_kind(request: Request, refusal: Error) -> Request | None:
@@ -192,10 +189,8 @@ class Hold:
 
     def failed_wait(self, cause: object) -> str | None:
         """Name the wait whose failure is the cause, so that a retry repeats it whatever other threads have stored."""
-        for error, name in self.failed_waits:
-            if _stems_from(cause, error):
-                return name
-        return None
+        names = {id(error): name for error, name in self.failed_waits}
+        return next((names[id(error)] for error in _causes_of(cause) if id(error) in names), None)
 
     def kind_of(self, cause: object) -> str | None:
         """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""

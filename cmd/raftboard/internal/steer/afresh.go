@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"raftboard/client"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -34,6 +35,19 @@ func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s select
 	n := uint64(len(before))
 	a.console.Suggest("note: the job starts afresh, which leaves $count unfinished: $keys; to stop one: {cancel $key}",
 		countOfChildren(n), firstOf(before, n), before[0])
+}
+
+// noteKeptFailures says what a single retried job keeps of its failed waits. It only feeds a note, so it ignores an error.
+func (a *app) noteKeptFailures(ctx context.Context, b *client.Board, s selection) {
+	if !s.isKey() {
+		return
+	}
+	why, _, _ := b.Why(ctx, s.Pattern, client.ReadOptions{})
+	for _, row := range why.GetRows() {
+		if row.What == leaseinfo.WhyKeeps {
+			a.console.Warn("note: %s: %s", row.About, a.console.NodeHint(row.Command, row.CommandWording))
+		}
+	}
 }
 
 // noteFirstAssignee warns that a job's question cannot be passed on to another person.
