@@ -45,7 +45,7 @@ func (a *app) noteKeptFailures(ctx context.Context, b *client.Board, s selection
 	why, _, _ := b.Why(ctx, s.Pattern, client.ReadOptions{})
 	for _, row := range why.GetRows() {
 		if row.What == leaseinfo.WhyKeeps {
-			a.console.Warn("note: %s: %s", row.About, a.console.NodeHint(row.Command, row.CommandWording))
+			a.console.Warn("note: %s: %s", row.About, a.console.WhyCommand(row))
 		}
 	}
 }
