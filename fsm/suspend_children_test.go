@@ -222,6 +222,22 @@ func TestARetryReopensTheWaitThatEndedItsJobWhateverOtherBranchesHaveStored(t *t
 	}
 }
 
+func TestALateAnswerLetsARetryRepeatItsWaitWheneverItCame(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", `assignee: "w1" question: true`)
+	r.wantWait(allParts+" timeout_ms: 0", "c1:unspecified")
+	r.must(`op store_steps {%s steps {name: "page" value: "1"}}`, r.leaseOfParent())
+	r.must("op fail {%s park: true}", r.leaseOfParent())
+	r.wantWhyOfParent("claims/c1 is late, and the job has gone on without it; to wait for it anew, finish or answer that first")
+	r.must(`op retry_items {items {pattern: "claims/p"}}`)
+	r.wantWait(allParts, "c1:unspecified")
+	r.finishItem("claims/c1")
+	r.wantWait(allParts, "c1:unspecified")
+	r.must("op fail {%s park: true}", r.leaseOfParent())
+	r.must(`op retry_items {items {pattern: "claims/p"}}`)
+	r.wantWait(allParts, "c1:done7")
+}
+
 func TestNoWorkerTakesAQuestion(t *testing.T) {
 	r := withParent(t, "")
 	r.run("claim_next claims/c* 9s wait=60s key=idle")

@@ -27,7 +27,7 @@ type modelWait struct {
 	answer    map[string]string // by key, once it is over
 	isRead    bool              // a later run has got the answer
 	isUsed    bool              // the job has stored something since
-	isMended  bool              // an item that it lacks was retried, or was done while the job was parked
+	isMended  bool              // an item that it lacks was retried or answered, or was done while the job was parked
 	isRetried bool              // so was the job, which has not got the answer since
 	isPartial bool              // the job has asked for partial results
 }
@@ -201,7 +201,8 @@ func (m *modelWait) noteRetries(before *state.Board, items map[string]*boardpb.L
 	}
 	for key, answer := range m.answer {
 		wasRetried := !before.Lease(key).Pending() && items[key].Pending()
-		cameLate := items[key].Status().Word() == "done" && !before.Lease(m.op.Key).Pending()
+		hasStopped := m.isRetried || !before.Lease(m.op.Key).Pending()
+		cameLate := items[key].Status().Word() == "done" && (hasStopped || items[key].Question)
 		if isLacking := !strings.HasPrefix(answer, "STATUS_DONE"); isLacking && (wasRetried || cameLate) {
 			m.isMended = true
 		}

@@ -153,6 +153,7 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 		"the child is retried last":  {[]string{store, park, parkChild, retryJob, retryChild}, true, keepsStep},
 		"the job runs already":       {[]string{store, park, parkChild, retryJob, claimJob, retryChild}, false, ""},
 		"done while parked":          {[]string{store, park, endChild, retryJob}, true, keepsStep},
+		"done just after the retry":  {[]string{store, park, retryJob, endChild}, true, keepsStep},
 		"done while it ran":          {[]string{store, endChild, park, retryJob}, false, sameAnswer},
 		"partial":                    {[]string{partial, park, retryJob}, false, sameAnswer},
 		"partial and mended":         {[]string{partial, park, endChild, retryJob}, true, ""},

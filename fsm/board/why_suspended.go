@@ -67,6 +67,9 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 				rows = append(rows, whyOldResult(l, a))
 			case mayWaitAnew && item.Cancelled:
 				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled" + advice, Wording: hint.New("{retry-cancelled $key}", a.Item)})
+			case mayWaitAnew && keepsAnswer && !w.Mended && item.Pending():
+				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is late, and the job has gone on without it; to wait for it anew, finish or answer that first",
+					Wording: hint.New("{why $key}", a.Item)})
 			case mayWaitAnew && item.State == parked:
 				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is parked" + advice, Wording: bringBack(b, item)})
 			}

@@ -334,7 +334,7 @@ type JobWait struct {
 	TimesGoneOn uint64 `protobuf:"varint,24,opt,name=times_gone_on,json=timesGoneOn,proto3" json:"times_gone_on,omitempty"`
 	GoneOnAt    uint64 `protobuf:"varint,25,opt,name=gone_on_at,json=goneOnAt,proto3" json:"gone_on_at,omitempty"` // that count when the job went on from this wait's failure
 	// Such a wait, or one with partial results, begins anew only once both of these hold, in either order.
-	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried, or was done while the job was parked
+	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried or answered, or was done while the job was parked
 	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since
 	// In the record without a name.
 	InputsRev          uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`                              // as in JobStep

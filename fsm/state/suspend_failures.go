@@ -88,8 +88,8 @@ func (x *Txn) reopenFailedWaits(key string) {
 	})
 }
 
-// noteMendedItem runs when an item of a wait that is over has changed. A late result that comes while the job goes on is no
-// sign that somebody wants the wait repeated.
+// noteMendedItem runs when an item of a wait that is over has changed. A worker's late result that comes while the job
+// goes on is no sign that somebody wants the wait repeated. A person's late answer is.
 func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 	if w.Mended || !leaseinfo.MayBeginAnew(w) {
 		return
@@ -99,7 +99,8 @@ func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 		return
 	}
 	wasRetried := cameBack(x.LeaseBefore(key), item)
-	cameLate := isDone(item) && !job.Pending()
+	hasStopped := !job.Pending() || w.JobRetried
+	cameLate := isDone(item) && (hasStopped || item.Question)
 	if !wasRetried && !cameLate {
 		return
 	}

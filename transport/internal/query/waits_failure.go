@@ -42,15 +42,25 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 			return true
 		}
 		remedy := remedyFor(b, a)
-		needsRetry := b.Lease(a.Item).GetState() == boardpb.LeaseState_LEASE_STATE_PARKED
-		isMendable := leaseinfo.MayBeginAnew(w) && (w.Mended || needsRetry)
-		if (w.Partial || hasGoneOn) && !isMendable {
-			remedy = "the job has gone on from this answer, so it waits anew only if you retry " + w.Key + " and forget its steps"
+		if w.Partial || hasGoneOn {
+			remedy = remedyAfterGoingOn(w, b.Lease(a.Item))
 		}
 		text += fmt.Sprintf(": %s is %s (%s); %s", a.Item, statusInSentence(a), shortened(lackOf(a)), remedy)
 		return false
 	})
 	return text
+}
+
+// remedyAfterGoingOn takes an item that the wait lacks, which may be nil.
+func remedyAfterGoingOn(w *boardpb.JobWait, item *boardpb.Lease) string {
+	isUnfinished := item.GetPosted() && item.State != boardpb.LeaseState_LEASE_STATE_DONE
+	switch mayBeginAnew := leaseinfo.MayBeginAnew(w); {
+	case mayBeginAnew && w.Mended:
+		return "retry " + w.Key + " to wait anew"
+	case mayBeginAnew && isUnfinished:
+		return "the job has gone on without it; to wait anew, first finish, answer or retry it, and then retry " + w.Key
+	}
+	return "the job has gone on from this answer, so it waits anew only if you retry " + w.Key + " and forget its steps"
 }
 
 func recordedStatus(a *boardpb.Awaited) string {

@@ -2,6 +2,8 @@ package steer
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"raftboard/client"
 	"raftboard/internal/fsm/leaseinfo"
@@ -37,16 +39,21 @@ func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s select
 		countOfChildren(n), firstOf(before, n), before[0])
 }
 
-// noteKeptFailures says what a single retried job keeps of its failed waits. It only feeds a note, so it ignores an error.
-func (a *app) noteKeptFailures(ctx context.Context, b *client.Board, s selection) {
-	if !s.isKey() {
+// keptFailures says what a single parked job would keep of its failed waits. It only feeds a note, so it ignores an error.
+func keptFailures(ctx context.Context, b *client.Board, items client.Selection) []*wirepb.WhyRow {
+	if items.Pattern == "" || strings.Contains(items.Pattern, "*") {
+		return nil
+	}
+	why, _, _ := b.Why(ctx, items.Pattern, client.ReadOptions{})
+	return slices.DeleteFunc(why.GetRows(), func(row *wirepb.WhyRow) bool { return row.What != leaseinfo.WhyKeeps })
+}
+
+func (a *app) noteKeptFailures(kept []*wirepb.WhyRow, total client.Steered) {
+	if total.Changed == 0 {
 		return
 	}
-	why, _, _ := b.Why(ctx, s.Pattern, client.ReadOptions{})
-	for _, row := range why.GetRows() {
-		if row.What == leaseinfo.WhyKeeps {
-			a.console.Warn("note: %s: %s", row.About, a.console.WhyCommand(row))
-		}
+	for _, row := range kept {
+		a.console.Warn("note: %s: %s", row.About, a.console.WhyCommand(row))
 	}
 }
 

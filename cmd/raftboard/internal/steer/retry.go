@@ -20,6 +20,7 @@ import (
 
 func (a *app) retryCommand() *cobra.Command {
 	var opts client.RetryOptions
+	var kept []*wirepb.WhyRow
 	var failure string
 	c := a.itemCommand(cli.Verb{Use: "retry KEY|PATTERN", Short: "Put parked, cancelled or done items back in the queue",
 		Long: `The items get all their attempts again, and prerequisites go first. The next claimant gets the note,
@@ -44,11 +45,15 @@ raftboard retry claims/fetch --status done --note "use the new address"`},
 							a.console.Hint("{failures $pattern} shows the groups", pattern)))
 					}
 				}
+				if !opts.ForgetSteps && !a.g.Quiet { // first, because an idle worker takes the item at once
+					kept = keptFailures(ctx, b, items)
+				}
 				return b.Retry(ctx, items, opts)
 			},
 			remarks:    stoppedItems,
 			mayRestart: true,
 			afterwards: func(ctx context.Context, b *client.Board, s selection, total client.Steered) {
+				a.noteKeptFailures(kept, total)
 				a.noteOutdated(ctx, b, s, total, opts.Dependents)
 				a.notePausingSlots(ctx, b, s)
 			},

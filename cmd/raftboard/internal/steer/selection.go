@@ -122,9 +122,6 @@ func (a *app) steer(ctx context.Context, act action, s selection) error {
 	if act.mayRestart {
 		defer a.noteEarlierChildren(ctx, b, s, a.unfinishedChildren(ctx, b, s))
 	}
-	if act.verb == "retry" {
-		defer a.noteKeptFailures(ctx, b, s)
-	}
 	total, err := act.apply(ctx, b, items)
 	a.console.ShowProgress("")
 	if err != nil {
