@@ -7,7 +7,7 @@ import { createToken, eventually, operator } from "./harness.ts";
 import { audit, button, card, confirm, follow, go, open, PHONE, see } from "./user.ts";
 
 type Call = Awaited<ReturnType<typeof newBoard>>["call"];
-type Child = { key: string; value: unknown; for?: string };
+type Child = { key: string; value: unknown; for?: string; ask?: string };
 
 const MARKUP = '<img src="x"> Publish the report?';
 const parts = (count: number, more = {}) => numbered("claims/part/p", count).map((key, value) => ({ key, value, ...more }));
@@ -138,6 +138,14 @@ export function parentTests() {
     await button(page, "No to claims/sign-off").click();
     await confirm(page, "Answered claims/sign-off as ann.");
     assert.equal((await call("keys/claims/sign-off")).value, false);
+  });
+
+  test("waiting: a question needs you, although a worker of your name serves its queue", async (t) => {
+    const { call } = await newBoard("own-name");
+    await call("loops", { ttl_ms: 600_000, process: { host: "h", pid: 1, worker_id: "ann", pattern: "claims/*" } }, "ann");
+    await suspend(call, "claims/report", [{ key: "claims/sign-off", value: "Ship it?", ask: "ann" }], { name: "all" });
+    const page = await open(t, "own-name/now", await createToken("ann", "--role worker --keys claims/**"));
+    await see(card(page, "Needs you"), "Ship it?");
   });
 
   test("schedules show their next time, a pause, and what holds them up", async (t) => {
