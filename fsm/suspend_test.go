@@ -140,6 +140,7 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 		endChild   = "txn claim claims/c1 ; complete claims/c1 gen=1 result=7"
 
 		sameAnswer = `its next run gets the same answer at "w", with results missing; if that is why it has failed, start it afresh`
+		needsItems = `its next run gets the same answer at "w", until the items that it lacks are answered or retried; see which`
 		keepsStep  = `its next run keeps what it stored after a wait had failed ("s"); if that rests on the failure, start it afresh`
 	)
 	for name, test := range map[string]struct {
@@ -148,14 +149,14 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 		why          string
 	}{
 		"nothing stored":             {[]string{notify, park, retryJob}, true, ""},
-		"a step":                     {[]string{store, park, retryJob}, false, sameAnswer},
+		"a step":                     {[]string{store, park, retryJob}, false, needsItems},
 		"the child is retried first": {[]string{store, park, parkChild, retryChild, retryJob}, true, keepsStep},
 		"the child is retried last":  {[]string{store, park, parkChild, retryJob, retryChild}, true, keepsStep},
 		"the job runs already":       {[]string{store, park, parkChild, retryJob, claimJob, retryChild}, false, ""},
 		"done while parked":          {[]string{store, park, endChild, retryJob}, true, keepsStep},
 		"done just after the retry":  {[]string{store, park, retryJob, endChild}, true, keepsStep},
-		"done while it ran":          {[]string{store, endChild, park, retryJob}, false, sameAnswer},
-		"partial":                    {[]string{partial, park, retryJob}, false, sameAnswer},
+		"done while it ran":          {[]string{store, endChild, park, retryJob}, false, needsItems},
+		"partial":                    {[]string{partial, park, retryJob}, false, needsItems},
 		"partial and mended":         {[]string{partial, park, endChild, retryJob}, true, ""},
 		"partial and a step":         {[]string{partial, store, park, endChild, retryJob}, false, sameAnswer},
 	} {

@@ -95,7 +95,12 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 			keepsSteps = keepsSteps || w.GoneOnAt > 0
 		case len(rows) == 0:
 			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
-			rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
+			row := WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh}
+			if leaseinfo.MayBeginAnew(w) { // that would keep its steps and children
+				row.About = fmt.Sprintf("its next run gets the same answer at %q, until the items that it lacks are answered or retried; see which", w.Name)
+				row.Wording = hint.New("{waits $key}", l.Key)
+			}
+			rows = append(rows, row)
 		}
 		return true
 	})
