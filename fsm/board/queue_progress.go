@@ -75,7 +75,9 @@ func BehindAttachments(b *state.Board, pattern, principal string) (n uint64) {
 	stuck, behind := newStuckFinder(b), newStuckFinder(b)
 	behind.also = (*boardpb.Lease).GetHasAttachments
 	b.ItemsUnder(p, isPending, func(l *boardpb.Lease) bool {
-		if l.Pending() && leaseinfo.IsWorkFor(l, principal) && stuck.cause(l) == nil && (l.HasAttachments || behind.cause(l) != nil) {
+		// The others are counted as ForOthers or Stuck already.
+		isOwnWork := l.Pending() && leaseinfo.IsWorkFor(l, principal) && stuck.cause(l) == nil
+		if isOwnWork && (l.HasAttachments || behind.cause(l) != nil) {
 			n++
 		}
 		return true

@@ -54,6 +54,7 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		keepsAnswer := leaseinfo.KeepsAnswer(w)
 		mayWaitAnew := (!keepsAnswer || leaseinfo.MayBeginAnew(w)) && l.State == parked
+		needsMending := mayWaitAnew && keepsAnswer && !w.Mended // a retry of the job alone would give it the same answer
 		advice := ", so retry that first"
 		if keepsAnswer {
 			advice = ", and the job has gone on without it; to wait for it anew, retry that first"
@@ -67,7 +68,7 @@ func whyAnswers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 				rows = append(rows, whyOldResult(l, a))
 			case mayWaitAnew && item.Cancelled:
 				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is cancelled" + advice, Wording: hint.New("{retry-cancelled $key}", a.Item)})
-			case mayWaitAnew && keepsAnswer && !w.Mended && item.Pending():
+			case needsMending && item.Pending():
 				rows = append(rows, WhyRow{What: "awaits", About: a.Item + " is late, and the job has gone on without it; to wait for it anew, finish or answer that first",
 					Wording: hint.New("{why $key}", a.Item)})
 			case mayWaitAnew && item.State == parked:
@@ -96,7 +97,7 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		case len(rows) == 0:
 			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
 			row := WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh}
-			if leaseinfo.MayBeginAnew(w) { // that would keep its steps and children
+			if leaseinfo.MayBeginAnew(w) { // unlike a fresh start, mending keeps its steps and children
 				row.About = fmt.Sprintf("its next run gets the same answer at %q, until the items that it lacks are answered or retried; see which", w.Name)
 				row.Wording = hint.New("{waits $key}", l.Key)
 			}
