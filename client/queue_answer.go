@@ -20,7 +20,7 @@ import (
 // nothing, and sets Result.Replayed.
 //
 // A key can be asked again with another question. To answer only the one that was read, give its ref, as in claims/ok@1.
-// If the job that asked has ended, or is parked, cancelled or past its timeout, Result.Message says so.
+// If the job that asked is not going to use the answer, as when it is parked or past its timeout, Result.Message says so.
 //
 // The error is ErrForbidden if the item is for somebody else, and ErrNotReady if it cannot be claimed now. It is ErrWrongState
 // if the item has another answer, is for nobody, or has changed.
@@ -78,6 +78,12 @@ func (a ownAnswer) notFound() error {
 		hint.New("{claims} shows the queue"))
 }
 
+func (a ownAnswer) cancelled(item *boardpb.Lease) error {
+	res := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_NOT_READY, Key: a.key, Generation: item.Generation, Field: boardpb.FieldCancelled,
+		Reason: item.Reason, Message: a.key + " was cancelled, so it needs no answer any more"}
+	return &Error{Result: hint.Set(res, hint.New("{why $key} says who cancelled it, and why", a.key))}
+}
+
 func (a ownAnswer) changed() error {
 	return a.refuse(boardpb.Code_CODE_WRONG_STATE, "changed", "the question "+a.key+" has changed since it was read",
 		hint.New("read it again: {get $key}", a.key))
@@ -114,6 +120,8 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 	case item.Assignee == "" && !item.Question:
 		return a.refuse(boardpb.Code_CODE_WRONG_STATE, "unassigned", a.key+" is assigned to nobody, so it is work for a worker and not a question",
 			hint.New("check the key; to do that work yourself, claim the item and complete it"))
+	case item.Cancelled:
+		return a.cancelled(item)
 	case item.FirstAssignee != "" && item.FirstAssignee != item.Assignee:
 		return a.refuse(boardpb.Code_CODE_FORBIDDEN, "for",
 			fmt.Sprintf("%s is now for %s, but only the answer of %s counts, who was asked first", a.key, cmp.Or(item.Assignee, "nobody"), item.FirstAssignee),

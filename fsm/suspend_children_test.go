@@ -260,40 +260,6 @@ func TestNoWorkerTakesAQuestion(t *testing.T) {
 	r.wantField(r.postChild("claims/c2", `assignee: "human" question: true`), "assignee")
 }
 
-func TestAQuestionFiresItsTriggersOnceAndStallsNoQueue(t *testing.T) {
-	r := withParent(t, "")
-	const ask = `assignee: "ann" question: true`
-	wantPosted := func(want string) {
-		t.Helper()
-		r.settle()
-		var got []string
-		for trigger := range r.board().Triggers {
-			got = append(got, fmt.Sprint(trigger.Name, ":", trigger.Posted))
-		}
-		if fmt.Sprint(got) != want {
-			t.Fatalf("the triggers have posted %v, want %s", got, want)
-		}
-	}
-	r.postChild("claims/c1", ask+" delay_ms: 1000")
-	r.must(`op trigger_add {name: "ask" on: "*" post: "claims/note-" event: TRIGGER_EVENT_QUESTION existing: true}`)
-	r.must(`op trigger_add {name: "bob" on: "bob" post: "claims/note-" event: TRIGGER_EVENT_QUESTION existing: true}`)
-	r.must(`op trigger_add {name: "stall" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000}`)
-	r.must(`op trigger_add {name: "write" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_WRITE}`)
-	r.postChild("claims/c1", ask)
-	r.postChild("claims/c2", ask)
-	wantPosted("[ask:2 bob:0 stall:0 write:1]")
-	r.startAfresh()
-	r.postChild("claims/c2", ask)
-	r.wantWait(allParts, "suspended")
-	r.tickAfter(30_000)
-	wantPosted("[ask:3 bob:0 stall:0 write:2]")
-	r.must(`op cancel_items {items {pattern: "claims/c*"}}`)
-	r.must(`op retry_items {items {pattern: "claims/c1" statuses: ITEM_STATUS_CANCELLED}}`)
-	r.startAfresh()
-	r.postChild("claims/c2", ask)
-	wantPosted("[ask:5 bob:0 stall:0 write:3]")
-}
-
 func TestAChildComesAfterNoPatternOfChildren(t *testing.T) {
 	r := withParent(t, "")
 	r.wantField(r.run(`op enqueue {items {key: "claims/sum" value: "1" after: "claims/c*"} items {key: "claims/c1" value: "1"} children: true fence {%s}}`,

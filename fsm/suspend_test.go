@@ -141,7 +141,7 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 
 		sameAnswer = `its next run gets the same answer at "w", with results missing; if that is why it has failed, start it afresh`
 		needsItems = `its next run gets the same answer at "w", until the items that it lacks are answered or retried; see which`
-		keepsStep  = `its next run keeps what it stored after a wait had failed ("s"); if that rests on the failure, start it afresh`
+		keepsStep  = `its next run keeps the steps that it stored while a wait lacked results, the last of which is "s"; if they depend on that wait, start it afresh`
 	)
 	for name, test := range map[string]struct {
 		afterTimeout []string
@@ -179,6 +179,47 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 			}
 			if why != test.why {
 				t.Errorf("why says %q, want %q", why, test.why)
+			}
+		})
+	}
+}
+
+func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *testing.T) {
+	const (
+		report = `op store_steps {%s steps {name: "report" value: "1"}}`
+		alert  = `op store_steps {%s steps {name: "alert" value: "1"}}`
+		giveUp = `op fail {%s park: true failed_wait: "w"}`
+		park   = `op fail {%s park: true}`
+	)
+	for name, test := range map[string]struct {
+		afterTimeout []string
+		want         string
+	}{
+		"nothing stored":        {[]string{giveUp}, ""},
+		"it gives up":           {[]string{alert, report, giveUp}, "report"},
+		"it fails in other way": {[]string{report, park}, "report"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := withParent(t, "")
+			r.must(`op store_steps {%s steps {name: "before" value: "1"}}`, r.leaseOfParent())
+			r.postChild("claims/c1", "")
+			r.wantWait(allParts+" timeout_ms: 0", "c1:unspecified")
+			for _, command := range test.afterTimeout {
+				r.must(command, r.leaseOfParent())
+			}
+			r.finishItem("claims/c1")
+			r.must(`op retry_items {items {pattern: "claims/p"}}`)
+			r.must("claim claims/p")
+			r.wantWait(allParts+" timeout_ms: 0", "c1:done7")
+			r.must(`op store_steps {%s steps {name: "later" value: "1"}}`, r.leaseOfParent())
+			r.must(`op complete {%s result: "1"}`, r.leaseOfParent())
+			if got := r.restored().View().Board(r.board().Name()).Lease("claims/p").KeptStep; got != test.want {
+				t.Errorf("the result is marked with %q, want %q", got, test.want)
+			}
+			r.must(`op retry_items {items {pattern: "claims/p" statuses: ITEM_STATUS_DONE}}`)
+			r.finishItem("claims/p")
+			if got := r.board().Lease("claims/p").KeptStep; got != "" {
+				t.Errorf("the result of a fresh start is marked with %q", got)
 			}
 		})
 	}

@@ -84,7 +84,7 @@ type Result[T any] struct {
 	Key, Ref, Worker string
 
 	Value    T
-	Warnings []string // set if it was invalidated, was made from input that was partial or no longer stands, or has a RepeatedStep
+	Warnings []string // set if it was invalidated, was made from input that was partial or no longer stands, or from doubtful steps
 
 	RepeatedStep string // a step's name that its job used twice, so the value may be wrong; Results also logs that with slog
 }
@@ -101,7 +101,7 @@ func Results[T any](ctx context.Context, b *Board, pattern string) iter.Seq2[Res
 			}
 			r := Result[T]{Key: item.GetKey(), Ref: item.GetResultRef(), Worker: item.GetWorker(), Warnings: marktext.InputWarnings(notes)}
 			r.RepeatedStep = item.GetRepeatedStep()
-			for _, warning := range marktext.ResultWarnings(r.RepeatedStep) {
+			for _, warning := range marktext.ResultWarnings(item) {
 				warning += b.onThisBoard(" with raftboard retry " + r.Key + " --status done --forget-steps")
 				r.Warnings = append(r.Warnings, warning)
 				slog.Warn("raftboard: "+warning, "item", r.Key)

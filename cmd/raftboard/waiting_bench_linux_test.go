@@ -65,13 +65,16 @@ func BenchmarkIdleWaits(b *testing.B) {
 			Schedule: &boardpb.Schedule{Cron: fmt.Sprintf("%d 0 29 2 *", i%60), Tz: "Europe/Oslo"}})
 		waiting.check(err)
 	}
-	waiting.letPass(7 * time.Minute) // the snapshots of the load end, and its garbage is collected
-	w, r, e := waiting.nodesCPU(), ready.nodesCPU(), empty.nodesCPU()
-	waiting.letPass(6 * time.Minute)
-	w, r, e = waiting.nodesCPU()-w, ready.nodesCPU()-r, empty.nodesCPU()-e
-	b.ReportMetric(w.Seconds(), "cpu-s")
-	b.ReportMetric(w.Seconds()/r.Seconds(), "x-ready")
-	b.ReportMetric(w.Seconds()/e.Seconds(), "x-empty")
+	measure := func(name string, span time.Duration) {
+		w, r, e := waiting.nodesCPU(), ready.nodesCPU(), empty.nodesCPU()
+		waiting.letPass(span)
+		w, r, e = waiting.nodesCPU()-w, ready.nodesCPU()-r, empty.nodesCPU()-e
+		b.ReportMetric(w.Seconds(), name+"-cpu-s")
+		b.ReportMetric(w.Seconds()/r.Seconds(), name+"-x-ready")
+		b.ReportMetric(w.Seconds()/e.Seconds(), name+"-x-empty")
+	}
+	measure("after-load", 7*time.Minute) // the snapshots of the load end, and its garbage is collected
+	measure("idle", 6*time.Minute)
 }
 
 // suspendAll lets half of the jobs sleep, and the others wait for one item.

@@ -139,7 +139,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	rows = append(rows, whyRetries(l)...)
 	rows = append(rows, whyEdited(l)...)
 	rows = append(rows, whyInputs(b, l)...)
-	rows = append(rows, whyRepeatedStep(l)...)
+	rows = append(rows, whyDoubtfulResult(l)...)
 	if p := state.Priority(l); p != state.DefaultPriority && l.State == free {
 		rows = append(rows, WhyRow{What: "priority", About: fmt.Sprintf("%d, where 0 goes first and %d last", p, state.LastPriority)})
 	}

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/fsm/question"
 )
@@ -87,13 +87,15 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if job == nil || l.State == held || l.Cancelled {
 		return nil
 	}
-	afresh, keepsSteps := hint.New("{retry-afresh $key}", l.Key), job.StoredAfterFailure
+	afresh, keptStep := hint.New("{retry-afresh $key}", l.Key), job.KeptStep
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
 		hasGoneOn := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
 		switch {
 		case !hasGoneOn, l.State != parked && !w.JobRetried:
 		case w.Mended && leaseinfo.MayBeginAnew(w):
-			keepsSteps = keepsSteps || w.GoneOnAt > 0
+			if w.GoneOnAt > 0 {
+				keptStep = job.NewestStep
+			}
 		case len(rows) == 0:
 			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
 			row := WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh}
@@ -105,28 +107,11 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		return true
 	})
-	if keepsSteps {
-		about := "its next run keeps what it stored after a wait had failed (" + storedSince(b, l.Key, job.WallMs) + "); if that rests on the failure, start it afresh"
+	if keptStep != "" {
+		about := "its next run keeps " + marktext.KeptSteps(keptStep) + "; if they depend on that wait, start it afresh"
 		rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
 	}
 	return rows
-}
-
-// storedSince names the newest steps of a job from a time on.
-func storedSince(b *state.Board, key string, wallMs int64) string {
-	var steps []*boardpb.JobStep
-	b.Steps(key, "", func(step *boardpb.JobStep) bool {
-		if step.WallMs >= wallMs && !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) {
-			steps = append(steps, &boardpb.JobStep{Name: step.Name, WallMs: step.WallMs})
-		}
-		return true
-	})
-	if len(steps) == 0 {
-		return "children"
-	}
-	slices.SortStableFunc(steps, func(a, b *boardpb.JobStep) int { return cmp.Compare(b.WallMs, a.WallMs) })
-	names := namesOf(steps[:min(len(steps), whyWaiting)], func(step *boardpb.JobStep) string { return strconv.Quote(step.Name) })
-	return SomeOf(names, uint64(len(steps)))
 }
 
 func whyOldResult(l *boardpb.Lease, a *boardpb.Awaited) WhyRow {

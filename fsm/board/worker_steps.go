@@ -94,12 +94,12 @@ func noteRepeatedStep(x *state.Txn, l *boardpb.Lease, repeated string, steps []*
 	x.PutLease(next)
 }
 
-// whyRepeatedStep warns of the result of a done item.
-func whyRepeatedStep(l *boardpb.Lease) (rows []WhyRow) {
+// whyDoubtfulResult warns of the result of a done item.
+func whyDoubtfulResult(l *boardpb.Lease) (rows []WhyRow) {
 	if l.State != done {
 		return nil
 	}
-	for _, warning := range marktext.ResultWarnings(l.RepeatedStep) {
+	for _, warning := range marktext.ResultWarnings(l) {
 		rows = append(rows, WhyRow{What: "warning", About: warning})
 	}
 	return rows

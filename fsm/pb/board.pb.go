@@ -11548,15 +11548,15 @@ func (x *ReadPair) GetCount() uint64 {
 
 // InputNotes is what a job must know about the values that it starts from.
 type InputNotes struct {
-	state              protoimpl.MessageState `protogen:"open.v1"`
-	Marks              []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
-	MoreMarks          uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
-	Gaps               *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
-	DeletedCause       string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`                      // the ref of which its input is a copy, if that key has been deleted since
-	ForOwnPoster       bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"`                   // it is a child for the name under which its parent ran, so it may be meant as a question
-	StoredAfterFailure bool                   `protobuf:"varint,6,opt,name=stored_after_failure,json=storedAfterFailure,proto3" json:"stored_after_failure,omitempty"` // as in JobWait
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                           // the first few: of its input, of earlier work on it, and of its prerequisites' results
+	MoreMarks     uint64                 `protobuf:"varint,2,opt,name=more_marks,json=moreMarks,proto3" json:"more_marks,omitempty"` // how many others have a mark
+	Gaps          *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
+	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`    // the ref of which its input is a copy, if that key has been deleted since
+	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant as a question
+	KeptStep      string                 `protobuf:"bytes,7,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`                // as in JobWait
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *InputNotes) Reset() {
@@ -11624,11 +11624,11 @@ func (x *InputNotes) GetForOwnPoster() bool {
 	return false
 }
 
-func (x *InputNotes) GetStoredAfterFailure() bool {
+func (x *InputNotes) GetKeptStep() string {
 	if x != nil {
-		return x.StoredAfterFailure
+		return x.KeptStep
 	}
-	return false
+	return ""
 }
 
 // Mark is what a reader must know of a record beside what it says.
@@ -11930,6 +11930,7 @@ type Lease struct {
 	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
 	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
 	Question          bool     `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                               // as in Item
+	KeptStep          string   `protobuf:"bytes,68,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`                // of a done item: as in JobWait, whose record is gone
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12410,6 +12411,13 @@ func (x *Lease) GetQuestion() bool {
 		return x.Question
 	}
 	return false
+}
+
+func (x *Lease) GetKeptStep() string {
+	if x != nil {
+		return x.KeptStep
+	}
+	return ""
 }
 
 // Rounds says how often jobs have sent an item's result back since a person last retried it (feature level 6).
@@ -19070,7 +19078,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bReadPair\x12\x16\n" +
 	"\x06reader\x18\x01 \x01(\tR\x06reader\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"\x8b\x02\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\xfc\x01\n" +
 	"\n" +
 	"InputNotes\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1d\n" +
@@ -19078,8 +19086,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"more_marks\x18\x02 \x01(\x04R\tmoreMarks\x121\n" +
 	"\x04gaps\x18\x03 \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12#\n" +
 	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\x12$\n" +
-	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\x120\n" +
-	"\x14stored_after_failure\x18\x06 \x01(\bR\x12storedAfterFailure\"\x8d\x01\n" +
+	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\x12\x1b\n" +
+	"\tkept_step\x18\a \x01(\tR\bkeptStepJ\x04\b\x06\x10\a\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
@@ -19105,7 +19113,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xfc\x10\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\x99\x11\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -19184,7 +19192,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bsleeping\x18@ \x01(\bR\bsleeping\x12%\n" +
 	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x19\n" +
 	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1a\n" +
-	"\bquestion\x18C \x01(\bR\bquestionB\v\n" +
+	"\bquestion\x18C \x01(\bR\bquestion\x12\x1b\n" +
+	"\tkept_step\x18D \x01(\tR\bkeptStepB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +

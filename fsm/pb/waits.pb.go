@@ -312,9 +312,9 @@ type JobWait struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Key                string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Name               string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"`                   // of the attempt that began it
-	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`                                 // of the board then
-	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`             // in the record without a name: when the job first went on from a failure
+	Generation         uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // of the attempt that began it
+	Rev                uint64                 `protobuf:"varint,4,opt,name=rev,proto3" json:"rev,omitempty"`               // of the board then
+	WallMs             int64                  `protobuf:"varint,5,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
 	ItemsSum           []byte                 `protobuf:"bytes,6,opt,name=items_sum,json=itemsSum,proto3" json:"items_sum,omitempty"`        // a hash of WaitFor.items
 	Patterns           []string               `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`                        // those among the items
 	OfChildren         uint32                 `protobuf:"varint,8,opt,name=of_children,json=ofChildren,proto3" json:"of_children,omitempty"` // one bit for each pattern that stands for children
@@ -337,11 +337,12 @@ type JobWait struct {
 	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried or answered, or was done while the job was parked
 	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since
 	// In the record without a name.
-	InputsRev          uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`                              // as in JobStep
-	SawFailure         bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`                           // a wait has failed, and the job has not gone on since it got that answer
-	StoredAfterFailure bool   `protobuf:"varint,26,opt,name=stored_after_failure,json=storedAfterFailure,proto3" json:"stored_after_failure,omitempty"` // a failed wait is to begin anew, and the job keeps what it has stored since the failure
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`    // as in JobStep
+	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"` // a wait has failed, and the job has not gone on since it got that answer
+	NewestStep    string `protobuf:"bytes,29,opt,name=newest_step,json=newestStep,proto3" json:"newest_step,omitempty"`  // the last that the job has stored since it first got such an answer
+	KeptStep      string `protobuf:"bytes,30,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`        // newest_step when such a wait was to begin anew. That step may rest on the failure.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobWait) Reset() {
@@ -556,11 +557,18 @@ func (x *JobWait) GetSawFailure() bool {
 	return false
 }
 
-func (x *JobWait) GetStoredAfterFailure() bool {
+func (x *JobWait) GetNewestStep() string {
 	if x != nil {
-		return x.StoredAfterFailure
+		return x.NewestStep
 	}
-	return false
+	return ""
+}
+
+func (x *JobWait) GetKeptStep() string {
+	if x != nil {
+		return x.KeptStep
+	}
+	return ""
 }
 
 // Awaited says what a wait knows of one item. Without a name, it marks the item as a child.
@@ -744,7 +752,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\xfd\x06\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\x8f\a\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -780,14 +788,16 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\n" +
 	"inputs_rev\x18\x13 \x01(\x04R\tinputsRev\x12\x1f\n" +
 	"\vsaw_failure\x18\x17 \x01(\bR\n" +
-	"sawFailure\x120\n" +
-	"\x14stored_after_failure\x18\x1a \x01(\bR\x12storedAfterFailure\"V\n" +
+	"sawFailure\x12\x1f\n" +
+	"\vnewest_step\x18\x1d \x01(\tR\n" +
+	"newestStep\x12\x1b\n" +
+	"\tkept_step\x18\x1e \x01(\tR\bkeptStep\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x02\x12\x0e\n" +
 	"\n" +
-	"STATE_OVER\x10\x03\"\xc7\x04\n" +
+	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xc7\x04\n" +
 	"\aAwaited\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +

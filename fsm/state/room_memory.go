@@ -169,7 +169,7 @@ func retriedStates(rec storedLease, l *boardpb.Lease) int {
 // surplusOfLease is what the states of a lease cost beyond their fixed prices.
 func surplusOfLease(rec storedLease, l *boardpb.Lease) int {
 	return retryMemory*retriedStates(rec, l) + replacedListsMemory(rec, l, MaxLeaseStates) + lineageMemory(l) +
-		repeatedStepMemory(l, rec.earlier()) + finishedMemory(l, rec.earlier()) + roundsMemory(l, rec.earlier())
+		stepNamesMemory(l, rec.earlier()) + finishedMemory(l, rec.earlier()) + roundsMemory(l, rec.earlier())
 }
 
 // reprice brings the state's total up to date after a change of a board.

@@ -24,7 +24,7 @@ const (
 // l is its newest state, or nil.
 func exemptOfLease(rec storedLease, l *boardpb.Lease) int {
 	exempt := retryMemory*min(retriedStates(rec, l), 1+statesAtBudget) + replacedListsMemory(rec, l, statesAtBudget) + lineageMemory(l) +
-		repeatedStepMemory(l, min(rec.earlier(), statesAtBudget)) + roundsMemory(l, min(rec.earlier(), statesAtBudget))
+		stepNamesMemory(l, min(rec.earlier(), statesAtBudget)) + roundsMemory(l, min(rec.earlier(), statesAtBudget))
 	if l != nil && (!isDone(l) || !l.Posted) { // finishMemory has paid for the states of a done item
 		exempt += stateMemory * min(rec.earlier(), statesAtBudget)
 		if l.Posted && l.Retried.GetRev() > 0 { // it was done, and was sent back

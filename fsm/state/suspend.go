@@ -52,7 +52,6 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 		w.Patterns = append(w.Patterns, item)
 	}
 	x.ensureJobRecord(l)
-	x.setStoredAfterFailure(l.Key, false)
 	w.TimesGoneOn = x.JobWait(l.Key, "").TimesGoneOn
 	x.gather(w, &boardpb.FollowUp{Kind: gatherLeft, Key: w.Key, Needs: keys})
 	return w
@@ -181,10 +180,19 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 			x.storeAwaited(ch.key, nil)
 		}
 	}
+	var questions []string
 	awaitedTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.Awaited]) bool {
 		a := r.newest()
-		if a.Key == f.Key && isSpent(a.Generation) && room.take() {
+		switch {
+		case a.Key != f.Key || !isSpent(a.Generation) || !room.take():
+		case !x.isOwnOpenQuestion(a):
 			x.storeAwaited(id, nil)
+		case x.settling:
+			x.s.budget.Spend(2 * changePrice(x.Lease(a.Item)))
+			x.storeAwaited(id, nil)
+			questions = append(questions, a.Item)
+		default: // the job's own item is only half changed, so no other may change now
+			room.isUsedUp = true
 		}
 		return a.Key == f.Key && !room.isUsedUp
 	})
@@ -196,6 +204,9 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 		return w.Key == f.Key && !room.isUsedUp
 	})
 	x.keepFollowUp(&boardpb.FollowUp{Kind: waitsLeft, Key: f.Key, Made: f.Made}, room.isUsedUp)
+	for _, key := range questions {
+		x.cancelAbandonedQuestion(key)
+	}
 }
 
 // allowance says how many records a walk may take. It gets a few even if the entry's budget is spent, because a
@@ -214,7 +225,7 @@ func (x *Txn) newAllowance() *allowance {
 
 func (a *allowance) take() bool {
 	a.free--
-	a.isUsedUp = a.free < 0 && a.x.s.budget.Spent()
+	a.isUsedUp = a.isUsedUp || a.free < 0 && a.x.s.budget.Spent()
 	return !a.isUsedUp
 }
 

@@ -126,11 +126,13 @@ func isWellFormed(w *boardpb.JobWait) bool {
 	hasPatterns := areDistinct && len(w.Patterns) <= leaseinfo.MaxWaitPatterns && !slices.ContainsFunc(w.Patterns, isNoPattern)
 	hasIdentity := len(w.Name) <= boardpb.MaxStepNameBytes && !strings.Contains(w.Name, "\x00") && w.Generation > 0
 	hasTimes := within(w.UntilTMs) && w.WallMs >= 0 && w.WallMs <= lastWallMs
-	return hasPatterns && hasIdentity && hasTimes
+	namesSteps := max(len(w.NewestStep), len(w.KeptStep)) <= boardpb.MaxStepNameBytes
+	return hasPatterns && hasIdentity && hasTimes && namesSteps
 }
 
-// suspension checks that something will wake an item.
+// suspension checks what an item says of its waits, and that something will wake it.
 func (s *soundness) suspension(l *boardpb.Lease) {
+	s.must(len(l.KeptStep) <= boardpb.MaxStepNameBytes, "the kept step of %q is not valid", l.Key)
 	if l.Wait != "" {
 		w, _ := jobWaitTable.on(s.b).get(jobWaitID(l.Key, l.Wait))
 		s.must(isActiveWait(w) && l.State == boardpb.LeaseState_LEASE_STATE_FREE, "the wait of %q is missing", l.Key)

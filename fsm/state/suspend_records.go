@@ -42,7 +42,8 @@ func jobWaitBytes(w *boardpb.JobWait) uint64 {
 	}
 	id := len(w.Key) + len(w.Name)
 	patterns := len(w.Patterns)*(awaitedPatternOverhead+id) + 2*textBytes(w.Patterns)
-	return uint64(jobWaitOverhead + 3*id + patterns + textBytes(w.Circle))
+	steps := len(w.NewestStep) + len(w.KeptStep)
+	return uint64(jobWaitOverhead + 3*id + patterns + steps + textBytes(w.Circle))
 }
 
 // awaitedBytes is the same for what a wait knows of an item.
@@ -178,22 +179,6 @@ func (b *board) isAwaited(key string) bool {
 // HasJobWaits tells whether any job of the board may have waits or children.
 func (x *Txn) HasJobWaits() bool { return !isEmpty(x, jobWaitTable) }
 
-// questionScan bounds HasOpenQuestion, which only words a notice.
-const questionScan = 256
-
-// HasOpenQuestion tells whether a pattern has a ready item with an assignee that a job is waiting for.
-func (x *Txn) HasOpenQuestion(p Pattern) (found bool) {
-	left := questionScan
-	eachPair(&x.b.suspend.asked.pairs, p.Prefix(), func(key, id string) bool {
-		x.s.budget.Spend(2 * budget.Read)
-		job, name, _ := strings.Cut(id, "\x00")
-		name, _, _ = strings.Cut(name, "\x00")
-		found, left = p.Match(key) && isReady(x.Lease(key)) && isActiveWait(x.JobWait(job, name)), left-1
-		return !found && left > 0
-	})
-	return found
-}
-
 // IsAwaited tells whether an item was a child or in a wait before this Txn.
 func (x *Txn) IsAwaited(key string) bool { return x.b.isAwaited(key) }
 
@@ -261,7 +246,7 @@ func (x *Txn) putAwaited(a *boardpb.Awaited) {
 }
 
 // The fields of a Lease that belong to waits, in its packed form.
-const waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag = 63, 64, 65, 66, 67
+const waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag, keptStepTag = 63, 64, 65, 66, 67, 68
 
 func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(waitTag, l.Wait)
@@ -269,10 +254,11 @@ func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(firstAssigneeTag, l.FirstAssignee)
 	e.added(childOfTag, l.ChildOf)
 	e.flagField(questionTag, l.Question)
+	e.textField(keptStepTag, l.KeptStep)
 }
 
 func (r *reader) suspension(l *boardpb.Lease) {
-	l.Wait, l.FirstAssignee = "", ""
+	l.Wait, l.FirstAssignee, l.KeptStep = "", "", ""
 	if r.has(waitTag) {
 		l.Wait = r.str()
 	}
@@ -282,4 +268,7 @@ func (r *reader) suspension(l *boardpb.Lease) {
 	}
 	l.ChildOf = r.added(childOfTag)
 	l.Question = r.added(questionTag) != 0
+	if r.has(keptStepTag) {
+		l.KeptStep = r.str()
+	}
 }

@@ -20,6 +20,8 @@ type stallWatch struct {
 	dueBefore int // the due items that the running commit found
 }
 
+func (w *stallWatch) due() int { return w.items.Due() + w.items.Questions }
+
 // watchStalls counts the items of a pattern, unless an earlier watch has them or a recount is about to.
 func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recounting bool) *stallWatch {
 	w := &stallWatch{trigger: trigger, on: on, dueBefore: math.MaxInt} // counting items anew brings no new work
@@ -54,10 +56,11 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 			}
 		}
 	}
-	t := w.trigger.newest()
-	next := stall.Next(t, &w.items, news, x.T(), x.Wall())
+	t, items := w.trigger.newest(), w.items
+	items.AwaitsAnswer = items.Questions > 0 && !items.HasWork() && x.HasOpenQuestion(w.on)
+	next := stall.Next(t, &items, news, x.T(), x.Wall())
 	if x.AtLevel(Level6) && !news.Completed {
-		next = stall.WithNotices(t.Stall, next, w.items.Due() > w.dueBefore, x.T())
+		next = stall.WithNotices(t.Stall, next, w.due() > w.dueBefore, x.T())
 	}
 	if x.head.closedRev > 0 {
 		next = nil

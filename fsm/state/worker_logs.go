@@ -159,6 +159,7 @@ func (x *Txn) PutAttemptLog(v *boardpb.AttemptLog) {
 // forgetAttempts drops the logs and notes of the attempts that a lease no longer lists, and the counts and review of an item that is gone.
 func (x *Txn) forgetAttempts(old, l *boardpb.Lease) {
 	x.forgetAttemptPosition(old, l)
+	x.markDoubtfulResult(old, l)
 	x.forgetSpentSteps(old, l)
 	x.forgetRepeatedStep(old, l)
 	forgetRetries(l)

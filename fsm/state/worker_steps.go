@@ -96,6 +96,7 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 	if !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) { // a job may post a notice of a failure, and then give up
 		x.noteProgress(l)
+		x.noteStepAfterFailure(l.Key, step)
 	}
 	id := jobStepID(l.Key, step.Name)
 	if x.dropStep(id); len(step.Value) > 0 {

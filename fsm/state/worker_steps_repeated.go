@@ -37,9 +37,9 @@ func (r *reader) repeatedStep(l *boardpb.Lease) {
 	l.StoredAfterRepeat = r.added(storedAfterRepeatTag) != 0
 }
 
-// repeatedStepMemory is the price of the name in a lease, which may be nil, and in so many of its earlier states.
-func repeatedStepMemory(l *boardpb.Lease, earlierStates int) int {
-	return len(l.GetRepeatedStep()) * (1 + earlierStates)
+// stepNamesMemory is the price of the names of steps in a lease, which may be nil, and in so many of its earlier states.
+func stepNamesMemory(l *boardpb.Lease, earlierStates int) int {
+	return (len(l.GetRepeatedStep()) + len(l.GetKeptStep())) * (1 + earlierStates)
 }
 
 func isSoundRepeatedStep(l *boardpb.Lease) bool {

@@ -538,7 +538,36 @@ def test_a_retry_mends_parallel_branches_that_store_steps(strict, reworded, capl
     strict.retry("claims/*")
     strict.work("claims/*", with_children(job), until_empty=True)
     assert state_of(strict).result == [11, 3, 11, 5]
-    assert caplog.text.count("keeps the steps and children that it stored after") == 1
+    assert 'keeps the steps that it stored while a wait lacked results, the last of which is "after claims/c3"' in caplog.text
+
+
+def test_a_result_warns_of_a_step_that_was_made_without_a_child(strict, caplog):
+    def job(lease):
+        try:
+            results, failure = lease.wait_for("parts", [key]), None
+        except raftboard.WaitFailed as error:
+            results, failure = {}, error
+        report = lease.step("report", lambda: list(results.values()))
+        if failure:
+            raise failure
+        return report
+
+    key = strict.post("claims/c0", "bad").key
+    for pattern in "claims/c*", PARENT:
+        with pytest.raises(raftboard.Stuck):
+            strict.work(pattern, with_children(job), until_empty=True)
+    strict.edit(key, value=5)
+    strict.retry("claims/*")
+    strict.work("claims/*", with_children(job), until_empty=True)
+    [row] = strict.results(PARENT)
+    [warning] = row.result_warnings
+    assert row.result == [] and "may be incomplete" in warning and '"report"' in warning
+    assert warning in caplog.text
+
+    strict.retry(PARENT, status="done")
+    strict.work("claims/*", with_children(job), until_empty=True)
+    [row] = strict.results(PARENT)
+    assert row.result == [10] and not row.result_warnings
 
 
 def test_a_retry_repeats_the_timeout_that_has_ended_a_job(strict):
@@ -574,4 +603,7 @@ def test_a_worker_does_not_answer_a_question_to_its_own_name(strict, connect):
 
     ann = connect(name="ann")
     ann.work("claims/**", job, until_empty=True)
-    assert [ann.answer(key, False).outcome for key in state_of(strict).result] == ["ok", "ok"]
+    assert len(state_of(strict).result) == 2
+    for key in state_of(strict).result:
+        with pytest.raises(raftboard.Refused, match="needs no answer any more"):
+            ann.answer(key, False)

@@ -85,6 +85,8 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	switch {
 	case items.Due() == 0 && t.Stall.Parked:
 		return "parked", state.Hold{}
+	case !items.HasWork() && items.Questions > 0:
+		return "unanswered", state.Hold{}
 	case items.Due() == 0:
 		return "blocked", state.Hold{}
 	case (hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget) && !othersRun, hold.Why == boardpb.FieldRateLimit && !tried:

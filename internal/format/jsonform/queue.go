@@ -65,7 +65,7 @@ func ItemResult(item *wirepb.ItemResult) Object {
 		addInputNotes(&o, &boardpb.InputNotes{Gaps: item.Gaps})
 	}
 	o.AddSet("repeated_step", item.RepeatedStep)
-	o.AddSet("result_warnings", marktext.ResultWarnings(item.RepeatedStep))
+	o.AddSet("result_warnings", marktext.ResultWarnings(item))
 	o.AddSet("input_gone", item.InputGone)
 	o.AddSet("result_gone", item.ResultGone)
 	o.AddSet("result_withheld", item.ResultWithheld)

@@ -44,9 +44,8 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 		warnings = append(warnings, "a job has posted this item for its own worker's name, so the worker's result counts as the answer; "+
 			"to ask a person of that name, post it with the option ask, and no worker takes it")
 	}
-	if notes.GetStoredAfterFailure() {
-		warnings = append(warnings, "the job keeps the steps and children that it stored after one of its waits had failed; "+
-			"if they rest on that failure, retry the item and forget its steps")
+	if step := notes.GetKeptStep(); step != "" {
+		warnings = append(warnings, "the job keeps "+KeptSteps(step)+"; if they depend on that wait, retry the item and forget its steps")
 	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
@@ -79,11 +78,25 @@ func Missing(gaps *boardpb.InputGaps) (sentences []string) {
 	return sentences
 }
 
+// KeptSteps names what a job has stored between the failure of a wait and the retry that repeats the wait.
+func KeptSteps(last string) string {
+	return fmt.Sprintf("the steps that it stored while a wait lacked results, the last of which is %q", last)
+}
+
+// DoneItem is the record or the row of an item that has a result.
+type DoneItem interface {
+	GetRepeatedStep() string
+	GetKeptStep() string
+}
+
 // ResultWarnings has one sentence, without a full stop, for each reason to doubt how a job made its result.
-func ResultWarnings(repeatedStep string) []string {
-	if repeatedStep == "" {
-		return nil
+func ResultWarnings(item DoneItem) (warnings []string) {
+	if step := item.GetRepeatedStep(); step != "" {
+		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because its job used the step name %q more than once and got the first value each time; "+
+			"give each step its own name, and retry the item", step))
 	}
-	return []string{fmt.Sprintf("the result may be wrong, because its job used the step name %q more than once and got the first value each time; "+
-		"give each step its own name, and retry the item", repeatedStep)}
+	if step := item.GetKeptStep(); step != "" {
+		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptSteps(step)+"; if they depend on that wait, retry the item")
+	}
+	return warnings
 }

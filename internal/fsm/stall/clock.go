@@ -26,7 +26,11 @@ type Items struct {
 	Parked            int
 	Blocking          int // parked ones that other items need
 	Cancelled         int // that other items need, which may be cancelled too
-	Blocked, Later    int // by their needs; posted with a delay, asleep, or a question
+	Blocked, Later    int // by their needs; posted with a delay, or asleep
+	Questions         int // ready ones, which do not count as Ready because no worker takes them
+
+	// AwaitsAnswer says that a job waits for one of those. The caller sets it, since no item shows it.
+	AwaitsAnswer bool
 }
 
 // Add counts an item, or with sign -1 takes it away.
@@ -34,8 +38,11 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 	switch status := l.Status(); {
 	case !l.Posted:
 		return
-	case l.Sleeping, l.Question && l.Pending():
+	case l.Sleeping:
 		c.Later += sign
+		return
+	case status == boardpb.ItemStatus_ITEM_STATUS_READY && l.Question:
+		c.Questions += sign
 		return
 	case status == boardpb.ItemStatus_ITEM_STATUS_READY:
 		c.Ready += sign
@@ -72,9 +79,13 @@ func (c *Items) Add(l *boardpb.Lease, sign int) {
 // Due is how many items run, or could run without a person's help.
 func (c *Items) Due() int { return c.Ready + c.Held + c.Delayed }
 
-func (c *Items) unfinished() bool {
-	return c.Due()+c.Blocking > 0 || c.Cancelled > 0 && c.Blocked > 0 && c.Later == 0
+// HasWork tells whether any items are due, or stuck behind others that have failed.
+func (c *Items) HasWork() bool {
+	needCancelled := c.Cancelled > 0 && c.Blocked > 0 && c.Later+c.Questions == 0
+	return c.Due()+c.Blocking > 0 || needCancelled
 }
+
+func (c *Items) unfinished() bool { return c.HasWork() || c.AwaitsAnswer }
 
 // News is what one commit did to the items of a pattern.
 type News struct {

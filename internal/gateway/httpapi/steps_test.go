@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/marktext"
 )
 
@@ -49,7 +50,7 @@ func TestAResultWarnsOfARepeatedStepUntilItsItemIsRetried(t *testing.T) {
 		c.call(400, held.leaseRoute("steps"), `{}`)
 		c.call(200, held.leaseRoute("steps"), `{"repeated":"ask"}`)
 		c.call(200, held.leaseRoute("complete"), `{"result":1}`)
-		warning := marktext.ResultWarnings("ask")[0]
+		warning := marktext.ResultWarnings(&boardpb.Lease{RepeatedStep: "ask"})[0]
 		c.call(200, "GET /results?pattern=claims/*", "").want(fmt.Sprintf(`{"results":[{"repeated_step":"ask","result_warnings":[%q]}]}`, warning))
 
 		c.call(200, "POST /items/retry", `{"key":"claims/a","status":"done"}`)

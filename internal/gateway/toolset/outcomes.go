@@ -289,7 +289,7 @@ func describeOutcome(item *wirepb.ItemResult, room int) string {
 		line += " [" + marktext.Sentence(mark) + "]"
 	}
 	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})
-	for _, warning := range append(ofInput, marktext.ResultWarnings(item.RepeatedStep)...) {
+	for _, warning := range append(ofInput, marktext.ResultWarnings(item)...) {
 		line += " [" + warning + "]"
 	}
 	line += fileLines(item.InputRef, item.InputAttachments, room/2) + fileLines(item.ResultRef, item.Attachments, room)

@@ -85,5 +85,5 @@ func Warnings(item *wirepb.ItemResult) (warnings []string) {
 		notes.Marks = append(notes.Marks, item.InputMark)
 	}
 	warnings = append(warnings, marktext.InputWarnings(notes)...)
-	return append(warnings, marktext.ResultWarnings(item.RepeatedStep)...)
+	return append(warnings, marktext.ResultWarnings(item)...)
 }

@@ -56,8 +56,8 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 	})
 	input := b.HeaderAt(l.GetKey(), l.GetPostedVersion())
 	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l), ForOwnPoster: isHeldByItsPoster(l, input),
-		StoredAfterFailure: b.JobWait(l.GetKey(), "").GetStoredAfterFailure()}
-	isAboutWaits := notes.ForOwnPoster || notes.StoredAfterFailure
+		KeptStep: b.JobWait(l.GetKey(), "").GetKeptStep()}
+	isAboutWaits := notes.ForOwnPoster || notes.KeptStep != ""
 	if cause, deleted := deletedCause(b, input); deleted {
 		notes.DeletedCause = versionRef(cause.Key, cause.Number)
 	} else if count == 0 && notes.Gaps == nil && !isAboutWaits {

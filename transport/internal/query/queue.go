@@ -97,7 +97,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 		}
 		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs
-			row.RepeatedStep = l.RepeatedStep
+			row.RepeatedStep, row.KeptStep = l.RepeatedStep, l.KeptStep
 		} else {
 			row.BlockedBy = board.BlockedBy(b, l)
 			if row.Worker == "" && len(l.Previous) > 0 {

@@ -263,11 +263,11 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 }
 
 // warnOfMark prefers the mark of the result, which usually repeats that of the input. It also says what the input lacked,
-// and whether the job repeated a step.
+// and whether the job used doubtful steps.
 func (a *app) warnOfMark(item *wirepb.ItemResult) {
 	a.console.WarnOfMark(cmp.Or(item.ResultMark, item.InputMark))
 	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})
-	for _, warning := range append(ofInput, marktext.ResultWarnings(item.RepeatedStep)...) {
+	for _, warning := range append(ofInput, marktext.ResultWarnings(item)...) {
 		a.console.WarnOfLoss("warning: %s: %s", item.Key, warning)
 	}
 }
