@@ -70,8 +70,7 @@ func TestAQuestionStallsItsQueueOnlyWhileAJobWaitsForIt(t *testing.T) {
 
 func TestTheBoardCancelsTheQuestionsThatAJobLeavesBehind(t *testing.T) {
 	for name, end := range map[string]func(*queueRig){
-		"done":          func(r *queueRig) { r.must("op complete {%s}", r.leaseOfParent()) },
-		"a fresh start": (*queueRig).startAfresh,
+		"done": func(r *queueRig) { r.must("op complete {%s}", r.leaseOfParent()) },
 		"removed": func(r *queueRig) {
 			r.must("op fail {%s park: true}", r.leaseOfParent())
 			r.must("delete claims/p")
@@ -92,10 +91,44 @@ func TestTheBoardCancelsTheQuestionsThatAJobLeavesBehind(t *testing.T) {
 			end(r)
 			r.settle()
 			r.wantStatus("claims/c1", "cancelled")
-			for _, key := range []string{"c2", "c3", "c4", "c5", "unawaited", "last"} {
+			r.wantStatus("claims/unawaited", "cancelled")
+			for _, key := range []string{"c2", "c3", "c4", "c5", "last"} {
 				r.wantStatus("claims/"+key, "ready")
 			}
+			r.must(`op cancel_items {items {pattern: "claims/other"}}`)
+			r.must("delete claims/other")
+			r.settle()
+			r.wantStatus("claims/c4", "cancelled")
 			r.restored()
 		})
+	}
+}
+
+func TestAFreshStartLetsNoItemPassAnOpenQuestion(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", ask)
+	r.must(`op enqueue {items {key: "claims/deploy" value: "1" after: "claims/c*"}}`)
+	r.wantWait(allParts, "suspended")
+	r.startAfresh()
+	r.wantStatus("claims/deploy", "blocked")
+}
+
+func TestAStallTriggerCountsTheQuestionsThatAreOlderThanItself(t *testing.T) {
+	for timeout, want := range map[string]string{"": "unanswered", " timeout_ms: 500": ""} {
+		r := withParent(t, "")
+		for i := range 300 {
+			r.postChild(fmt.Sprint("claims/c", i), ask)
+		}
+		r.wantWait(allParts+timeout, "suspended")
+		r.tickAfter(1000)
+		for _, name := range []string{"first", "second"} {
+			r.must(`op trigger_add {name: %q on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_STALLED stalled_for_ms: 1000}`, name)
+		}
+		r.tickAfter(3000)
+		for trigger := range r.board().Triggers {
+			if trigger.Stall.GetCause() != want {
+				t.Errorf("got %v, want the cause %q", trigger, want)
+			}
+		}
 	}
 }

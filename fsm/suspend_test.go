@@ -225,6 +225,26 @@ func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *te
 	}
 }
 
+func TestTheMarkOfAResultPassesToEveryJobAboveIt(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", "")
+	r.wantWait(allParts, "suspended")
+	r.must("enqueue claims/top 1")
+	r.must("claim claims/c1")
+	r.must(`op store_steps {key: "claims/c1" generation: 1 repeated: "s"}`)
+	r.must("complete claims/c1 gen=1 result=7")
+	r.finishItem("claims/p")
+	r.must("claim claims/top")
+	r.must(`op wait_for {key: "claims/top" generation: 1 name: "below" items: "claims/p"}`)
+	r.must("complete claims/top gen=1 result=7")
+	restored := r.restored().View().Board(r.board().Name())
+	for key, want := range map[string]string{"claims/c1": "", "claims/p": "w", "claims/top": "below"} {
+		if got := restored.Lease(key).DoubtfulWait; got != want {
+			t.Errorf("%s is marked with %q, want %q", key, got, want)
+		}
+	}
+}
+
 func TestAnAnswerCountsOnlyFromThePersonFirstNamed(t *testing.T) {
 	r := withParent(t, "")
 	r.must(`op enqueue {items {key: "claims/c1" value: "1" assignee: "ann"}}`)

@@ -44,7 +44,8 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 	if leaseinfo.IsAssignedChild(l) {         // the node finds out whether a worker takes what its own job has posted for it
 		r.NeedsMarks = true
 	}
-	r.NeedsMarks = r.NeedsMarks || x.JobWait(r.Key, "").GetKeptStep() != ""
+	job := x.JobWait(r.Key, "")
+	r.NeedsMarks = r.NeedsMarks || job.GetKeptStep() != "" || job.GetDoubtfulWait() != ""
 	origin := x.OriginOf(r.Key)
 	if gaps, deleted := lineage.Gaps(l), deletedCause(x, origin); gaps != nil || deleted != "" {
 		r.InputNotes = &boardpb.InputNotes{Gaps: gaps, DeletedCause: deleted}

@@ -11555,6 +11555,7 @@ type InputNotes struct {
 	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`    // the ref of which its input is a copy, if that key has been deleted since
 	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant as a question
 	KeptStep      string                 `protobuf:"bytes,7,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`                // as in JobWait
+	DoubtfulWait  string                 `protobuf:"bytes,8,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11627,6 +11628,13 @@ func (x *InputNotes) GetForOwnPoster() bool {
 func (x *InputNotes) GetKeptStep() string {
 	if x != nil {
 		return x.KeptStep
+	}
+	return ""
+}
+
+func (x *InputNotes) GetDoubtfulWait() string {
+	if x != nil {
+		return x.DoubtfulWait
 	}
 	return ""
 }
@@ -11931,6 +11939,7 @@ type Lease struct {
 	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
 	Question          bool     `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                               // as in Item
 	KeptStep          string   `protobuf:"bytes,68,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`                // of a done item: as in JobWait, whose record is gone
+	DoubtfulWait      string   `protobuf:"bytes,69,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -12416,6 +12425,13 @@ func (x *Lease) GetQuestion() bool {
 func (x *Lease) GetKeptStep() string {
 	if x != nil {
 		return x.KeptStep
+	}
+	return ""
+}
+
+func (x *Lease) GetDoubtfulWait() string {
+	if x != nil {
+		return x.DoubtfulWait
 	}
 	return ""
 }
@@ -19078,7 +19094,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\bReadPair\x12\x16\n" +
 	"\x06reader\x18\x01 \x01(\tR\x06reader\x12\x16\n" +
 	"\x06author\x18\x02 \x01(\tR\x06author\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"\xfc\x01\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"\xa1\x02\n" +
 	"\n" +
 	"InputNotes\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.raftboard.board.v1.MarkR\x05marks\x12\x1d\n" +
@@ -19087,7 +19103,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04gaps\x18\x03 \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12#\n" +
 	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\x12$\n" +
 	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\x12\x1b\n" +
-	"\tkept_step\x18\a \x01(\tR\bkeptStepJ\x04\b\x06\x10\a\"\x8d\x01\n" +
+	"\tkept_step\x18\a \x01(\tR\bkeptStep\x12#\n" +
+	"\rdoubtful_wait\x18\b \x01(\tR\fdoubtfulWaitJ\x04\b\x06\x10\a\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
 	"\finvalidation\x18\x02 \x01(\v2 .raftboard.board.v1.InvalidationR\finvalidation\x12\x19\n" +
@@ -19113,7 +19130,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\vblames_item\x18\r \x01(\bR\n" +
 	"blamesItem\x12\x1a\n" +
 	"\brefunded\x18\x0e \x01(\bR\brefunded\x12#\n" +
-	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\x99\x11\n" +
+	"\rdropped_after\x18\x0f \x01(\rR\fdroppedAfter\"\xbe\x11\n" +
 	"\x05Lease\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x124\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1e.raftboard.board.v1.LeaseStateR\x05state\x12\x1e\n" +
@@ -19193,7 +19210,8 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x19\n" +
 	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1a\n" +
 	"\bquestion\x18C \x01(\bR\bquestion\x12\x1b\n" +
-	"\tkept_step\x18D \x01(\tR\bkeptStepB\v\n" +
+	"\tkept_step\x18D \x01(\tR\bkeptStep\x12#\n" +
+	"\rdoubtful_wait\x18E \x01(\tR\fdoubtfulWaitB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\"\n" +

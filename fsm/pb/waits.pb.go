@@ -337,10 +337,11 @@ type JobWait struct {
 	Mended     bool `protobuf:"varint,27,opt,name=mended,proto3" json:"mended,omitempty"`                           // an item that it lacks was retried or answered, or was done while the job was parked
 	JobRetried bool `protobuf:"varint,28,opt,name=job_retried,json=jobRetried,proto3" json:"job_retried,omitempty"` // its own item was retried, and the job has not got the answer since
 	// In the record without a name.
-	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`    // as in JobStep
-	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"` // a wait has failed, and the job has not gone on since it got that answer
-	NewestStep    string `protobuf:"bytes,29,opt,name=newest_step,json=newestStep,proto3" json:"newest_step,omitempty"`  // the last that the job has stored since it first got such an answer
-	KeptStep      string `protobuf:"bytes,30,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`        // newest_step when such a wait was to begin anew. That step may rest on the failure.
+	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`         // as in JobStep
+	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`      // a wait has failed, and the job has not gone on since it got that answer
+	NewestStep    string `protobuf:"bytes,29,opt,name=newest_step,json=newestStep,proto3" json:"newest_step,omitempty"`       // the last step that the job has stored, if it has ever gone on from a failed wait
+	KeptStep      string `protobuf:"bytes,30,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`             // what newest_step was when a failed wait was to begin anew; it may lack the missing results
+	DoubtfulWait  string `protobuf:"bytes,31,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // the first wait to get a result that has a warning about its steps or waits
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -571,6 +572,13 @@ func (x *JobWait) GetKeptStep() string {
 	return ""
 }
 
+func (x *JobWait) GetDoubtfulWait() string {
+	if x != nil {
+		return x.DoubtfulWait
+	}
+	return ""
+}
+
 // Awaited says what a wait knows of one item. Without a name, it marks the item as a child.
 type Awaited struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -752,7 +760,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\x8f\a\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\xb4\a\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -791,7 +799,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"sawFailure\x12\x1f\n" +
 	"\vnewest_step\x18\x1d \x01(\tR\n" +
 	"newestStep\x12\x1b\n" +
-	"\tkept_step\x18\x1e \x01(\tR\bkeptStep\"V\n" +
+	"\tkept_step\x18\x1e \x01(\tR\bkeptStep\x12#\n" +
+	"\rdoubtful_wait\x18\x1f \x01(\tR\fdoubtfulWait\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +

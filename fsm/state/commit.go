@@ -24,7 +24,7 @@ func (x *Txn) Commit() (rev uint64) {
 	dropped := x.droppedVersions()
 	x.head.rev, b.taken = x.PendingRev(), b.taken[:0]
 	for _, w := range b.triggers.stalls {
-		w.dueBefore = w.due()
+		w.dueBefore = w.dueOrAsked()
 	}
 	x.changed.each(func(t anyTable) { t.describe().commit(x, at) })
 	b.unpublished |= x.changed

@@ -183,18 +183,22 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	var questions []string
 	awaitedTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.Awaited]) bool {
 		a := r.newest()
-		switch {
-		case a.Key != f.Key || !isSpent(a.Generation) || !room.take():
-		case !x.isOwnOpenQuestion(a):
-			x.storeAwaited(id, nil)
-		case x.settling:
-			x.s.budget.Spend(2 * changePrice(x.Lease(a.Item)))
-			x.storeAwaited(id, nil)
-			questions = append(questions, a.Item)
-		default: // the job's own item is only half changed, so no other may change now
+		if a.Key != f.Key || !isSpent(a.Generation) {
+			return a.Key == f.Key
+		}
+		if x.isOfOpenQuestion(a) && !x.settling {
+			// To cancel a question may change the job's own item, which the caller is about to overwrite. So the follow-up does it.
 			room.isUsedUp = true
 		}
-		return a.Key == f.Key && !room.isUsedUp
+		if !room.take() {
+			return false
+		}
+		if x.isOfOpenQuestion(a) {
+			x.s.budget.Spend(2 * changePrice(x.Lease(a.Item)))
+			questions = append(questions, a.Item)
+		}
+		x.storeAwaited(id, nil)
+		return true
 	})
 	jobWaitTable.on(x.b).index.Ascend(f.Key+"\x00", func(id string, r *Record[*boardpb.JobWait]) bool {
 		w := r.newest()
@@ -204,9 +208,7 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 		return w.Key == f.Key && !room.isUsedUp
 	})
 	x.keepFollowUp(&boardpb.FollowUp{Kind: waitsLeft, Key: f.Key, Made: f.Made}, room.isUsedUp)
-	for _, key := range questions {
-		x.cancelAbandonedQuestion(key)
-	}
+	x.cancelQuestionsOf(f.Key, questions)
 }
 
 // allowance says how many records a walk may take. It gets a few even if the entry's budget is spent, because a

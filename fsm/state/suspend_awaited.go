@@ -128,6 +128,7 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 			a.Status = boardpb.Awaited_STATUS_WRONG_PERSON
 			break
 		}
+		x.noteResultOf(l, w)
 		a.ResultRef = l.ResultRef
 		a.InputRef = strings.Clone(cmp.Or(leaseinfo.ReplacedInput(l), pinOf(key, PostedVersion(l, x.Key(key)))))
 	case boardpb.Awaited_STATUS_PARKED, boardpb.Awaited_STATUS_CANCELLED:

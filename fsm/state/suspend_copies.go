@@ -124,15 +124,15 @@ func isWellFormed(w *boardpb.JobWait) bool {
 	isNoPattern := func(text string) bool { return !strings.Contains(text, "*") || !isPatternOrEmpty(text) }
 	areDistinct := len(slices.Compact(slices.Sorted(slices.Values(w.Patterns)))) == len(w.Patterns)
 	hasPatterns := areDistinct && len(w.Patterns) <= leaseinfo.MaxWaitPatterns && !slices.ContainsFunc(w.Patterns, isNoPattern)
-	hasIdentity := len(w.Name) <= boardpb.MaxStepNameBytes && !strings.Contains(w.Name, "\x00") && w.Generation > 0
+	longestName := max(len(w.Name), len(w.NewestStep), len(w.KeptStep), len(w.DoubtfulWait))
+	hasIdentity := longestName <= boardpb.MaxStepNameBytes && !strings.Contains(w.Name, "\x00") && w.Generation > 0
 	hasTimes := within(w.UntilTMs) && w.WallMs >= 0 && w.WallMs <= lastWallMs
-	namesSteps := max(len(w.NewestStep), len(w.KeptStep)) <= boardpb.MaxStepNameBytes
-	return hasPatterns && hasIdentity && hasTimes && namesSteps
+	return hasPatterns && hasIdentity && hasTimes
 }
 
 // suspension checks what an item says of its waits, and that something will wake it.
 func (s *soundness) suspension(l *boardpb.Lease) {
-	s.must(len(l.KeptStep) <= boardpb.MaxStepNameBytes, "the kept step of %q is not valid", l.Key)
+	s.must(max(len(l.KeptStep), len(l.DoubtfulWait)) <= boardpb.MaxStepNameBytes, "a warning of %q is not valid", l.Key)
 	if l.Wait != "" {
 		w, _ := jobWaitTable.on(s.b).get(jobWaitID(l.Key, l.Wait))
 		s.must(isActiveWait(w) && l.State == boardpb.LeaseState_LEASE_STATE_FREE, "the wait of %q is missing", l.Key)

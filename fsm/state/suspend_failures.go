@@ -1,8 +1,6 @@
 package state
 
 import (
-	"strings"
-
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
@@ -11,9 +9,6 @@ import (
 
 // A retry of a job lets its failed waits begin anew. If the job has stored something since, that may rest on the failure. The
 // wait then keeps its answer, unless the job has given up at it, or one of the items that it lacks has been mended.
-//
-// A wait that begins anew deletes no step. The board cannot tell a report that lacks a result from the paid work of a
-// parallel branch, so it keeps both, and marks the job's result.
 
 // NoteAnswer notes that an attempt gets the answer of a wait.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
@@ -54,15 +49,6 @@ func (x *Txn) noteProgress(l *boardpb.Lease) {
 	})
 }
 
-// noteStepAfterFailure runs after noteProgress. Children need no such note, because a wait that would mix them with new ones is refused.
-func (x *Txn) noteStepAfterFailure(key string, step *boardpb.StepValue) {
-	if job := x.JobWait(key, ""); job.GetTimesGoneOn() > 0 && len(step.Value) > 0 {
-		job = proto.CloneOf(job)
-		job.NewestStep = strings.Clone(step.Name)
-		x.putJobWait(job)
-	}
-}
-
 // GiveUpAt notes that the failure of a wait has ended a job. What the job has stored since that wait began most likely came from
 // a parallel branch, or from cleaning up, so it does not keep the wait from beginning anew.
 // A wait that has not failed in this attempt is ignored.
@@ -79,25 +65,6 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 			x.noteKeptStep(l.Key)
 		}
 	})
-}
-
-func (x *Txn) noteKeptStep(key string) {
-	if job := x.JobWait(key, ""); job.KeptStep != job.NewestStep {
-		job = proto.CloneOf(job)
-		job.KeptStep = job.NewestStep
-		x.putJobWait(job)
-	}
-}
-
-// markDoubtfulResult runs when the record of an item changes from old to l, before its waits are dropped.
-func (x *Txn) markDoubtfulResult(old, l *boardpb.Lease) {
-	switch {
-	case l == nil:
-	case !isDone(l) || !l.Posted:
-		l.KeptStep = ""
-	case !isDone(old):
-		l.KeptStep = x.JobWait(l.Key, "").GetKeptStep()
-	}
 }
 
 // reopenFailedWaits runs when an item that has waits is retried.

@@ -42,8 +42,8 @@ func jobWaitBytes(w *boardpb.JobWait) uint64 {
 	}
 	id := len(w.Key) + len(w.Name)
 	patterns := len(w.Patterns)*(awaitedPatternOverhead+id) + 2*textBytes(w.Patterns)
-	steps := len(w.NewestStep) + len(w.KeptStep)
-	return uint64(jobWaitOverhead + 3*id + patterns + steps + textBytes(w.Circle))
+	names := len(w.NewestStep) + len(w.KeptStep) + len(w.DoubtfulWait)
+	return uint64(jobWaitOverhead + 3*id + patterns + names + textBytes(w.Circle))
 }
 
 // awaitedBytes is the same for what a wait knows of an item.
@@ -86,10 +86,14 @@ func openPatterns(w *boardpb.JobWait) (open []string) {
 
 func standsForChildren(w *boardpb.JobWait, pattern int) bool { return w.OfChildren&(1<<pattern) != 0 }
 
-func (s *suspendIndex) followWait(id string, old, w *boardpb.JobWait) {
+func (b *board) followWait(id string, old, w *boardpb.JobWait) {
 	if isActiveWait(old) == isActiveWait(w) {
 		return
 	}
+	for _, watch := range b.triggers.stalls {
+		watch.followWait(id, isActiveWait(w))
+	}
+	s := &b.suspend
 	for _, text := range openPatterns(old) {
 		if s.waits.remove(text, id); !s.waits.has(text) {
 			p, _ := ParsePattern(text)
@@ -104,8 +108,14 @@ func (s *suspendIndex) followWait(id string, old, w *boardpb.JobWait) {
 	}
 }
 
-func (s *suspendIndex) followAwaited(id string, old, a *boardpb.Awaited) {
-	wait := id[:strings.LastIndexByte(id, 0)]
+func (b *board) followAwaited(id string, old, a *boardpb.Awaited) {
+	s, wait := &b.suspend, id[:strings.LastIndexByte(id, 0)]
+	if was, is := askedKey(old), askedKey(a); was != is {
+		for _, watch := range b.triggers.stalls {
+			watch.countAsked(b, wait, was, -1)
+			watch.countAsked(b, wait, is, +1)
+		}
+	}
 	s.waits.move(wait, awaitedKey(old), awaitedKey(a))
 	s.asked.move(wait, askedKey(old), askedKey(a))
 	for _, ref := range pinnedRefs(old) {
@@ -132,14 +142,15 @@ func askedKey(a *boardpb.Awaited) string {
 }
 
 // indexSuspensions must run before the items are indexed, because retention leaves out the awaited ones.
+// It must run after the triggers are indexed, whose counts it fills.
 func (b *board) indexSuspensions() {
 	b.suspend = suspendIndex{}
 	jobWaitTable.on(b).scan(func(id string, r *Record[*boardpb.JobWait]) bool {
-		b.suspend.followWait(id, nil, r.newest())
+		b.followWait(id, nil, r.newest())
 		return true
 	})
 	awaitedTable.on(b).scan(func(id string, r *Record[*boardpb.Awaited]) bool {
-		b.suspend.followAwaited(id, nil, r.newest())
+		b.followAwaited(id, nil, r.newest())
 		return true
 	})
 }
@@ -147,7 +158,7 @@ func (b *board) indexSuspensions() {
 func (x *Txn) commitJobWaits(at uint64) {
 	for _, ch := range jobWaitTable.staged(x).list {
 		old, _ := jobWaitTable.on(x.b).get(ch.key)
-		x.b.suspend.followWait(ch.key, old, ch.v)
+		x.b.followWait(ch.key, old, ch.v)
 	}
 	commitPlain(x, at, jobWaitTable, (*encoder).jobWait)
 }
@@ -162,11 +173,11 @@ func (x *Txn) commitAwaited(at uint64) {
 			item = b.lease(ch.key[strings.LastIndexByte(ch.key, 0)+1:])
 		}
 		if item == nil || b.space(item.Key) == nil {
-			b.suspend.followAwaited(ch.key, old, ch.v)
+			b.followAwaited(ch.key, old, ch.v)
 			continue
 		}
 		b.followExpiry(b.space(item.Key), item, -1)
-		b.suspend.followAwaited(ch.key, old, ch.v)
+		b.followAwaited(ch.key, old, ch.v)
 		b.followExpiry(b.space(item.Key), item, +1)
 	}
 	commitPlain(x, at, awaitedTable, (*encoder).awaited)
@@ -246,7 +257,10 @@ func (x *Txn) putAwaited(a *boardpb.Awaited) {
 }
 
 // The fields of a Lease that belong to waits, in its packed form.
-const waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag, keptStepTag = 63, 64, 65, 66, 67, 68
+const (
+	waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag = 63, 64, 65, 66, 67
+	keptStepTag, doubtfulWaitTag                                    = 68, 69
+)
 
 func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(waitTag, l.Wait)
@@ -255,10 +269,11 @@ func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.added(childOfTag, l.ChildOf)
 	e.flagField(questionTag, l.Question)
 	e.textField(keptStepTag, l.KeptStep)
+	e.textField(doubtfulWaitTag, l.DoubtfulWait)
 }
 
 func (r *reader) suspension(l *boardpb.Lease) {
-	l.Wait, l.FirstAssignee, l.KeptStep = "", "", ""
+	l.Wait, l.FirstAssignee, l.KeptStep, l.DoubtfulWait = "", "", "", ""
 	if r.has(waitTag) {
 		l.Wait = r.str()
 	}
@@ -270,5 +285,8 @@ func (r *reader) suspension(l *boardpb.Lease) {
 	l.Question = r.added(questionTag) != 0
 	if r.has(keptStepTag) {
 		l.KeptStep = r.str()
+	}
+	if r.has(doubtfulWaitTag) {
+		l.DoubtfulWait = r.str()
 	}
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -17,20 +18,52 @@ type stallWatch struct {
 	trigger   *Record[*boardpb.Trigger]
 	on        Pattern
 	items     stall.Items
-	dueBefore int // the due items that the running commit found
+	dueBefore int            // dueOrAsked as the running commit found it
+	asked     map[string]int // by the id of a wait: its unfinished items that match and have an assignee
 }
 
-func (w *stallWatch) due() int { return w.items.Due() + w.items.Questions }
+// dueOrAsked grows when there is new work, for a worker or a person.
+func (w *stallWatch) dueOrAsked() int { return w.items.Due() + w.items.Questions }
+
+// countAsked adds an item of a wait to asked, or with sign -1 takes it away. The key may be "".
+func (w *stallWatch) countAsked(b *board, wait, key string, sign int) {
+	if key == "" || !w.on.Match(key) {
+		return
+	}
+	before := w.asked[wait]
+	if w.asked[wait] += sign; w.asked[wait] == 0 {
+		delete(w.asked, wait)
+	}
+	isFirstOrLast := before == 0 || before+sign == 0
+	if record, _ := jobWaitTable.on(b).get(wait); isFirstOrLast && isActiveWait(record) {
+		w.items.AskingWaits += sign
+	}
+}
+
+// followWait runs when a wait becomes active, or stops being so.
+func (w *stallWatch) followWait(id string, isActive bool) {
+	switch {
+	case w.asked[id] == 0:
+	case isActive:
+		w.items.AskingWaits++
+	default:
+		w.items.AskingWaits--
+	}
+}
 
 // watchStalls counts the items of a pattern, unless an earlier watch has them or a recount is about to.
 func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recounting bool) *stallWatch {
-	w := &stallWatch{trigger: trigger, on: on, dueBefore: math.MaxInt} // counting items anew brings no new work
+	w := &stallWatch{trigger: trigger, on: on, asked: map[string]int{}, dueBefore: math.MaxInt} // counting items anew brings no new work
 	switch i := slices.IndexFunc(b.triggers.stalls, func(old *stallWatch) bool { return old.on.text == on.text }); {
 	case recounting:
 	case i >= 0:
-		w.items = b.triggers.stalls[i].items
+		w.items, w.asked = b.triggers.stalls[i].items, maps.Clone(b.triggers.stalls[i].asked)
 	default:
 		b.eachMatching(on, func(l *boardpb.Lease) { w.items.Add(l, +1) })
+		eachPair(&b.suspend.asked.pairs, on.Prefix(), func(key, wait string) bool {
+			w.countAsked(b, wait, key, +1)
+			return true
+		})
 	}
 	return w
 }
@@ -56,11 +89,10 @@ func (x *Txn) commitStall(at uint64, w *stallWatch) {
 			}
 		}
 	}
-	t, items := w.trigger.newest(), w.items
-	items.AwaitsAnswer = items.Questions > 0 && !items.HasWork() && x.HasOpenQuestion(w.on)
-	next := stall.Next(t, &items, news, x.T(), x.Wall())
+	t := w.trigger.newest()
+	next := stall.Next(t, &w.items, news, x.T(), x.Wall())
 	if x.AtLevel(Level6) && !news.Completed {
-		next = stall.WithNotices(t.Stall, next, w.due() > w.dueBefore, x.T())
+		next = stall.WithNotices(t.Stall, next, w.dueOrAsked() > w.dueBefore, x.T())
 	}
 	if x.head.closedRev > 0 {
 		next = nil

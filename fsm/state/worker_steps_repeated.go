@@ -37,9 +37,9 @@ func (r *reader) repeatedStep(l *boardpb.Lease) {
 	l.StoredAfterRepeat = r.added(storedAfterRepeatTag) != 0
 }
 
-// stepNamesMemory is the price of the names of steps in a lease, which may be nil, and in so many of its earlier states.
+// stepNamesMemory is the price of the names of steps and waits in a lease, which may be nil, and in so many of its earlier states.
 func stepNamesMemory(l *boardpb.Lease, earlierStates int) int {
-	return (len(l.GetRepeatedStep()) + len(l.GetKeptStep())) * (1 + earlierStates)
+	return (len(l.GetRepeatedStep()) + len(l.GetKeptStep()) + len(l.GetDoubtfulWait())) * (1 + earlierStates)
 }
 
 func isSoundRepeatedStep(l *boardpb.Lease) bool {

@@ -6962,6 +6962,7 @@ type ItemResult struct {
 	Sums             []*pb.Count            `protobuf:"bytes,40,rep,name=sums,proto3" json:"sums,omitempty"`                                     // of all its attempts, by name
 	RepeatedStep     string                 `protobuf:"bytes,41,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // of a done item: its job used this step's name twice, so the result may be wrong
 	KeptStep         string                 `protobuf:"bytes,42,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`             // of a done item: its job stored this step after a wait had failed, and kept it when the wait was repeated
+	DoubtfulWait     string                 `protobuf:"bytes,43,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // of a done item: this wait gave its job a result that had one of these three warnings
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7174,6 +7175,13 @@ func (x *ItemResult) GetRepeatedStep() string {
 func (x *ItemResult) GetKeptStep() string {
 	if x != nil {
 		return x.KeptStep
+	}
+	return ""
+}
+
+func (x *ItemResult) GetDoubtfulWait() string {
+	if x != nil {
+		return x.DoubtfulWait
 	}
 	return ""
 }
@@ -14108,7 +14116,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\aat_most\x18\x02 \x01(\x04R\x06atMost\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x03 \x01(\bR\n" +
-	"incomplete\"\xe6\a\n" +
+	"incomplete\"\x8b\b\n" +
 	"\n" +
 	"ItemResult\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -14147,7 +14155,8 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04gaps\x18  \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12-\n" +
 	"\x04sums\x18( \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12#\n" +
 	"\rrepeated_step\x18) \x01(\tR\frepeatedStep\x12\x1b\n" +
-	"\tkept_step\x18* \x01(\tR\bkeptStep\"\x96\x01\n" +
+	"\tkept_step\x18* \x01(\tR\bkeptStep\x12#\n" +
+	"\rdoubtful_wait\x18+ \x01(\tR\fdoubtfulWait\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +
 	"\blast_rev\x18\x02 \x01(\x04R\alastRev\x12\x1d\n" +

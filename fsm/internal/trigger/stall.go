@@ -85,14 +85,14 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 	switch {
 	case items.Due() == 0 && t.Stall.Parked:
 		return "parked", state.Hold{}
-	case !items.HasWork() && items.Questions > 0:
+	case !items.HasWork() && items.AwaitsAnswer():
 		return "unanswered", state.Hold{}
 	case items.Due() == 0:
 		return "blocked", state.Hold{}
 	case (hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget) && !othersRun, hold.Why == boardpb.FieldRateLimit && !tried:
 		return hold.Why, hold
 	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
-		if next == "" && x.HasOpenQuestion(on) {
+		if next == "" && items.AskingWaits > 0 {
 			return "unanswered", state.Hold{}
 		}
 		return "no_worker", state.Hold{}

@@ -47,6 +47,9 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 	if step := notes.GetKeptStep(); step != "" {
 		warnings = append(warnings, "the job keeps "+KeptSteps(step)+"; if they depend on that wait, retry the item and forget its steps")
 	}
+	if wait := notes.GetDoubtfulWait(); wait != "" {
+		warnings = append(warnings, fmt.Sprintf("the wait %q has a result that may be wrong; the results of its items say which, and why", wait))
+	}
 	for _, m := range notes.GetMarks() {
 		warnings = append(warnings, "the input "+Sentence(m))
 	}
@@ -87,6 +90,7 @@ func KeptSteps(last string) string {
 type DoneItem interface {
 	GetRepeatedStep() string
 	GetKeptStep() string
+	GetDoubtfulWait() string
 }
 
 // ResultWarnings has one sentence, without a full stop, for each reason to doubt how a job made its result.
@@ -97,6 +101,10 @@ func ResultWarnings(item DoneItem) (warnings []string) {
 	}
 	if step := item.GetKeptStep(); step != "" {
 		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptSteps(step)+"; if they depend on that wait, retry the item")
+	}
+	if wait := item.GetDoubtfulWait(); wait != "" {
+		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because the wait %q gave its job a result that had a warning; "+
+			"look at the results of those items, and if that warning applies, retry the item", wait))
 	}
 	return warnings
 }

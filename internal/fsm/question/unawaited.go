@@ -92,10 +92,8 @@ func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 	case j.hasAnswer:
 		r.Field, r.Message = fieldWaitOver, name+" goes on with the earlier answer to this question, unless somebody cancels it or starts it afresh"
 		advice = hint.New("{cancel $key}", j.key)
-	case j.hasWaited && j.mayWaitAnew:
-		r.Field, r.Message = fieldWaitOver, name+" has stopped waiting for this question, so it uses an answer only if it gets parked and somebody retries it"
 	case j.hasWaited:
-		r.Field, r.Message = fieldWaitOver, name+" has stopped waiting for this question, so it uses an answer only if it waits again"
+		r.Field, r.Message = fieldWaitOver, name+" has stopped waiting for this question, so it uses an answer only if it waits again, as it may after a retry"
 	default:
 		return nil
 	}

@@ -29,8 +29,8 @@ type Items struct {
 	Blocked, Later    int // by their needs; posted with a delay, or asleep
 	Questions         int // ready ones, which do not count as Ready because no worker takes them
 
-	// AwaitsAnswer says that a job waits for one of those. The caller sets it, since no item shows it.
-	AwaitsAnswer bool
+	// AskingWaits counts the jobs that now wait for a question or another assigned item. No item shows that, so Add leaves it alone.
+	AskingWaits int
 }
 
 // Add counts an item, or with sign -1 takes it away.
@@ -85,7 +85,10 @@ func (c *Items) HasWork() bool {
 	return c.Due()+c.Blocking > 0 || needCancelled
 }
 
-func (c *Items) unfinished() bool { return c.HasWork() || c.AwaitsAnswer }
+// AwaitsAnswer tells whether a question holds up a job.
+func (c *Items) AwaitsAnswer() bool { return c.Questions > 0 && c.AskingWaits > 0 }
+
+func (c *Items) unfinished() bool { return c.HasWork() || c.AwaitsAnswer() }
 
 // News is what one commit did to the items of a pattern.
 type News struct {

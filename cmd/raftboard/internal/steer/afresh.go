@@ -17,8 +17,7 @@ func (a *app) unfinishedChildren(ctx context.Context, b *client.Board, s selecti
 	}
 	children, _ := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_CHILDREN, Key: s.Pattern, WithoutValues: true, WithoutDone: true})
 	for _, row := range children.GetItems() {
-		hasEnded := row.Status == "parked" || row.Status == "cancelled"
-		if !hasEnded && !row.Question { // the board cancels the job's questions itself
+		if row.Status != "parked" && row.Status != "cancelled" {
 			keys = append(keys, row.Key)
 		}
 	}
