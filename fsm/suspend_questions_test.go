@@ -2,7 +2,10 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
+
+	"raftboard/fsm/board"
 )
 
 const ask = `assignee: "w1" question: true`
@@ -45,6 +48,7 @@ func TestAQuestionStallsItsQueueOnlyWhileAJobWaitsForIt(t *testing.T) {
 	wantStall := func(cause string, notices uint64) {
 		t.Helper()
 		r.tickAfter(3000)
+		r.fsm = r.restored() // the count of waits is derived
 		for trigger := range r.board().Triggers {
 			if trigger.Stall.GetCause() != cause || trigger.Posted != notices {
 				t.Fatalf("got %v, want the cause %q and %d notices", trigger, cause, notices)
@@ -101,6 +105,17 @@ func TestTheBoardCancelsTheQuestionsThatAJobLeavesBehind(t *testing.T) {
 			r.wantStatus("claims/c4", "cancelled")
 			r.restored()
 		})
+	}
+}
+
+func TestWhyLinesUpNoIdleWorkerForAJobThatWaits(t *testing.T) {
+	r := withParent(t, "")
+	r.postChild("claims/c1", ask)
+	r.wantWait(allParts, "suspended")
+	r.run("claim_next claims/* wait=1m key=idle")
+	rows, _ := board.Why(r.board(), "claims/p")
+	if i := slices.IndexFunc(rows, func(row board.WhyRow) bool { return row.What == "waits" }); i >= 0 {
+		t.Error(rows[i])
 	}
 }
 

@@ -176,7 +176,8 @@ func whyWaits(b *state.Board, key string) (rows []WhyRow) {
 		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) || l.GetHasAttachments() && !w.TakesAttachments {
 			return true
 		}
-		suitsWorker := !l.GetQuestion() && leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop)))
+		needsWorker := !l.GetQuestion() && l.GetWait() == ""
+		suitsWorker := needsWorker && leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop)))
 		if w.Next != nil && !suitsWorker {
 			return true
 		}

@@ -86,6 +86,9 @@ func statusInSentence(a *boardpb.Awaited) string {
 func lackOf(a *boardpb.Awaited) string {
 	switch a.Status {
 	case boardpb.Awaited_STATUS_UNSPECIFIED:
+		if a.Assignee != "" {
+			return a.Assignee + " had not answered by the timeout"
+		}
 		return "it had not ended at the timeout"
 	case boardpb.Awaited_STATUS_MISSING:
 		if strings.Contains(a.Item, "*") {
