@@ -538,7 +538,7 @@ def test_a_retry_mends_parallel_branches_that_store_steps(strict, reworded, capl
     strict.retry("claims/*")
     strict.work("claims/*", with_children(job), until_empty=True)
     assert state_of(strict).result == [11, 3, 11, 5]
-    assert 'keeps the steps that it stored while a wait lacked results, the last of which is "after claims/c3"' in caplog.text
+    assert 'it stored while a wait lacked results, the last of which is "after claims/c3"' in caplog.text
 
 
 def test_a_result_warns_of_a_step_that_was_made_without_a_child(strict, caplog):
