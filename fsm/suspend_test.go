@@ -141,7 +141,7 @@ func TestWhenARetryRepeatsAFailedWait(t *testing.T) {
 
 		sameAnswer = `its next run gets the same answer at "w", with results missing; if that is why it has failed, start it afresh`
 		needsItems = `its next run gets the same answer at "w", until the items that it lacks are answered or retried; see which`
-		keepsStep  = `its next run keeps the steps that it stored while a wait lacked results, the last of which is "s"; if they depend on that wait, start it afresh`
+		keepsStep  = `its next run keeps the steps and children that it stored while a wait lacked results, the last of which is "s"; if they depend on that wait, start it afresh`
 	)
 	for name, test := range map[string]struct {
 		afterTimeout []string
@@ -188,6 +188,7 @@ func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *te
 	const (
 		report = `op store_steps {%s steps {name: "report" value: "1"}}`
 		alert  = `op store_steps {%s steps {name: "alert" value: "1"}}`
+		child  = `op enqueue {items {key: "claims/merge" value: "1"} children: true fence {%s}}`
 		giveUp = `op fail {%s park: true failed_wait: "w"}`
 		park   = `op fail {%s park: true}`
 	)
@@ -198,6 +199,7 @@ func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *te
 		"nothing stored":        {[]string{giveUp}, ""},
 		"it gives up":           {[]string{alert, report, giveUp}, "report"},
 		"it fails in other way": {[]string{report, park}, "report"},
+		"a child":               {[]string{alert, child, giveUp}, "claims/merge"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := withParent(t, "")
@@ -213,12 +215,12 @@ func TestAResultIsMarkedIfItsJobKeptAStepFromTheTimeWhenAWaitLackedResults(t *te
 			r.wantWait(allParts+" timeout_ms: 0", "c1:done7")
 			r.must(`op store_steps {%s steps {name: "later" value: "1"}}`, r.leaseOfParent())
 			r.must(`op complete {%s result: "1"}`, r.leaseOfParent())
-			if got := r.restored().View().Board(r.board().Name()).Lease("claims/p").KeptStep; got != test.want {
+			if got := r.restored().View().Board(r.board().Name()).Lease("claims/p").KeptWork; got != test.want {
 				t.Errorf("the result is marked with %q, want %q", got, test.want)
 			}
 			r.must(`op retry_items {items {pattern: "claims/p" statuses: ITEM_STATUS_DONE}}`)
 			r.finishItem("claims/p")
-			if got := r.board().Lease("claims/p").KeptStep; got != "" {
+			if got := r.board().Lease("claims/p").KeptWork; got != "" {
 				t.Errorf("the result of a fresh start is marked with %q", got)
 			}
 		})
@@ -242,6 +244,36 @@ func TestTheMarkOfAResultPassesToEveryJobAboveIt(t *testing.T) {
 		if got := restored.Lease(key).DoubtfulWait; got != want {
 			t.Errorf("%s is marked with %q, want %q", key, got, want)
 		}
+	}
+}
+
+func TestAParentHasNoMarkIfItsChildWasRedoneInTime(t *testing.T) {
+	for name, isParked := range map[string]bool{"while it waits": false, "before it is retried": true} {
+		t.Run(name, func(t *testing.T) {
+			r := withParent(t, "")
+			r.postChild("claims/c1", "")
+			r.postChild("claims/c2", "")
+			r.wantWait(allParts+" timeout_ms: 5000", "suspended")
+			r.must("claim claims/c1")
+			r.must(`op store_steps {key: "claims/c1" generation: 1 repeated: "s"}`)
+			r.must("complete claims/c1 gen=1 result=7")
+			if isParked {
+				r.tickAfter(6000)
+				r.wantWait(allParts, "c1:done7 c2:unspecified")
+				r.must(`op fail {%s park: true failed_wait: "w"}`, r.leaseOfParent())
+			}
+			r.must(`op retry_items {items {pattern: "claims/c1" statuses: ITEM_STATUS_DONE}}`)
+			r.finishItem("claims/c1")
+			r.finishItem("claims/c2")
+			if isParked {
+				r.must(`op retry_items {items {pattern: "claims/p"}}`)
+			}
+			r.wantWait(allParts, "c1:done7 c2:done7")
+			r.must("op complete {%s}", r.leaseOfParent())
+			if wait := r.board().Lease("claims/p").DoubtfulWait; wait != "" {
+				t.Errorf("the result is marked with %q", wait)
+			}
+		})
 	}
 }
 

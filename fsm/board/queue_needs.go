@@ -45,7 +45,7 @@ func describeInputs(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 		r.NeedsMarks = true
 	}
 	job := x.JobWait(r.Key, "")
-	r.NeedsMarks = r.NeedsMarks || job.GetKeptStep() != "" || job.GetDoubtfulWait() != ""
+	r.NeedsMarks = r.NeedsMarks || job.GetKeptWork() != "" || job.GetDoubtfulWait() != ""
 	origin := x.OriginOf(r.Key)
 	if gaps, deleted := lineage.Gaps(l), deletedCause(x, origin); gaps != nil || deleted != "" {
 		r.InputNotes = &boardpb.InputNotes{Gaps: gaps, DeletedCause: deleted}

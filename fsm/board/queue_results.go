@@ -42,7 +42,7 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 		if status := l.Status(); p.Match(key) && (l.State == done || q.Unfinished && status != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED) {
 			item := anyStatus(b, l)
 			files := filelist.Bytes(item.Input.GetAttachments()) + filelist.Bytes(item.Result.GetAttachments())
-			texts := len(key) + len(l.ResultRef) + len(l.Reason) + len(l.RepeatedStep) + len(l.KeptStep) + len(l.DoubtfulWait) + noteBytes(b, key)
+			texts := len(key) + len(l.ResultRef) + len(l.Reason) + len(l.RepeatedStep) + len(l.KeptWork) + len(l.DoubtfulWait) + noteBytes(b, key)
 			if !page.fits(texts + files + len(item.Input.GetValue()) + len(item.Result.GetValue())) {
 				next = last
 				return false

@@ -87,14 +87,14 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if job == nil || l.State == held || l.Cancelled {
 		return nil
 	}
-	afresh, keptStep := hint.New("{retry-afresh $key}", l.Key), job.KeptStep
+	afresh, keptWork := hint.New("{retry-afresh $key}", l.Key), job.KeptWork
 	b.JobWaits(l.Key, "", func(w *boardpb.JobWait) bool {
 		hasGoneOn := leaseinfo.KeepsAnswer(w) && leaseinfo.LacksResults(w)
 		switch {
 		case !hasGoneOn, l.State != parked && !w.JobRetried:
 		case w.Mended && leaseinfo.MayBeginAnew(w):
 			if w.GoneOnAt > 0 {
-				keptStep = job.NewestStep
+				keptWork = job.NewestWork
 			}
 		case len(rows) == 0:
 			about := fmt.Sprintf("its next run gets the same answer at %q, with results missing; if that is why it has failed, start it afresh", w.Name)
@@ -107,8 +107,8 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		return true
 	})
-	if keptStep != "" {
-		about := "its next run keeps " + marktext.KeptSteps(keptStep) + "; if they depend on that wait, start it afresh"
+	if keptWork != "" {
+		about := "its next run keeps " + marktext.KeptWork(keptWork) + "; if they depend on that wait, start it afresh"
 		rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
 	}
 	return rows

@@ -11554,7 +11554,7 @@ type InputNotes struct {
 	Gaps          *InputGaps             `protobuf:"bytes,3,opt,name=gaps,proto3" json:"gaps,omitempty"`
 	DeletedCause  string                 `protobuf:"bytes,4,opt,name=deleted_cause,json=deletedCause,proto3" json:"deleted_cause,omitempty"`    // the ref of which its input is a copy, if that key has been deleted since
 	ForOwnPoster  bool                   `protobuf:"varint,5,opt,name=for_own_poster,json=forOwnPoster,proto3" json:"for_own_poster,omitempty"` // it is a child for the name under which its parent ran, so it may be meant as a question
-	KeptStep      string                 `protobuf:"bytes,7,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`                // as in JobWait
+	KeptWork      string                 `protobuf:"bytes,7,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                // as in JobWait
 	DoubtfulWait  string                 `protobuf:"bytes,8,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11625,9 +11625,9 @@ func (x *InputNotes) GetForOwnPoster() bool {
 	return false
 }
 
-func (x *InputNotes) GetKeptStep() string {
+func (x *InputNotes) GetKeptWork() string {
 	if x != nil {
-		return x.KeptStep
+		return x.KeptWork
 	}
 	return ""
 }
@@ -11938,7 +11938,7 @@ type Lease struct {
 	FirstAssignee     string   `protobuf:"bytes,65,opt,name=first_assignee,json=firstAssignee,proto3" json:"first_assignee,omitempty"` // if an edit has replaced its assignee
 	ChildOf           uint64   `protobuf:"varint,66,opt,name=child_of,json=childOf,proto3" json:"child_of,omitempty"`                  // not 0 for a child. It outlasts the mark, so that a job which starts afresh knows its own children
 	Question          bool     `protobuf:"varint,67,opt,name=question,proto3" json:"question,omitempty"`                               // as in Item
-	KeptStep          string   `protobuf:"bytes,68,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`                // of a done item: as in JobWait, whose record is gone
+	KeptWork          string   `protobuf:"bytes,68,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                // of a done item: as in JobWait, whose record is gone
 	DoubtfulWait      string   `protobuf:"bytes,69,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"`    // the same
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -12422,9 +12422,9 @@ func (x *Lease) GetQuestion() bool {
 	return false
 }
 
-func (x *Lease) GetKeptStep() string {
+func (x *Lease) GetKeptWork() string {
 	if x != nil {
-		return x.KeptStep
+		return x.KeptWork
 	}
 	return ""
 }
@@ -19103,7 +19103,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x04gaps\x18\x03 \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12#\n" +
 	"\rdeleted_cause\x18\x04 \x01(\tR\fdeletedCause\x12$\n" +
 	"\x0efor_own_poster\x18\x05 \x01(\bR\fforOwnPoster\x12\x1b\n" +
-	"\tkept_step\x18\a \x01(\tR\bkeptStep\x12#\n" +
+	"\tkept_work\x18\a \x01(\tR\bkeptWork\x12#\n" +
 	"\rdoubtful_wait\x18\b \x01(\tR\fdoubtfulWaitJ\x04\b\x06\x10\a\"\x8d\x01\n" +
 	"\x04Mark\x12\x10\n" +
 	"\x03ref\x18\x01 \x01(\tR\x03ref\x12D\n" +
@@ -19210,7 +19210,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\x0efirst_assignee\x18A \x01(\tR\rfirstAssignee\x12\x19\n" +
 	"\bchild_of\x18B \x01(\x04R\achildOf\x12\x1a\n" +
 	"\bquestion\x18C \x01(\bR\bquestion\x12\x1b\n" +
-	"\tkept_step\x18D \x01(\tR\bkeptStep\x12#\n" +
+	"\tkept_work\x18D \x01(\tR\bkeptWork\x12#\n" +
 	"\rdoubtful_wait\x18E \x01(\tR\fdoubtfulWaitB\v\n" +
 	"\t_priority\"^\n" +
 	"\x06Rounds\x12\x14\n" +

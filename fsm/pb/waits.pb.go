@@ -326,6 +326,7 @@ type JobWait struct {
 	Pending            uint64                 `protobuf:"varint,14,opt,name=pending,proto3" json:"pending,omitempty"` // once it is over: the items that had not ended by the timeout
 	Done               uint64                 `protobuf:"varint,15,opt,name=done,proto3" json:"done,omitempty"`
 	Failed             uint64                 `protobuf:"varint,16,opt,name=failed,proto3" json:"failed,omitempty"`
+	Doubtful           uint64                 `protobuf:"varint,32,opt,name=doubtful,proto3" json:"doubtful,omitempty"` // of the done ones
 	OverRev            uint64                 `protobuf:"varint,17,opt,name=over_rev,json=overRev,proto3" json:"over_rev,omitempty"`
 	Circle             []string               `protobuf:"bytes,18,rep,name=circle,proto3" json:"circle,omitempty"`                                                    // it was given up, because each of these items would wait for the next
 	BeganPos           uint64                 `protobuf:"varint,21,opt,name=began_pos,json=beganPos,proto3" json:"began_pos,omitempty"`                               // the next place in the order of posting when it began
@@ -339,9 +340,9 @@ type JobWait struct {
 	// In the record without a name.
 	InputsRev     uint64 `protobuf:"varint,19,opt,name=inputs_rev,json=inputsRev,proto3" json:"inputs_rev,omitempty"`         // as in JobStep
 	SawFailure    bool   `protobuf:"varint,23,opt,name=saw_failure,json=sawFailure,proto3" json:"saw_failure,omitempty"`      // a wait has failed, and the job has not gone on since it got that answer
-	NewestStep    string `protobuf:"bytes,29,opt,name=newest_step,json=newestStep,proto3" json:"newest_step,omitempty"`       // the last step that the job has stored, if it has ever gone on from a failed wait
-	KeptStep      string `protobuf:"bytes,30,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`             // what newest_step was when a failed wait was to begin anew; it may lack the missing results
-	DoubtfulWait  string `protobuf:"bytes,31,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // the first wait to get a result that has a warning about its steps or waits
+	NewestWork    string `protobuf:"bytes,29,opt,name=newest_work,json=newestWork,proto3" json:"newest_work,omitempty"`       // the name of the last step or the key of the last child, once the job has gone on from a failed wait
+	KeptWork      string `protobuf:"bytes,30,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`             // what newest_work was when a failed wait was to begin anew; it may lack the missing results
+	DoubtfulWait  string `protobuf:"bytes,31,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // a wait that is over and has doubtful results
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -488,6 +489,13 @@ func (x *JobWait) GetFailed() uint64 {
 	return 0
 }
 
+func (x *JobWait) GetDoubtful() uint64 {
+	if x != nil {
+		return x.Doubtful
+	}
+	return 0
+}
+
 func (x *JobWait) GetOverRev() uint64 {
 	if x != nil {
 		return x.OverRev
@@ -558,16 +566,16 @@ func (x *JobWait) GetSawFailure() bool {
 	return false
 }
 
-func (x *JobWait) GetNewestStep() string {
+func (x *JobWait) GetNewestWork() string {
 	if x != nil {
-		return x.NewestStep
+		return x.NewestWork
 	}
 	return ""
 }
 
-func (x *JobWait) GetKeptStep() string {
+func (x *JobWait) GetKeptWork() string {
 	if x != nil {
-		return x.KeptStep
+		return x.KeptWork
 	}
 	return ""
 }
@@ -593,7 +601,8 @@ type Awaited struct {
 	By         string                 `protobuf:"bytes,9,opt,name=by,proto3" json:"by,omitempty"`                                 // who completed it
 	ResultRef  string                 `protobuf:"bytes,10,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the board keeps these two versions
 	InputRef   string                 `protobuf:"bytes,11,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`
-	Reason     string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"` // stored by another: show it fenced
+	Reason     string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`      // stored by another: show it fenced
+	Doubtful   bool                   `protobuf:"varint,16,opt,name=doubtful,proto3" json:"doubtful,omitempty"` // the result has a warning about the steps or waits of its own job
 	// In the mark of a child.
 	InputSum           []byte `protobuf:"bytes,13,opt,name=input_sum,json=inputSum,proto3" json:"input_sum,omitempty"`                                // a hash of what was posted
 	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again
@@ -716,6 +725,13 @@ func (x *Awaited) GetReason() string {
 	return ""
 }
 
+func (x *Awaited) GetDoubtful() bool {
+	if x != nil {
+		return x.Doubtful
+	}
+	return false
+}
+
 func (x *Awaited) GetInputSum() []byte {
 	if x != nil {
 		return x.InputSum
@@ -760,7 +776,7 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"generation\x18\x02 \x01(\x04R\n" +
 	"generation\x12\x14\n" +
 	"\x05items\x18\x03 \x03(\tR\x05items\x12\x12\n" +
-	"\x04step\x18\x04 \x01(\tR\x04step\"\xb4\a\n" +
+	"\x04step\x18\x04 \x01(\tR\x04step\"\xd0\a\n" +
 	"\aJobWait\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -782,7 +798,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"\x05round\x18\r \x01(\rR\x05round\x12\x18\n" +
 	"\apending\x18\x0e \x01(\x04R\apending\x12\x12\n" +
 	"\x04done\x18\x0f \x01(\x04R\x04done\x12\x16\n" +
-	"\x06failed\x18\x10 \x01(\x04R\x06failed\x12\x19\n" +
+	"\x06failed\x18\x10 \x01(\x04R\x06failed\x12\x1a\n" +
+	"\bdoubtful\x18  \x01(\x04R\bdoubtful\x12\x19\n" +
 	"\bover_rev\x18\x11 \x01(\x04R\aoverRev\x12\x16\n" +
 	"\x06circle\x18\x12 \x03(\tR\x06circle\x12\x1b\n" +
 	"\tbegan_pos\x18\x15 \x01(\x04R\bbeganPos\x12/\n" +
@@ -797,16 +814,16 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"inputs_rev\x18\x13 \x01(\x04R\tinputsRev\x12\x1f\n" +
 	"\vsaw_failure\x18\x17 \x01(\bR\n" +
 	"sawFailure\x12\x1f\n" +
-	"\vnewest_step\x18\x1d \x01(\tR\n" +
-	"newestStep\x12\x1b\n" +
-	"\tkept_step\x18\x1e \x01(\tR\bkeptStep\x12#\n" +
+	"\vnewest_work\x18\x1d \x01(\tR\n" +
+	"newestWork\x12\x1b\n" +
+	"\tkept_work\x18\x1e \x01(\tR\bkeptWork\x12#\n" +
 	"\rdoubtful_wait\x18\x1f \x01(\tR\fdoubtfulWait\"V\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTATE_GATHERING\x10\x01\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x02\x12\x0e\n" +
 	"\n" +
-	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xc7\x04\n" +
+	"STATE_OVER\x10\x03J\x04\b\x1a\x10\x1b\"\xe3\x04\n" +
 	"\aAwaited\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -823,7 +840,8 @@ const file_fsm_pb_waits_proto_rawDesc = "" +
 	"result_ref\x18\n" +
 	" \x01(\tR\tresultRef\x12\x1b\n" +
 	"\tinput_ref\x18\v \x01(\tR\binputRef\x12\x16\n" +
-	"\x06reason\x18\f \x01(\tR\x06reason\x12\x1b\n" +
+	"\x06reason\x18\f \x01(\tR\x06reason\x12\x1a\n" +
+	"\bdoubtful\x18\x10 \x01(\bR\bdoubtful\x12\x1b\n" +
 	"\tinput_sum\x18\r \x01(\fR\binputSum\x12/\n" +
 	"\x13repeated_generation\x18\x0e \x01(\x04R\x12repeatedGeneration\x12\x12\n" +
 	"\x04step\x18\x0f \x01(\tR\x04step\"\x9b\x01\n" +

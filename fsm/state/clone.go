@@ -48,7 +48,7 @@ func copyLease(to, l *boardpb.Lease) *boardpb.Lease {
 	to.FinishedOn, to.FinishOnly = l.FinishedOn, l.FinishOnly
 	to.DiskLimits = l.DiskLimits
 	to.Wait, to.Sleeping, to.FirstAssignee, to.ChildOf = l.Wait, l.Sleeping, l.FirstAssignee, l.ChildOf
-	to.Question, to.KeptStep, to.DoubtfulWait = l.Question, l.KeptStep, l.DoubtfulWait
+	to.Question, to.KeptWork, to.DoubtfulWait = l.Question, l.KeptWork, l.DoubtfulWait
 	return to
 }
 

@@ -38,7 +38,7 @@ func (x *Txn) BeginWait(l *boardpb.Lease, o *boardpb.WaitFor, itemsSum []byte) *
 		w.UntilTMs = max(1, x.T()+*o.TimeoutMs)
 	}
 	w.State, w.Round = waitGathering, w.Round+1
-	w.Pending, w.Done, w.Failed = 0, 0, 0
+	w.Pending, w.Done, w.Failed, w.Doubtful = 0, 0, 0, 0
 	w.Patterns, w.OfChildren, w.Circle = nil, 0, nil
 	var keys []string
 	for _, item := range o.Items {
@@ -99,6 +99,7 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 	}
 	l := x.Lease(w.Key)
 	w.State, w.OverRev = waitOver, x.Rev()
+	x.noteDoubtsOf(w)
 	if isHeld(l) { // its job goes on without a grant that would take this rev
 		w.OverRev = x.Head()
 	}
@@ -142,6 +143,7 @@ func (x *Txn) moveTimeout(w *boardpb.JobWait, freeTMs int64) {
 	w.UntilTMs = cmp.Or(freeTMs, x.T(), 1)
 	if freeTMs == 0 && w.State == waitWaiting {
 		w.State, w.OverRev = waitOver, x.Rev()
+		x.noteDoubtsOf(w)
 	}
 }
 

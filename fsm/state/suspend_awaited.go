@@ -128,8 +128,7 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 			a.Status = boardpb.Awaited_STATUS_WRONG_PERSON
 			break
 		}
-		x.noteResultOf(l, w)
-		a.ResultRef = l.ResultRef
+		a.ResultRef, a.Doubtful = l.ResultRef, hasDoubtfulResult(l)
 		a.InputRef = strings.Clone(cmp.Or(leaseinfo.ReplacedInput(l), pinOf(key, PostedVersion(l, x.Key(key)))))
 	case boardpb.Awaited_STATUS_PARKED, boardpb.Awaited_STATUS_CANCELLED:
 		a.Reason = l.Reason
@@ -142,8 +141,14 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 	}
 	if old.GetRound() == w.Round {
 		*countOf(w, old.Status)--
+		if old.Doubtful {
+			w.Doubtful--
+		}
 	}
 	*countOf(w, a.Status)++
+	if a.Doubtful {
+		w.Doubtful++
+	}
 	x.putAwaited(a)
 	return true
 }

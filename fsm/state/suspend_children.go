@@ -23,6 +23,7 @@ func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
 	x.PutLease(child)
 	x.ensureJobRecord(parent)
 	x.noteProgress(parent)
+	x.noteNewestWork(parent.Key, mark.Item)
 	mark.Key, mark.Generation, mark.Rev = x.JobWait(parent.Key, "").Key, parent.Generation, x.PendingRev()
 	x.putAwaited(mark)
 }

@@ -124,15 +124,15 @@ func isWellFormed(w *boardpb.JobWait) bool {
 	isNoPattern := func(text string) bool { return !strings.Contains(text, "*") || !isPatternOrEmpty(text) }
 	areDistinct := len(slices.Compact(slices.Sorted(slices.Values(w.Patterns)))) == len(w.Patterns)
 	hasPatterns := areDistinct && len(w.Patterns) <= leaseinfo.MaxWaitPatterns && !slices.ContainsFunc(w.Patterns, isNoPattern)
-	longestName := max(len(w.Name), len(w.NewestStep), len(w.KeptStep), len(w.DoubtfulWait))
-	hasIdentity := longestName <= boardpb.MaxStepNameBytes && !strings.Contains(w.Name, "\x00") && w.Generation > 0
+	namesFit := max(len(w.Name), len(w.DoubtfulWait)) <= boardpb.MaxStepNameBytes && max(len(w.NewestWork), len(w.KeptWork)) <= maxWorkNameBytes
+	hasIdentity := namesFit && !strings.Contains(w.Name, "\x00") && w.Generation > 0
 	hasTimes := within(w.UntilTMs) && w.WallMs >= 0 && w.WallMs <= lastWallMs
 	return hasPatterns && hasIdentity && hasTimes
 }
 
 // suspension checks what an item says of its waits, and that something will wake it.
 func (s *soundness) suspension(l *boardpb.Lease) {
-	s.must(max(len(l.KeptStep), len(l.DoubtfulWait)) <= boardpb.MaxStepNameBytes, "a warning of %q is not valid", l.Key)
+	s.must(len(l.KeptWork) <= maxWorkNameBytes && len(l.DoubtfulWait) <= boardpb.MaxStepNameBytes, "a warning of %q is not valid", l.Key)
 	if l.Wait != "" {
 		w, _ := jobWaitTable.on(s.b).get(jobWaitID(l.Key, l.Wait))
 		s.must(isActiveWait(w) && l.State == boardpb.LeaseState_LEASE_STATE_FREE, "the wait of %q is missing", l.Key)

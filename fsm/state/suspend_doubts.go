@@ -9,36 +9,58 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A failed wait that begins anew deletes no step. The board cannot tell a report that lacks a result from the paid work of
+// A failed wait that begins anew deletes no step or child. The board cannot tell a report that lacks a result from the paid work of
 // a parallel branch, so it keeps both, and marks the job's result. A job that waits for a marked result gets a mark too.
 
-// noteStepAfterFailure runs after noteProgress.
-func (x *Txn) noteStepAfterFailure(key string, step *boardpb.StepValue) {
-	if job := x.JobWait(key, ""); job.GetTimesGoneOn() > 0 && len(step.Value) > 0 {
+const maxWorkNameBytes = max(boardpb.MaxStepNameBytes, MaxKeyBytes)
+
+// noteNewestWork takes the name of a step or the key of a child.
+func (x *Txn) noteNewestWork(key, name string) {
+	if job := x.JobWait(key, ""); job.GetTimesGoneOn() > 0 {
 		job = proto.CloneOf(job)
-		job.NewestStep = strings.Clone(step.Name)
+		job.NewestWork = strings.Clone(name)
 		x.putJobWait(job)
 	}
 }
 
-func (x *Txn) noteKeptStep(key string) {
-	if job := x.JobWait(key, ""); job.KeptStep != job.NewestStep {
+// noteKeptWork runs when a failed wait is to begin anew, although the job has gone on from it.
+func (x *Txn) noteKeptWork(key string) {
+	if job := x.JobWait(key, ""); job.KeptWork != job.NewestWork {
 		job = proto.CloneOf(job)
-		job.KeptStep = job.NewestStep
+		job.KeptWork = job.NewestWork
 		x.putJobWait(job)
 	}
 }
 
-// noteResultOf runs when a wait records the result of an item.
-func (x *Txn) noteResultOf(item *boardpb.Lease, w *boardpb.JobWait) {
-	if cmp.Or(item.RepeatedStep, item.KeptStep, item.DoubtfulWait) == "" {
+func hasDoubtfulResult(l *boardpb.Lease) bool {
+	return cmp.Or(l.RepeatedStep, l.KeptWork, l.DoubtfulWait) != ""
+}
+
+// noteDoubtsOf runs when a wait is over.
+func (x *Txn) noteDoubtsOf(w *boardpb.JobWait) {
+	if w.Doubtful > 0 {
+		x.setDoubtfulWait(w.Key, w.Name)
+	}
+}
+
+// forgetDoubtsOf runs when a wait is to begin anew, because its items may have better results by now.
+func (x *Txn) forgetDoubtsOf(w *boardpb.JobWait) {
+	if x.JobWait(w.Key, "").DoubtfulWait != w.Name {
 		return
 	}
-	if job := x.JobWait(w.Key, ""); job.DoubtfulWait == "" {
-		job = proto.CloneOf(job)
-		job.DoubtfulWait = w.Name
-		x.putJobWait(job)
-	}
+	name := ""
+	x.eachFinishedWait(w.Key, func(other *boardpb.JobWait) {
+		if other.Doubtful > 0 && other.Name != w.Name {
+			name = cmp.Or(name, other.Name)
+		}
+	})
+	x.setDoubtfulWait(w.Key, name)
+}
+
+func (x *Txn) setDoubtfulWait(key, name string) {
+	job := proto.CloneOf(x.JobWait(key, ""))
+	job.DoubtfulWait = name
+	x.putJobWait(job)
 }
 
 // markDoubtfulResult runs when the record of an item changes from old to l, before its waits are dropped.
@@ -46,9 +68,9 @@ func (x *Txn) markDoubtfulResult(old, l *boardpb.Lease) {
 	switch {
 	case l == nil:
 	case !isDone(l) || !l.Posted:
-		l.KeptStep, l.DoubtfulWait = "", ""
+		l.KeptWork, l.DoubtfulWait = "", ""
 	case !isDone(old):
 		job := x.JobWait(l.Key, "")
-		l.KeptStep, l.DoubtfulWait = job.GetKeptStep(), job.GetDoubtfulWait()
+		l.KeptWork, l.DoubtfulWait = job.GetKeptWork(), job.GetDoubtfulWait()
 	}
 }

@@ -62,7 +62,7 @@ func (x *Txn) GiveUpAt(l *boardpb.Lease, name string) {
 			w = proto.CloneOf(w)
 			w.GoneOnAt = 0
 			x.putJobWait(w)
-			x.noteKeptStep(l.Key)
+			x.noteKeptWork(l.Key)
 		}
 	})
 }
@@ -107,8 +107,9 @@ func (x *Txn) reopenIfDue(w *boardpb.JobWait) {
 	mayChange := !leaseinfo.KeepsAnswer(w) || w.Mended && leaseinfo.MayBeginAnew(w)
 	if w.JobRetried && mayChange {
 		if w.GoneOnAt > 0 {
-			x.noteKeptStep(w.Key)
+			x.noteKeptWork(w.Key)
 		}
+		x.forgetDoubtsOf(w)
 		w.State, w.UntilTMs, w.OverRev, w.AnsweredGeneration = waitInterrupted, 0, 0, 0
 		w.Partial, w.GoneOnAt, w.Mended, w.JobRetried = false, 0, false, false
 	}

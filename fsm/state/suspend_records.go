@@ -42,7 +42,7 @@ func jobWaitBytes(w *boardpb.JobWait) uint64 {
 	}
 	id := len(w.Key) + len(w.Name)
 	patterns := len(w.Patterns)*(awaitedPatternOverhead+id) + 2*textBytes(w.Patterns)
-	names := len(w.NewestStep) + len(w.KeptStep) + len(w.DoubtfulWait)
+	names := len(w.NewestWork) + len(w.KeptWork) + len(w.DoubtfulWait)
 	return uint64(jobWaitOverhead + 3*id + patterns + names + textBytes(w.Circle))
 }
 
@@ -259,7 +259,7 @@ func (x *Txn) putAwaited(a *boardpb.Awaited) {
 // The fields of a Lease that belong to waits, in its packed form.
 const (
 	waitTag, sleepingTag, firstAssigneeTag, childOfTag, questionTag = 63, 64, 65, 66, 67
-	keptStepTag, doubtfulWaitTag                                    = 68, 69
+	keptWorkTag, doubtfulWaitTag                                    = 68, 69
 )
 
 func (e *encoder) writeSuspension(l *boardpb.Lease) {
@@ -268,12 +268,12 @@ func (e *encoder) writeSuspension(l *boardpb.Lease) {
 	e.textField(firstAssigneeTag, l.FirstAssignee)
 	e.added(childOfTag, l.ChildOf)
 	e.flagField(questionTag, l.Question)
-	e.textField(keptStepTag, l.KeptStep)
+	e.textField(keptWorkTag, l.KeptWork)
 	e.textField(doubtfulWaitTag, l.DoubtfulWait)
 }
 
 func (r *reader) suspension(l *boardpb.Lease) {
-	l.Wait, l.FirstAssignee, l.KeptStep, l.DoubtfulWait = "", "", "", ""
+	l.Wait, l.FirstAssignee, l.KeptWork, l.DoubtfulWait = "", "", "", ""
 	if r.has(waitTag) {
 		l.Wait = r.str()
 	}
@@ -283,8 +283,8 @@ func (r *reader) suspension(l *boardpb.Lease) {
 	}
 	l.ChildOf = r.added(childOfTag)
 	l.Question = r.added(questionTag) != 0
-	if r.has(keptStepTag) {
-		l.KeptStep = r.str()
+	if r.has(keptWorkTag) {
+		l.KeptWork = r.str()
 	}
 	if r.has(doubtfulWaitTag) {
 		l.DoubtfulWait = r.str()

@@ -54,10 +54,15 @@ func (w *stallWatch) followWait(id string, isActive bool) {
 // watchStalls counts the items of a pattern, unless an earlier watch has them or a recount is about to.
 func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recounting bool) *stallWatch {
 	w := &stallWatch{trigger: trigger, on: on, asked: map[string]int{}, dueBefore: math.MaxInt} // counting items anew brings no new work
-	switch i := slices.IndexFunc(b.triggers.stalls, func(old *stallWatch) bool { return old.on.text == on.text }); {
+	earlier := b.triggers.stalls
+	same := slices.IndexFunc(earlier, func(old *stallWatch) bool { return old.trigger == trigger && old.on.text == on.text })
+	alike := slices.IndexFunc(earlier, func(old *stallWatch) bool { return old.on.text == on.text })
+	switch {
 	case recounting:
-	case i >= 0:
-		w.items, w.asked = b.triggers.stalls[i].items, maps.Clone(b.triggers.stalls[i].asked)
+	case same >= 0:
+		w.items, w.asked = earlier[same].items, earlier[same].asked
+	case alike >= 0:
+		w.items, w.asked = earlier[alike].items, maps.Clone(earlier[alike].asked)
 	default:
 		b.eachMatching(on, func(l *boardpb.Lease) { w.items.Add(l, +1) })
 		eachPair(&b.suspend.asked.pairs, on.Prefix(), func(key, wait string) bool {

@@ -96,7 +96,9 @@ func (x *Txn) StepGrowth(o *boardpb.StoreSteps) uint64 {
 func (x *Txn) PutStep(l *boardpb.Lease, step *boardpb.StepValue) {
 	if !strings.HasPrefix(step.Name, leaseinfo.PostStepPrefix) { // a job may post a notice of a failure, and then give up
 		x.noteProgress(l)
-		x.noteStepAfterFailure(l.Key, step)
+		if len(step.Value) > 0 {
+			x.noteNewestWork(l.Key, step.Name)
+		}
 	}
 	id := jobStepID(l.Key, step.Name)
 	if x.dropStep(id); len(step.Value) > 0 {

@@ -39,7 +39,7 @@ func (r *reader) repeatedStep(l *boardpb.Lease) {
 
 // stepNamesMemory is the price of the names of steps and waits in a lease, which may be nil, and in so many of its earlier states.
 func stepNamesMemory(l *boardpb.Lease, earlierStates int) int {
-	return (len(l.GetRepeatedStep()) + len(l.GetKeptStep()) + len(l.GetDoubtfulWait())) * (1 + earlierStates)
+	return (len(l.GetRepeatedStep()) + len(l.GetKeptWork()) + len(l.GetDoubtfulWait())) * (1 + earlierStates)
 }
 
 func isSoundRepeatedStep(l *boardpb.Lease) bool {

@@ -6961,7 +6961,7 @@ type ItemResult struct {
 	Gaps             *pb.InputGaps          `protobuf:"bytes,32,opt,name=gaps,proto3" json:"gaps,omitempty"`
 	Sums             []*pb.Count            `protobuf:"bytes,40,rep,name=sums,proto3" json:"sums,omitempty"`                                     // of all its attempts, by name
 	RepeatedStep     string                 `protobuf:"bytes,41,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // of a done item: its job used this step's name twice, so the result may be wrong
-	KeptStep         string                 `protobuf:"bytes,42,opt,name=kept_step,json=keptStep,proto3" json:"kept_step,omitempty"`             // of a done item: its job stored this step after a wait had failed, and kept it when the wait was repeated
+	KeptWork         string                 `protobuf:"bytes,42,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`             // of a done item: its job stored this step or child after a wait had failed, and kept it when the wait was repeated
 	DoubtfulWait     string                 `protobuf:"bytes,43,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // of a done item: this wait gave its job a result that had one of these three warnings
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -7172,9 +7172,9 @@ func (x *ItemResult) GetRepeatedStep() string {
 	return ""
 }
 
-func (x *ItemResult) GetKeptStep() string {
+func (x *ItemResult) GetKeptWork() string {
 	if x != nil {
-		return x.KeptStep
+		return x.KeptWork
 	}
 	return ""
 }
@@ -14155,7 +14155,7 @@ const file_transport_pb_service_proto_rawDesc = "" +
 	"\x04gaps\x18  \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12-\n" +
 	"\x04sums\x18( \x03(\v2\x19.raftboard.board.v1.CountR\x04sums\x12#\n" +
 	"\rrepeated_step\x18) \x01(\tR\frepeatedStep\x12\x1b\n" +
-	"\tkept_step\x18* \x01(\tR\bkeptStep\x12#\n" +
+	"\tkept_work\x18* \x01(\tR\bkeptWork\x12#\n" +
 	"\rdoubtful_wait\x18+ \x01(\tR\fdoubtfulWait\"\x96\x01\n" +
 	"\fEventsAnswer\x121\n" +
 	"\x06events\x18\x01 \x03(\v2\x19.raftboard.board.v1.EventR\x06events\x12\x19\n" +

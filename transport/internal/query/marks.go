@@ -57,8 +57,8 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 	input := b.HeaderAt(l.GetKey(), l.GetPostedVersion())
 	job := b.JobWait(l.GetKey(), "")
 	notes := &boardpb.InputNotes{Gaps: gapsWithFeeders(b, l), ForOwnPoster: isHeldByItsPoster(l, input),
-		KeptStep: job.GetKeptStep(), DoubtfulWait: job.GetDoubtfulWait()}
-	isAboutWaits := notes.ForOwnPoster || notes.KeptStep != "" || notes.DoubtfulWait != ""
+		KeptWork: job.GetKeptWork(), DoubtfulWait: job.GetDoubtfulWait()}
+	isAboutWaits := notes.ForOwnPoster || notes.KeptWork != "" || notes.DoubtfulWait != ""
 	if cause, deleted := deletedCause(b, input); deleted {
 		notes.DeletedCause = versionRef(cause.Key, cause.Number)
 	} else if count == 0 && notes.Gaps == nil && !isAboutWaits {

@@ -97,7 +97,7 @@ func readResults(b *state.Board, actor *boardpb.Actor, q *wirepb.ResultsQuery, a
 		}
 		if row.Status == boardpb.ItemStatus_ITEM_STATUS_DONE {
 			row.ResultRef, row.DoneWallMs, row.WorkMs = l.ResultRef, l.EndedWallMs, l.EndedTMs-l.AcquiredTMs
-			row.RepeatedStep, row.KeptStep, row.DoubtfulWait = l.RepeatedStep, l.KeptStep, l.DoubtfulWait
+			row.RepeatedStep, row.KeptWork, row.DoubtfulWait = l.RepeatedStep, l.KeptWork, l.DoubtfulWait
 		} else {
 			row.BlockedBy = board.BlockedBy(b, l)
 			if row.Worker == "" && len(l.Previous) > 0 {
