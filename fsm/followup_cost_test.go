@@ -214,6 +214,7 @@ func BenchmarkUnblocking(b *testing.B) {
 		{"the end of its job", largeWait{items: 100_000, ends: true}},
 		{"a later run with 100000 children", laterRun{children: 100_000}},
 		{"10000 children in a chain redone", laterRun{children: 10_000, afresh: true}},
+		{"100000 children that are questions left behind", leftQuestions(100_000)},
 		{"100000 waits for one item", manyWaits{100_000, `items: "claims/gate"`}},
 		{"100000 waits for one pattern", manyWaits{100_000, `items: "claims/gate*"`}},
 		{"100000 waits time out", manyWaits{100_000, `sleep: true timeout_ms: 1000`}},

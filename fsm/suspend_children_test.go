@@ -381,3 +381,22 @@ func (f laterRun) entries(r *queueRig) (logs []*raft.Log) {
 	}
 	return logs
 }
+
+// leftQuestions is a job that ends although so many of its questions have no answer.
+type leftQuestions int
+
+func (n leftQuestions) entries(r *queueRig) []*raft.Log {
+	r.must("enqueue claims/p 1")
+	r.must("claim claims/p")
+	var items []*boardpb.Item
+	for i := range n {
+		items = append(items, &boardpb.Item{Key: fmt.Sprint("claims/c", i), Value: []byte("1"), Assignee: "ann", Question: true})
+	}
+	for part := range slices.Chunk(items, 256) {
+		c := r.command(`op enqueue {children: true fence {%s}}`, r.leaseOfParent())
+		c.GetEnqueue().Items = part
+		r.apply(c)
+	}
+	r.must(`op trigger_add {name: "stall" on: "claims/c*" post: "claims/note-" event: TRIGGER_EVENT_STALLED}`)
+	return []*raft.Log{r.entry(r.command("op complete {%s}", r.leaseOfParent()))}
+}
