@@ -44,8 +44,8 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 		warnings = append(warnings, "a job has posted this item for its own worker's name, so the worker's result counts as the answer; "+
 			"to ask a person of that name, post it with the option ask, and no worker takes it")
 	}
-	if step := notes.GetKeptWork(); step != "" {
-		warnings = append(warnings, "the job keeps "+KeptWork(step)+"; if they depend on that wait, retry the item and forget its steps")
+	if last := notes.GetKeptWork(); last != "" {
+		warnings = append(warnings, "the job keeps "+KeptWork(last)+"; if they depend on that wait, retry the item and forget its steps")
 	}
 	if wait := notes.GetDoubtfulWait(); wait != "" {
 		warnings = append(warnings, fmt.Sprintf("the wait %q has a result that may be wrong; the results of its items say which, and why", wait))
@@ -99,8 +99,8 @@ func ResultWarnings(item DoneItem) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because its job used the step name %q more than once and got the first value each time; "+
 			"give each step its own name, and retry the item", step))
 	}
-	if step := item.GetKeptWork(); step != "" {
-		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptWork(step)+"; if they depend on that wait, retry the item")
+	if last := item.GetKeptWork(); last != "" {
+		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptWork(last)+"; if they depend on that wait, retry the item")
 	}
 	if wait := item.GetDoubtfulWait(); wait != "" {
 		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because the wait %q gave its job a result that had a warning; "+
