@@ -152,7 +152,7 @@ func codeOfTiers(t *testing.T) (code string) {
 			code, scripts = code+text, append(scripts, captures(`(?m)^\. `+scriptName, text)...)
 		}
 	}
-	return strings.NewReplacer("\\\n", "", `"`, "", "$compat", "deploy/internal/compat").Replace(code)
+	return strings.NewReplacer("\\\n", "", `"`, "", "$compat", "internal/e2e/compat").Replace(code)
 }
 
 func goTestsOfTiers(t *testing.T) (commands []goTest) {
@@ -193,7 +193,7 @@ func TestEveryOtherTestBelongsToATier(t *testing.T) {
 			return err
 		}
 		file = filepath.ToSlash(file)
-		if d.IsDir() && file != "." && (d.Name()[0] == '.' || d.Name() == "node_modules" || file == "deploy/internal/compat/testdata") {
+		if d.IsDir() && file != "." && (d.Name()[0] == '.' || d.Name() == "node_modules" || file == "internal/e2e/compat/testdata") {
 			return filepath.SkipDir
 		}
 		switch path.Ext(file) {

@@ -22,7 +22,7 @@ cd "$(dirname "$0")/.."
 . tools/fixtures.sh
 . tools/released-suites.sh
 
-compat=deploy/internal/compat
+compat=internal/e2e/compat
 testdata=$compat/testdata
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

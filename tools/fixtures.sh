@@ -1,5 +1,5 @@
 # Makes and checks the stored fixtures of the releases. tools/compat.sh sources this file, and says how to call it.
-# go doc ./deploy/internal/compat/stored says what each fixture holds.
+# go doc ./internal/e2e/compat/stored says what each fixture holds.
 
 api_tools() {
   packaged_tool buf 1.66.0 github.com/bufbuild/buf/cmd/buf

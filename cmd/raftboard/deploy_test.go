@@ -40,8 +40,8 @@ func TestEveryFlagAndVariableUnderDeployExists(t *testing.T) {
 	found := 0
 	for _, path := range paths {
 		switch filepath.Base(filepath.Dir(path)) {
-		case "internal", "debian", "helm":
-			continue // tests, scripts that start no node, and a chart whose commands tools/deploy.sh runs
+		case "debian", "helm":
+			continue // scripts that start no node, and a chart whose commands tools/deploy.sh runs
 		}
 		text, err := os.ReadFile(path)
 		if err != nil {
