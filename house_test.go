@@ -163,7 +163,6 @@ func mayImport() map[string][]string {
 		"internal/fsm/lineage":         {"fsm/pb"},
 		"internal/fsm/stall":           {"fsm/pb", "internal/fsm/leaseinfo"},
 		"internal/format/budgettext":   {"fsm/pb", "internal/format/units"},
-		"internal/format/roomtext":     {"fsm/pb"},
 		"internal/format/marktext":     {"fsm/pb"},
 		"internal/fsm/leaseinfo":       {"fsm/pb"},
 		"internal/fsm/question":        {"fsm/pb", "fsm/state", "internal/fsm/leaseinfo"},

@@ -17,8 +17,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/diskname"
-	"raftboard/internal/worker/filecache"
 )
 
 // DownloadAll writes files of a version to dir/below/NAME, several at once. Below is a path with slashes, such as a key, or "".
@@ -79,7 +79,7 @@ func checkNames(names *diskname.Set, below string, files []*boardpb.Attachment) 
 	return nil
 }
 
-func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, cache *filecache.Cache, opts TransferOptions) error {
+func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, cache *attachfile.Cache, opts TransferOptions) error {
 	name, err := pathBelow(below, file)
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/model/tooldef"
 )
@@ -76,7 +76,7 @@ func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, 
 	}
 	// The board takes no range for a directory, and a model needs one to continue a long listing.
 	if refused, is := errors.AsType[*Error](err); is && refusesRangeOfDirectory(refused.Result, in.ViewRange) {
-		return box.w.ViewFile(WithIdempotencyKey(ctx, stepkey.Next(stringFrom(ctx, identityKey))), in.Path)
+		return box.w.ViewFile(WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), in.Path)
 	}
 	return r, err
 }

@@ -12,8 +12,8 @@ import (
 	"raftboard/internal/errors/errcode"
 	"raftboard/internal/fsm/attachname"
 	"raftboard/internal/system/platform"
+	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/diskname"
-	"raftboard/internal/worker/filecache"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -74,7 +74,7 @@ func folderOf(row *wirepb.AttachmentsRow) string {
 }
 
 func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, file *boardpb.Attachment, dir string, opts TransferOptions) error {
-	var cache *filecache.Cache
+	var cache *attachfile.Cache
 	if w := l.loop.worker; w != nil {
 		cache = &w.cache
 	}

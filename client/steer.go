@@ -11,7 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 )
 
 // maxSelectedKeys is how many keys one command may name.
@@ -156,7 +156,7 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 	if rewires := changes.Needs != nil || changes.After != nil; rewires && !items.DryRun {
 		// Its steps take the first idempotency keys, so a repeat passes it again, even if the item is held by then.
 		trial, key := items, stringFrom(ctx, identityKey)
-		trial.DryRun, trial.Progress = true, func(Steered) { key = stepkey.Next(key) }
+		trial.DryRun, trial.Progress = true, func(Steered) { key = subkey.Next(key) }
 		if _, err := b.steer(ctx, trial, command); err != nil {
 			return Steered{}, err
 		}
@@ -228,7 +228,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 		if items.Progress != nil {
 			items.Progress(total)
 		}
-		ctx, from, upToRev = WithIdempotencyKey(ctx, stepkey.Next(stringFrom(ctx, identityKey))), res.GetKey(), res.GetVersion()
+		ctx, from, upToRev = WithIdempotencyKey(ctx, subkey.Next(stringFrom(ctx, identityKey))), res.GetKey(), res.GetVersion()
 		if from == "" {
 			if rest = rest[len(part):]; len(rest) == 0 {
 				return total, nil

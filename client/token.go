@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/tokenfile"
+	"raftboard/internal/login/profile"
 )
 
 // tokens is where the token of a client comes from. A file is read for each new stream and each call
@@ -30,7 +30,7 @@ func (t tokens) current() (string, error) {
 	if t.file == "" {
 		return t.text, nil
 	}
-	text, err := tokenfile.Read(t.file)
+	text, err := profile.ReadTokenFile(t.file)
 	if err != nil {
 		return "", err
 	}

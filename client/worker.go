@@ -10,7 +10,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/worker/filecache"
+	"raftboard/internal/worker/attachfile"
 	"raftboard/internal/worker/kept"
 )
 
@@ -202,7 +202,7 @@ type worker struct {
 	fn    func(context.Context, *Lease) (Done, error)
 	batch *batchWork // in place of fn
 	began time.Time
-	cache filecache.Cache
+	cache attachfile.Cache
 
 	process   *boardpb.Process // without a slot
 	backsOff  atomic.Bool      // OnError has heard so since the last completion

@@ -10,7 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/transfer"
 	"raftboard/internal/worker/failkind"
 	"raftboard/internal/worker/steps"
@@ -71,9 +71,9 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
 		// The board remembers a refusal too, so the command that follows needs another key; FinishBatch uses those of
-		// stepkey.Next. A reused key stays, because no item may be failed for that refusal.
+		// subkey.Next. A reused key stays, because no item may be failed for that refusal.
 		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
-			key = stepkey.Branch(key, "refused")
+			key = subkey.Branch(key, "refused")
 			w.working = WithIdempotencyKey(ctx, key)
 		}
 		if refused == nil {

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 )
 
 // MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.
@@ -118,7 +118,7 @@ func keysFrom(ctx context.Context) *keyChain { return &keyChain{stringFrom(ctx, 
 func (k *keyChain) next(ctx context.Context) context.Context {
 	if k.key != "" {
 		ctx = WithIdempotencyKey(ctx, k.key)
-		k.key = stepkey.Next(k.key)
+		k.key = subkey.Next(k.key)
 	}
 	return ctx
 }

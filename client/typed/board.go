@@ -13,7 +13,6 @@ import (
 	"raftboard/client"
 	"raftboard/internal/login/nodesfile"
 	"raftboard/internal/login/profile"
-	"raftboard/internal/login/username"
 	"raftboard/transport/certs"
 )
 
@@ -57,7 +56,7 @@ func Connect(ctx context.Context) (*Board, error) {
 	if as := variable("AS"); as != variable("AS_IMPLIED") {
 		cfg.As = as
 	}
-	cfg.User = username.Default()
+	cfg.User = profile.DefaultName()
 	return Dial(cfg, cmp.Or(variable("BOARD"), "default"))
 }
 

@@ -7,8 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobsteps"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 // mostAttempts is how often one logical write may be tried at a version (SPEC KV-7).
@@ -25,7 +24,7 @@ func answers(ops []history.Op, a *Order, overHTTP bool) (found []Finding) {
 	first, again := identities(a)
 	for i := range ops {
 		// A step sends no command, one or several, so judgeSteps finds them by their values.
-		if op := &ops[i]; !op.Kind.Reads() && op.Kind != jobsteps.Step {
+		if op := &ops[i]; !op.Kind.Reads() && op.Kind != terms.Step {
 			found = append(found, answer(op, a, first, overHTTP)...)
 		}
 	}
@@ -48,7 +47,7 @@ func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP
 		if overHTTP && gatewayStep(op, r.Command) {
 			continue
 		}
-		if r.Command.GetReport() != nil && op.Kind != paidwork.Report {
+		if r.Command.GetReport() != nil && op.Kind != terms.Report {
 			continue // the call that ends an attempt also sends the rest of its log
 		}
 		attempts[identityOf(r)] = true
@@ -74,7 +73,7 @@ func answer(op *history.Op, a *Order, first map[place]*history.Applied, overHTTP
 	}
 	say := func(f Finding) { found = append(found, f.of(op.ID)) }
 	switch {
-	case len(done) > 1 && (op.Kind == history.Keepalive || op.Kind == paidwork.Report || overHTTP && op.Kind == history.Renew): // a retry has no identity: doing it twice is doing it once
+	case len(done) > 1 && (op.Kind == history.Keepalive || op.Kind == terms.Report || overHTTP && op.Kind == history.Renew): // a retry has no identity: doing it twice is doing it once
 		if op.Outcome == history.Failed {
 			say(violation("R3", "a %s that was answered %s was done", op.Kind, op.Result.Answer).at(done[0].Index))
 		}

@@ -9,8 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobsteps"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 // budget follows the only budget of a rule. The workload gives it no window, never removes it, and reports whole numbers.
@@ -58,10 +57,10 @@ type payment struct {
 func paymentsIn(ops []history.Op) (bill []payment) {
 	for i := range ops {
 		op := &ops[i]
-		if op.Kind != paidwork.Report && op.Kind != jobsteps.Step {
+		if op.Kind != terms.Report && op.Kind != terms.Step {
 			continue
 		}
-		if generation, total, ok := paidwork.ParseReceipt(cmp.Or(op.Args.Value, op.Result.Value)); ok {
+		if generation, total, ok := terms.ParseReceipt(cmp.Or(op.Args.Value, op.Result.Value)); ok {
 			bill = append(bill, payment{op, leaseName{op.Key, generation}, float64(total), op.Outcome == history.OK})
 		}
 	}
@@ -91,7 +90,7 @@ func (q *queueModel) checkSums(ops []history.Op) (found []Finding) {
 	bill := paymentsIn(ops)
 	for _, rule := range q.rules {
 		for _, read := range ops {
-			answered := read.Kind == paidwork.ReadBudget && read.Outcome == history.OK
+			answered := read.Kind == terms.ReadBudget && read.Outcome == history.OK
 			if !answered || read.Key != rule.pattern || rule.budget == nil {
 				continue
 			}
@@ -126,7 +125,7 @@ func (q *queueModel) checkTurn(r *history.Applied, rule *queueRule, granted *que
 			q.report(r, violation("Q19", "%s was granted while %d items of its group ran, although it was the turn of %s with %d", granted.key, running[own], other, running[other]))
 		}
 		rule.overtaken[overtaking{own, other}] = true
-		q.met[paidwork.TookTurns]++
+		q.met[terms.TookTurns]++
 	}
 	maps.DeleteFunc(rule.overtaken, func(o overtaking, _ bool) bool { return o.waiting == own })
 }

@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/duetimes"
-	"raftboard/jepsen/internal/jobsteps"
-	"raftboard/jepsen/internal/jobwaits"
+	"raftboard/jepsen/internal/terms"
 )
 
 // Demanded is what a run must have met to be worth a verdict (G7), by its workload and its
@@ -73,15 +71,15 @@ func Demanded(run history.Run) Demand {
 		d.Kinds = []history.Kind{history.Append, history.Txn, history.AddTrigger}
 		d.States = []State{FiredAtOnce, FiredExisting, RefusedTxn, UnmatchedWrite, CitedCause}
 	case "steps":
-		d.Kinds = []history.Kind{history.ClaimNext, jobsteps.Step, history.Complete}
-		d.States = []State{jobsteps.ResumedAfterExpiry, jobsteps.RanAfterForgetting, jobsteps.Fenced, jobsteps.ResumedResult}
+		d.Kinds = []history.Kind{history.ClaimNext, terms.Step, history.Complete}
+		d.States = []State{terms.ResumedAfterExpiry, terms.RanAfterForgetting, terms.StepFenced, terms.ResumedResult}
 	case "waits":
-		d.Kinds = []history.Kind{history.Post, jobwaits.Wait, jobwaits.Read, history.Complete}
-		d.States = []State{jobwaits.Woken, jobwaits.Slept, jobwaits.SawParked, jobwaits.SawCancelled, jobwaits.SawTimeout,
-			jobwaits.KeptAnswer, jobwaits.Fenced}
+		d.Kinds = []history.Kind{history.Post, terms.Wait, terms.ReadWait, history.Complete}
+		d.States = []State{terms.Woken, terms.Slept, terms.SawParked, terms.SawCancelled, terms.SawTimeout,
+			terms.KeptAnswer, terms.WaitFenced}
 	case "schedules":
 		d.Kinds = []history.Kind{history.AddTrigger, history.ClaimNext, history.Complete}
-		d.States = []State{duetimes.Merged, duetimes.AfterParked, duetimes.AfterPause}
+		d.States = []State{terms.MergedDueTimes, terms.ScheduledAfterParked, terms.ScheduledAfterPause}
 	}
 	for _, nemesis := range strings.Split(run.Nemesis, ",") {
 		d.Faults = append(d.Faults, faultsOf(nemesis))

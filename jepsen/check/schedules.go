@@ -9,7 +9,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/duetimes"
+	"raftboard/jepsen/internal/terms"
 )
 
 // dueInKey is how a key spells its due time, after the schedule's prefix.
@@ -115,7 +115,7 @@ func (c *scheduleCheck) judgePost(s *modelSchedule, e *boardpb.Event) {
 		c.judgeInput(s, e, due)
 	}
 	if s.lastEnd == boardpb.Kind_KIND_PARK {
-		c.met[duetimes.AfterParked]++
+		c.met[terms.ScheduledAfterParked]++
 	}
 	inRun := due.Sub(c.run.Began)
 	s.wentOn = s.wentOn || c.run.Healed <= inRun && inRun <= c.run.Ended
@@ -124,16 +124,16 @@ func (c *scheduleCheck) judgePost(s *modelSchedule, e *boardpb.Event) {
 
 // judgeInput is Y2. Times are dropped during a pause, and a clock that jumps leaves no way to count them.
 func (c *scheduleCheck) judgeInput(s *modelSchedule, e *boardpb.Event, due time.Time) {
-	var input duetimes.Input
+	var input terms.ScheduledInput
 	err := json.Unmarshal([]byte(c.inputs[e.Key]), &input)
 	switch between := int64(due.Sub(s.lastDue)/s.every) - 1; {
 	case err != nil || input.Trigger != s.name || !input.Due.Equal(due):
 		c.say("Y2", "%s of the schedule %s has the input %s", e.Key, s.name, c.inputs[e.Key])
 	case s.switchesBefore(e.Rev) > s.switchesBefore(s.last.GetRev()):
-		c.met[duetimes.AfterPause]++
+		c.met[terms.ScheduledAfterPause]++
 	case s.last != nil && !c.clocksMoved && input.Missed != between:
 		c.say("Y2", "%s stands for %d missed times, and %d lie between it and %s", e.Key, input.Missed, between, s.last.Key)
 	case input.Missed > 0:
-		c.met[duetimes.Merged]++
+		c.met[terms.MergedDueTimes]++
 	}
 }

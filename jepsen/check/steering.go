@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 // The states that show that a run put steering to the test.
@@ -33,7 +33,7 @@ const (
 // steeringStates are those that the workload work goes on for until it has met them.
 func steeringStates() []State {
 	return []State{CancelWon, CompletionWon, CancelledDependent, Retried, Edited, Postponed, TimedOut, Served,
-		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain, paidwork.HeldByBudget, paidwork.TookTurns}
+		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain, terms.HeldByBudget, terms.TookTurns}
 }
 
 // outOfReach tells that a state needs steering, and that the cluster stayed below the feature level for it.
@@ -41,8 +41,8 @@ func outOfReach(h *history.History, s State) bool {
 	answered := func(answer string) bool {
 		return slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == history.QueueSet && op.Result.Answer == answer })
 	}
-	if s == paidwork.HeldByBudget || s == paidwork.TookTurns { // they need feature level 5
-		return answered("not_active") && !slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == paidwork.ReadBudget })
+	if s == terms.HeldByBudget || s == terms.TookTurns { // they need feature level 5
+		return answered("not_active") && !slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == terms.ReadBudget })
 	}
 	return (s == RateOverElection || slices.Contains(steeringStates(), s)) && answered("not_active") && !answered("ok")
 }
@@ -136,7 +136,7 @@ func (q *queueModel) obstacles(it *queuedItem, caller string, now int64) (all []
 			add(HeldByLimit, "Q12", "%d items of %s were running and the limit is %d", n, rule.pattern, rule.maxRunning)
 		}
 		if b := rule.budget; b != nil && b.sum >= b.limit {
-			add(paidwork.HeldByBudget, "Q17", "%s had spent %v of its budget of %v", rule.pattern, b.sum, b.limit)
+			add(terms.HeldByBudget, "Q17", "%s had spent %v of its budget of %v", rule.pattern, b.sum, b.limit)
 		} else if b != nil && q.running(rule) > 0 { // the board may keep the rest for them
 			all = append(all, obstacle{})
 		}

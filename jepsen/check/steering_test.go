@@ -10,7 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 const gpu3, gpuReport = "claims/gpu-3", "claims/report"
@@ -116,7 +116,7 @@ func TestTheSteeringCheckersJudgeHandWrittenHistories(t *testing.T) {
 		{"nothing after the pause", "Q8", "", paused().rule(&boardpb.QueueSet{Paused: new(false)}).getsNothing()},
 		{"a pause without items proves nothing", "", "", queueTrace().rule(&boardpb.QueueSet{Paused: new(true)}).getsNothing()},
 
-		{"nothing after a late report has spent the budget", "", paidwork.HeldByBudget, paid().costs(gpu1, 4).getsNothing()},
+		{"nothing after a late report has spent the budget", "", terms.HeldByBudget, paid().costs(gpu1, 4).getsNothing()},
 		{"a grant after that", "Q17", "", paid().costs(gpu1, 4).holds(gpu2)},
 		{"a repeated report spends the budget", "Q8", "", paid().costs(gpu1, 2).getsNothing()},
 		{"nothing while the rate is used up", "", check.HeldByRate, rated().at(23_199).getsNothing()},
@@ -149,7 +149,7 @@ func TestTheSteeringCheckersJudgeHandWrittenHistories(t *testing.T) {
 			met, found := check.Claims(theBoard, c.trace.agreed(t))
 			fires(t, c.want, found)
 			for _, state := range []check.State{check.CancelWon, check.CompletionWon, check.HeldByLimit, check.HeldByPause, check.HeldByRate,
-				check.RateOverElection, check.HeldForAssignee, check.BlockedAgain, check.HeldByOpenQueue, paidwork.HeldByBudget} {
+				check.RateOverElection, check.HeldForAssignee, check.BlockedAgain, check.HeldByOpenQueue, terms.HeldByBudget} {
 				if (met[state] > 0) != (state == c.met) {
 					t.Errorf("met %q %d times", state, met[state])
 				}

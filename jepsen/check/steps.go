@@ -7,7 +7,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobsteps"
+	"raftboard/jepsen/internal/terms"
 )
 
 // attemptName is one grant of a key.
@@ -52,11 +52,11 @@ func judgeSteps(h *history.History, a *Order) (map[State]int, []Finding) {
 		if r.OK() {
 			c.follow(r, a.leases.selected[placeOf(r)].keys)
 		} else if r.Command.GetStoreSteps() != nil && r.Result.Code == boardpb.Code_CODE_STALE_LEASE {
-			c.met[jobsteps.Fenced]++
+			c.met[terms.StepFenced]++
 		}
 	}
 	for i := range h.Ops {
-		if op := &h.Ops[i]; op.Kind == jobsteps.Step {
+		if op := &h.Ops[i]; op.Kind == terms.Step {
 			c.judgeCall(op)
 		}
 	}
@@ -105,7 +105,7 @@ func (c *stepCheck) judgeResult(r *history.Applied) {
 	if want := "[" + strings.Join(values, ",") + "]"; string(o.Result) != want {
 		c.found = append(c.found, violation("J3", "%s is done with %s, and its stored steps are %s", o.Key, o.Result, want).causedBy(r))
 	} else if len(attempts) > 1 {
-		c.met[jobsteps.ResumedResult]++
+		c.met[terms.ResumedResult]++
 	}
 }
 
@@ -128,8 +128,8 @@ func (c *stepCheck) judgeCall(op *history.Op) {
 	case !ran && op.Result.Value != before.value:
 		say("J1", "returned "+op.Result.Value+" instead of the stored "+before.value)
 	case !ran && c.expired[before.by]:
-		c.met[jobsteps.ResumedAfterExpiry]++
+		c.met[terms.ResumedAfterExpiry]++
 	case ran && known:
-		c.met[jobsteps.RanAfterForgetting]++
+		c.met[terms.RanAfterForgetting]++
 	}
 }

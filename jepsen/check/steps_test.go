@@ -10,7 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobsteps"
+	"raftboard/jepsen/internal/terms"
 )
 
 const stepItem = "claims/a"
@@ -51,7 +51,7 @@ func (r *stepRun) expire() *stepRun {
 // resume begins the second attempt, in which the step returns got. made is empty if its function does not run.
 func (r *stepRun) resume(made, got string) *stepRun {
 	r.expire().trace.claim("w", 0, stepItem, 2, 1000, 4)
-	r.ops = append(r.ops, history.Op{ID: 2, Kind: jobsteps.Step, Key: stepItem, Outcome: history.OK,
+	r.ops = append(r.ops, history.Op{ID: 2, Kind: terms.Step, Key: stepItem, Outcome: history.OK,
 		Args: history.Args{Generation: 2, Place: "ask", Value: made}, Result: history.Result{Value: got}})
 	return r
 }

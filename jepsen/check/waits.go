@@ -10,7 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobwaits"
+	"raftboard/jepsen/internal/terms"
 )
 
 // The board may leave the end of a wait to later log entries. A wake-up is lost once both of these have passed.
@@ -29,7 +29,7 @@ type jobWait struct {
 
 	overSince *history.Applied // nil while it has a reason to go on
 	// possible has the state of its items at each moment at which the board could end it, until a job has seen that it is over.
-	possible   [][]jobwaits.Row
+	possible   [][]terms.WaitRow
 	seenOver   bool
 	outdatedAt uint64 // the first entry after that in which one of its items changed
 }
@@ -37,7 +37,7 @@ type jobWait struct {
 // waitCheck is a plain model of the waits on a board. It expects that a pattern gains no match during a wait,
 // and that nobody retries a parent.
 type waitCheck struct {
-	items     map[string]jobwaits.Row // an item that has not ended has no status
+	items     map[string]terms.WaitRow // an item that has not ended has no status
 	waits     map[waitName]*jobWait
 	waitsFor  map[string][]*jobWait // by the item that they wait for
 	suspended map[string]*jobWait   // by parent
@@ -49,7 +49,7 @@ type waitCheck struct {
 // judgeWaits holds grants, and what jobs read from their waits, to the model (X1 and X3 to X6).
 // X2 is part of Leases, which knows who holds an item.
 func judgeWaits(h *history.History, a *Order) (map[State]int, []Finding) {
-	c := &waitCheck{items: map[string]jobwaits.Row{}, waits: map[waitName]*jobWait{}, waitsFor: map[string][]*jobWait{},
+	c := &waitCheck{items: map[string]terms.WaitRow{}, waits: map[waitName]*jobWait{}, waitsFor: map[string][]*jobWait{},
 		suspended: map[string]*jobWait{}, grantedAt: map[attemptName]uint64{}, met: map[State]int{}}
 	windows, _ := Leases(a)
 	grants := map[place]*Window{}
@@ -72,12 +72,12 @@ func judgeWaits(h *history.History, a *Order) (map[State]int, []Finding) {
 		case r.Command.GetClaimNext() != nil && r.Result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT:
 			c.judgeEmptyClaim(r)
 		case r.Command.GetWaitFor() != nil && r.Result.Code == boardpb.Code_CODE_STALE_LEASE:
-			c.met[jobwaits.Fenced]++
+			c.met[terms.WaitFenced]++
 		}
 	}
 	c.judgeAnswers(h.Ops)
 	for _, key := range slices.Sorted(maps.Keys(c.items)) {
-		if matchesAny(key, jobwaits.Parents) && c.items[key].Status != jobwaits.Done {
+		if matchesAny(key, terms.Parents) && c.items[key].Status != terms.Done {
 			c.say(invalid("the workers left before %s was done", key))
 			break
 		}
@@ -92,32 +92,32 @@ func (c *waitCheck) follow(r *history.Applied, selectedKeys []string) {
 	switch o := r.Command.Op.(type) {
 	case *boardpb.Command_Lead:
 		if !o.Lead.Resumed {
-			c.met[jobwaits.AcrossElection] += len(c.suspended)
+			c.met[terms.AcrossElection] += len(c.suspended)
 		}
 	case *boardpb.Command_Enqueue:
 		for _, item := range o.Enqueue.Items {
-			c.items[item.Key] = cmp.Or(c.items[item.Key], jobwaits.Row{Key: item.Key})
+			c.items[item.Key] = cmp.Or(c.items[item.Key], terms.WaitRow{Key: item.Key})
 		}
 	case *boardpb.Command_Complete:
-		c.change(r, jobwaits.Row{Key: o.Complete.Key, Status: jobwaits.Done, Result: string(o.Complete.Result), By: r.Command.Actor.GetPrincipal()})
+		c.change(r, terms.WaitRow{Key: o.Complete.Key, Status: terms.Done, Result: string(o.Complete.Result), By: r.Command.Actor.GetPrincipal()})
 	case *boardpb.Command_Fail:
 		if o.Fail.Park {
-			c.change(r, jobwaits.Row{Key: o.Fail.Key, Status: jobwaits.Parked})
+			c.change(r, terms.WaitRow{Key: o.Fail.Key, Status: terms.Parked})
 		}
 	case *boardpb.Command_CancelItems:
 		for _, key := range selectedKeys {
-			c.change(r, jobwaits.Row{Key: key, Status: jobwaits.Cancelled})
+			c.change(r, terms.WaitRow{Key: key, Status: terms.Cancelled})
 		}
 	case *boardpb.Command_RetryItems:
 		for _, key := range selectedKeys {
-			c.change(r, jobwaits.Row{Key: key})
+			c.change(r, terms.WaitRow{Key: key})
 		}
 	case *boardpb.Command_WaitFor:
 		c.judgeWait(r, o.WaitFor)
 	}
 }
 
-func (c *waitCheck) change(r *history.Applied, item jobwaits.Row) {
+func (c *waitCheck) change(r *history.Applied, item terms.WaitRow) {
 	c.items[item.Key] = item
 	for _, w := range c.waitsFor[item.Key] {
 		if w.seenOver {
@@ -130,12 +130,12 @@ func (c *waitCheck) change(r *history.Applied, item jobwaits.Row) {
 
 // review notes whether the board could end a wait now, and with which answer.
 func (c *waitCheck) review(w *jobWait, r *history.Applied) {
-	var rows []jobwaits.Row
+	var rows []terms.WaitRow
 	pending := len(w.items) == 0 // it is a sleep
 	for _, key := range w.items {
-		row := cmp.Or(c.items[key], jobwaits.Row{Key: key, Status: jobwaits.Missing})
+		row := cmp.Or(c.items[key], terms.WaitRow{Key: key, Status: terms.Missing})
 		if row.Status == "" {
-			row.Status, pending = jobwaits.TimedOut, true
+			row.Status, pending = terms.TimedOut, true
 		}
 		rows = append(rows, row)
 	}
@@ -206,9 +206,9 @@ func (c *waitCheck) judgeGrant(r *history.Applied, attempt attemptName) {
 	delete(c.suspended, w.key)
 	c.judgeEnd(r, w)
 	if len(w.items) == 0 {
-		c.met[jobwaits.Slept]++
+		c.met[terms.Slept]++
 	} else if r.T < w.until {
-		c.met[jobwaits.Woken]++
+		c.met[terms.Woken]++
 	}
 }
 

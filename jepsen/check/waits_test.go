@@ -14,7 +14,7 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobwaits"
+	"raftboard/jepsen/internal/terms"
 )
 
 const (
@@ -74,27 +74,27 @@ func (r *waitRun) retry() *waitRun {
 // findNothing asks for a parent in vain, ten times a second.
 func (r *waitRun) findNothing(times int) *waitRun {
 	for range times {
-		claim := &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: jobwaits.Parents}}}
+		claim := &boardpb.Command{Op: &boardpb.Command_ClaimNext{ClaimNext: &boardpb.ClaimNext{Pattern: terms.Parents}}}
 		r.trace.at(r.trace.t+100).do("w", 0, claim, &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_TIMEOUT})
 	}
 	return r
 }
 
-func (r *waitRun) read(failed bool, rows ...jobwaits.Row) *waitRun {
-	text, err := json.Marshal(jobwaits.Answer{Rows: rows, Failed: failed})
+func (r *waitRun) read(failed bool, rows ...terms.WaitRow) *waitRun {
+	text, err := json.Marshal(terms.WaitAnswer{Rows: rows, Failed: failed})
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	r.ops = append(r.ops, history.Op{ID: uint64(len(r.ops) + 1), Kind: jobwaits.Read, Key: waitParent, Outcome: history.OK,
+	r.ops = append(r.ops, history.Op{ID: uint64(len(r.ops) + 1), Kind: terms.ReadWait, Key: waitParent, Outcome: history.OK,
 		Args: history.Args{Generation: 2, Place: "all"}, Result: history.Result{Value: string(text)}})
 	return r
 }
 
 func TestAParentWakesInTimeAndGetsWhatItsChildrenCameTo(t *testing.T) {
-	with := func(result string) jobwaits.Row {
-		return jobwaits.Row{Key: waitChild, Status: jobwaits.Done, Result: result, By: "w"}
+	with := func(result string) terms.WaitRow {
+		return terms.WaitRow{Key: waitChild, Status: terms.Done, Result: result, By: "w"}
 	}
-	parked, late := jobwaits.Row{Key: waitChild, Status: jobwaits.Parked}, jobwaits.Row{Key: waitChild, Status: jobwaits.TimedOut}
+	parked, late := terms.WaitRow{Key: waitChild, Status: terms.Parked}, terms.WaitRow{Key: waitChild, Status: terms.TimedOut}
 	for _, c := range []struct {
 		name, want string
 		goOn       func(*waitRun)

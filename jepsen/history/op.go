@@ -9,8 +9,7 @@ import (
 	"unicode/utf8"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/internal/jobwaits"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 // Kind is what an operation asks for.
@@ -85,7 +84,7 @@ const (
 // Reads says that an operation leaves nothing behind.
 func (k Kind) Reads() bool {
 	switch k {
-	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox, paidwork.ReadBudget, jobwaits.Read:
+	case Get, GetAtLeast, GetStale, Dump, View, Project, Standings, Delta, ListLocks, Inbox, terms.ReadBudget, terms.ReadWait:
 		return true
 	}
 	return false

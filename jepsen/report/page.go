@@ -13,10 +13,7 @@ import (
 
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/duetimes"
-	"raftboard/jepsen/internal/jobsteps"
-	"raftboard/jepsen/internal/jobwaits"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 //go:embed *.html
@@ -321,31 +318,31 @@ func stateWords() map[check.State]string {
 		check.Served:             "a claim waited on the board, and got an item",
 		check.HeldByPause:        "only a pause kept a claim from an item",
 		check.HeldByLimit:        "only a running limit kept a claim from an item",
-		paidwork.HeldByBudget:    "only a spent budget kept a claim from an item",
-		paidwork.TookTurns:       "a fair rule chose between groups",
+		terms.HeldByBudget:       "only a spent budget kept a claim from an item",
+		terms.TookTurns:          "a fair rule chose between groups",
 		check.HeldByRate:         "only a rate kept a claim from an item",
 		check.RateOverElection:   "a new leader began while a rate allowed no further grant",
 		check.HeldForAssignee:    "only its assignee kept a claim from an item",
 		check.HeldByOpenQueue:    "only an open queue kept a last step from starting",
 		check.BlockedAgain:       "a last step had been ready, and an item that was posted later kept it from starting",
 
-		jobsteps.ResumedAfterExpiry: "a job skipped a step that a worker had stored before it fell silent",
-		jobsteps.RanAfterForgetting: "a job ran a step again that its holder or a retry had forgotten",
-		jobsteps.Fenced:             "a worker tried to store a step of an item that had gone on to another attempt",
-		jobsteps.ResumedResult:      "an item was completed with steps that different attempts had stored",
+		terms.ResumedAfterExpiry: "a job skipped a step that a worker had stored before it fell silent",
+		terms.RanAfterForgetting: "a job ran a step again that its holder or a retry had forgotten",
+		terms.StepFenced:         "a worker tried to store a step of an item that had gone on to another attempt",
+		terms.ResumedResult:      "an item was completed with steps that different attempts had stored",
 
-		jobwaits.Woken:          "a suspended parent was claimed again after its children had ended",
-		jobwaits.Slept:          "a suspended job was claimed again after its sleep",
-		jobwaits.SawParked:      "a wait told a parent that a child was parked",
-		jobwaits.SawCancelled:   "a wait told a parent that a child was cancelled",
-		jobwaits.SawTimeout:     "a wait told a parent that an item had not ended in time",
-		jobwaits.KeptAnswer:     "a child changed after the wait, and a later attempt still got the first answer",
-		jobwaits.Fenced:         "a worker tried to suspend an item that had gone on to another attempt",
-		jobwaits.AcrossElection: "a new leader began while a job was suspended",
+		terms.Woken:          "a suspended parent was claimed again after its children had ended",
+		terms.Slept:          "a suspended job was claimed again after its sleep",
+		terms.SawParked:      "a wait told a parent that a child was parked",
+		terms.SawCancelled:   "a wait told a parent that a child was cancelled",
+		terms.SawTimeout:     "a wait told a parent that an item had not ended in time",
+		terms.KeptAnswer:     "a child changed after the wait, and a later attempt still got the first answer",
+		terms.WaitFenced:     "a worker tried to suspend an item that had gone on to another attempt",
+		terms.AcrossElection: "a new leader began while a job was suspended",
 
-		duetimes.Merged:      "a schedule was held up, and then posted one item for the times that it had missed",
-		duetimes.AfterParked: "a schedule went on although its last item was parked",
-		duetimes.AfterPause:  "a schedule went on after it was paused and resumed",
+		terms.MergedDueTimes:       "a schedule was held up, and then posted one item for the times that it had missed",
+		terms.ScheduledAfterParked: "a schedule went on although its last item was parked",
+		terms.ScheduledAfterPause:  "a schedule went on after it was paused and resumed",
 
 		check.LockServed:        "a request for paths waited in line, and got them",
 		check.FiredAtOnce:       "a trigger posted the item of a write in the same commit",

@@ -14,7 +14,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/check"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 	"raftboard/jepsen/sim"
 )
 
@@ -220,7 +220,7 @@ func validWork(t *testing.T) *history.History {
 // shiftLastSum changes what the last read of the budget saw.
 func shiftLastSum(h *history.History, by int) {
 	for i, op := range slices.Backward(h.Ops) {
-		if sum, err := strconv.Atoi(op.Result.Value); op.Kind == paidwork.ReadBudget && err == nil {
+		if sum, err := strconv.Atoi(op.Result.Value); op.Kind == terms.ReadBudget && err == nil {
 			h.Ops[i].Result.Value = strconv.Itoa(sum + by)
 			return
 		}

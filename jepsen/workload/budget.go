@@ -8,7 +8,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/paidwork"
+	"raftboard/jepsen/internal/terms"
 )
 
 // paidItems have a namespace of their own, because fair turns need a segment for the team.
@@ -46,7 +46,7 @@ func (s *script) pay() {
 func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 	ctx, cancel := context.WithTimeout(s.hard, callPatience)
 	defer cancel()
-	rec := s.env.Log.Begin(history.Op{Client: name, Kind: paidwork.ReadBudget, Board: s.env.Board, Key: paidItems})
+	rec := s.env.Log.Begin(history.Op{Client: name, Kind: terms.ReadBudget, Board: s.env.Board, Key: paidItems})
 	got, _, err := c.Board(s.env.Board).Rules(ctx, paidItems, client.ReadOptions{})
 	sum := 0.0
 	for _, row := range got.GetRules() {
@@ -80,7 +80,7 @@ func (p *process) payInSteps(ctx context.Context, lease *client.Lease) (paid int
 	for i := range 2 + len(lease.Previous()) {
 		if _, err := p.env.step(ctx, p.name, lease, stepName(i), func(string) (string, error) {
 			paid++
-			return paidwork.Receipt(lease.Generation(), paid), lease.Add("usd", 1)
+			return terms.Receipt(lease.Generation(), paid), lease.Add("usd", 1)
 		}); err != nil {
 			break
 		}
@@ -92,7 +92,7 @@ func (p *process) payInSteps(ctx context.Context, lease *client.Lease) (paid int
 func (p *process) reportCost(ctx context.Context, lease heldLease, total int) {
 	attempt := &boardpb.AttemptReport{Key: lease.Key(), Generation: lease.Generation(), Counts: []*boardpb.Count{{Name: "usd", Value: float64(total)}}}
 	cmd := &boardpb.Command{Op: &boardpb.Command_Report{Report: &boardpb.Report{Attempts: []*boardpb.AttemptReport{attempt}}}}
-	op := history.Op{Client: p.name, Kind: paidwork.Report, Key: lease.Key(), Args: history.Args{Value: paidwork.Receipt(lease.Generation(), total)}}
+	op := history.Op{Client: p.name, Kind: terms.Report, Key: lease.Key(), Args: history.Args{Value: terms.Receipt(lease.Generation(), total)}}
 	for p.isPaid() && !p.crashed && ctx.Err() == nil {
 		if _, err := p.send(ctx, p.c, op, cmd, shortly(p.dice)); err == nil {
 			return

@@ -13,7 +13,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/duetimes"
+	"raftboard/jepsen/internal/terms"
 )
 
 // schedules is W18: schedules post an item every second or two, workers end those, and retention removes them.
@@ -150,7 +150,7 @@ func (r *schedulesRun) attempt(ctx context.Context, w *claimant) {
 		return
 	}
 	defer lease.LetGo()
-	var input duetimes.Input
+	var input terms.ScheduledInput
 	_ = json.Unmarshal(lease.Value(), &input) // Y2 objects to an input that cannot be read
 	r.lastDue.Store(input.Trigger, input.Due)
 	switch {

@@ -8,7 +8,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobsteps"
+	"raftboard/jepsen/internal/terms"
 )
 
 const stepsPerJob = 4
@@ -73,7 +73,7 @@ func (w *stepWorker) step(ctx context.Context, lease *client.Lease, name string)
 
 // step records one call of a step: what it made if it ran, and what it returned.
 func (e Env) step(ctx context.Context, worker string, lease *client.Lease, name string, run func(callID string) (string, error)) (string, error) {
-	rec := e.Log.Begin(history.Op{Client: worker, Loop: lease.Loop().ID(), Kind: jobsteps.Step, Board: e.Board, Key: lease.Key(),
+	rec := e.Log.Begin(history.Op{Client: worker, Loop: lease.Loop().ID(), Kind: terms.Step, Board: e.Board, Key: lease.Key(),
 		Args: history.Args{Generation: lease.Generation(), Place: name}})
 	made := ""
 	got, err := lease.Step(ctx, name, func(context.Context) (_ []byte, err error) {
@@ -128,5 +128,5 @@ func (w *stepWorker) endEarly(ctx context.Context, lease *client.Lease, how int)
 
 func (w *stepWorker) store(ctx context.Context, h attemptHolder, step *boardpb.StepValue) {
 	op := &boardpb.StoreSteps{Key: h.ref.Key, Generation: h.ref.Generation, Steps: []*boardpb.StepValue{step}}
-	w.sendAs(ctx, jobsteps.Store, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
+	w.sendAs(ctx, terms.StoreSteps, h, &boardpb.Command{Op: &boardpb.Command_StoreSteps{StoreSteps: op}})
 }

@@ -10,7 +10,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobwaits"
+	"raftboard/jepsen/internal/terms"
 )
 
 // jobWaits is W17: parents post children, wait for them, sleep, and read the same wait again in a later attempt.
@@ -39,7 +39,7 @@ func (jobWaits) Watched() bool { return false }
 // Settings of the board that W17 needs. With a limit on attempts, Q7 counts them, and so notices a wait that uses one.
 func (jobWaits) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
-		{Pattern: jobwaits.Parents, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: 100, Purpose: "items whose jobs wait"},
+		{Pattern: terms.Parents, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: 100, Purpose: "items whose jobs wait"},
 		{Pattern: childItems, Mode: boardpb.Mode_MODE_LEASED, KeepDone: 1, Purpose: "items that parents post"},
 		{Pattern: crowdItems, Mode: boardpb.Mode_MODE_LEASED, Purpose: "items that nobody claims"},
 		{Pattern: "results/*/**", Mode: boardpb.Mode_MODE_OWNED, Purpose: "results under keys of their own"},

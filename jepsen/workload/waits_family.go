@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/jepsen/internal/jobwaits"
+	"raftboard/jepsen/internal/terms"
 )
 
 // family is the number of a parent. It decides what the job does, which is therefore the same in every attempt.
@@ -35,12 +35,12 @@ func (f family) kind() int { return int(f) % familyKinds }
 // children have as their input the status in which they are to end.
 func (f family) children() (all []*boardpb.Item) {
 	for i := range childrenPerParent {
-		fate, last := jobwaits.Done, i == childrenPerParent-1
+		fate, last := terms.Done, i == childrenPerParent-1
 		switch {
 		case last && f.kind() == oneParked:
-			fate = jobwaits.Parked
+			fate = terms.Parked
 		case last && f.kind() == oneCancelled:
-			fate = jobwaits.Cancelled
+			fate = terms.Cancelled
 		}
 		all = append(all, &boardpb.Item{Key: fmt.Sprintf("children/%d-%d", f, i), Value: []byte(strconv.Quote(fate))})
 	}

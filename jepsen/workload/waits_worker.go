@@ -12,7 +12,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/jepsen/history"
-	"raftboard/jepsen/internal/jobwaits"
+	"raftboard/jepsen/internal/terms"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -24,7 +24,7 @@ type waitWorker struct {
 
 // turn tries for a parent and then for a child, and tells whether it got either.
 func (w *waitWorker) turn(ctx context.Context) bool {
-	gotParent := w.attempt(ctx, jobwaits.Parents, w.runParent)
+	gotParent := w.attempt(ctx, terms.Parents, w.runParent)
 	return w.attempt(ctx, childItems, w.runChild) || gotParent
 }
 
@@ -91,9 +91,9 @@ func (w *waitWorker) endParent(ctx context.Context, lease *client.Lease) {
 func (w *waitWorker) runChild(ctx context.Context, lease *client.Lease) {
 	fate := strings.Trim(string(lease.Value()), `"`)
 	switch fate {
-	case jobwaits.Parked:
+	case terms.Parked:
 		w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) { return lease.Park(ctx, "it is bad") })
-	case jobwaits.Cancelled:
+	case terms.Cancelled:
 		w.sendAs(ctx, history.Cancel, attemptHolder{w.loop, lease.For()}, cancelOf(&boardpb.Selection{Keys: []string{lease.Key()}}, false))
 	default:
 		result, resultsKey := fmt.Appendf(nil, "%q", history.LeaseName(lease.Key(), lease.Generation())), ""
@@ -119,15 +119,15 @@ func (w *waitWorker) retry(ctx context.Context, key, status string) {
 // isOver sends a wait, and tells whether the job may go on.
 func (w *waitWorker) isOver(ctx context.Context, h attemptHolder, wait *boardpb.WaitFor) bool {
 	wait.Key, wait.Generation = h.ref.Key, h.ref.Generation
-	res := w.sendAs(ctx, jobwaits.Wait, h, &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: wait}})
+	res := w.sendAs(ctx, terms.Wait, h, &boardpb.Command{Op: &boardpb.Command_WaitFor{WaitFor: wait}})
 	return res.GetField() == leaseinfo.FieldOver
 }
 
 // read records what the wait for the children came to. It returns no rows if a page could not be read.
-func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) []jobwaits.Row {
+func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) []terms.WaitRow {
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()
-	rec := w.env.Log.Begin(history.Op{Client: w.name, Kind: jobwaits.Read, Board: w.env.Board, Key: ref.Key,
+	rec := w.env.Log.Begin(history.Op{Client: w.name, Kind: terms.ReadWait, Board: w.env.Board, Key: ref.Key,
 		Args: history.Args{Generation: ref.Generation, Place: childrenWait}})
 	answer, err := w.readPages(ctx, ref, pageSize)
 	var text []byte
@@ -144,18 +144,18 @@ func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize u
 	return answer.Rows
 }
 
-func (w *waitWorker) readPages(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) (answer jobwaits.Answer, _ error) {
+func (w *waitWorker) readPages(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) (answer terms.WaitAnswer, _ error) {
 	for after := ""; ; {
 		page, _, err := w.board.Waits(ctx, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_ITEMS, Key: ref.Key, Name: childrenWait,
 			Generation: ref.Generation, After: after, Limit: pageSize}, client.ReadOptions{})
 		if err != nil {
-			return jobwaits.Answer{}, err
+			return terms.WaitAnswer{}, err
 		}
 		for _, wait := range page.Waits {
 			answer.Failed = answer.Failed || wait.Failure != ""
 		}
 		for _, item := range page.Items {
-			answer.Rows = append(answer.Rows, jobwaits.Row{Key: item.Key, Status: item.Status, Result: string(item.Result), By: item.By})
+			answer.Rows = append(answer.Rows, terms.WaitRow{Key: item.Key, Status: item.Status, Result: string(item.Result), By: item.By})
 		}
 		if after = page.Next; after == "" {
 			return answer, nil

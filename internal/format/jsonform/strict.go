@@ -8,7 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/strictjson"
+	"raftboard/internal/format/jsonscan"
 )
 
 // badTxnForm refuses a txn with members that are not known, or of another type.
@@ -27,13 +27,13 @@ func decodeStrict(raw []byte, v any) *boardpb.Result {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return badTxnForm("the input: %s (near byte %d)", strictjson.Describe(err), dec.InputOffset())
+		return badTxnForm("the input: %s (near byte %d)", jsonscan.DescribeError(err), dec.InputOffset())
 	}
 	if _, err := dec.Token(); err != io.EOF {
 		return badRequest(fmt.Sprintf("the input goes on after its end at byte %d",
 			dec.InputOffset()), "")
 	}
-	if strictjson.HasLoneSurrogate(raw) {
+	if jsonscan.HasLoneSurrogate(raw) {
 		return badRequest("the input contains half of a surrogate pair", "send whole Unicode characters")
 	}
 	return nil

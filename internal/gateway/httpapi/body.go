@@ -15,7 +15,6 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonscan"
-	"raftboard/internal/format/strictjson"
 )
 
 // maxElements bounds an array or object that is decoded into Go values, which can be a hundred
@@ -146,7 +145,7 @@ func (f *field) decodeJSON(path string, raw []byte, v reflect.Value) error {
 			return err
 		})
 	case kind == reflect.String && raw[0] == '"':
-		if strictjson.HasLoneSurrogate(raw) {
+		if jsonscan.HasLoneSurrogate(raw) {
 			return badRequest(path, "send whole Unicode characters", "%s contains half of a surrogate pair", path)
 		}
 		return f.parse(path, unquote(raw), v)

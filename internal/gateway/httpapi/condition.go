@@ -10,7 +10,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/system/lazyregexp"
 )
 
@@ -149,7 +149,7 @@ func (c condition) write(q *request, send func(version uint64) (*boardpb.Result,
 		}
 		version = res.Version
 		if q.idempotencyKey != "" {
-			q.useIdempotencyKey(stepkey.Next(q.idempotencyKey))
+			q.useIdempotencyKey(subkey.Next(q.idempotencyKey))
 		}
 	}
 }

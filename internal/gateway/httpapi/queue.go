@@ -9,7 +9,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -261,7 +261,7 @@ func purgeItems(q *request, in *struct {
 		state = boardpb.LeaseState_LEASE_STATE_PARKED
 	}
 	var total client.Purged
-	for key, after := q.idempotencyKey, ""; ; key = stepkey.Next(key) {
+	for key, after := q.idempotencyKey, ""; ; key = subkey.Next(key) {
 		op := &boardpb.Purge{Pattern: in.Pattern, State: state, Cancelled: in.Cancelled, OlderThanMs: in.OlderThan,
 			KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
 		res, err := q.bulkStep(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})

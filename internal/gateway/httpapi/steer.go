@@ -14,7 +14,7 @@ import (
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/inprocess"
 	wirepb "raftboard/transport/pb"
 )
@@ -125,7 +125,7 @@ func (in steeredItems) steer(q *request, body any, apply steering) (jsonform.Obj
 			return nil, err
 		}
 		if in.sameEachTime() {
-			ctx = client.WithIdempotencyKey(ctx, stepkey.Next(q.idempotencyKey))
+			ctx = client.WithIdempotencyKey(ctx, subkey.Next(q.idempotencyKey))
 		}
 	default:
 		ctx = inprocess.Patient(q.ctx)

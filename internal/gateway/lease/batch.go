@@ -11,7 +11,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/inprocess"
 )
 
@@ -97,7 +97,7 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 
 func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count int) (Batch, error) {
 	waiter, rest := who, who
-	waiter.Key, rest.Key = stepkey.Branch(who.Key, "wait"), stepkey.Branch(who.Key, "rest")
+	waiter.Key, rest.Key = subkey.Branch(who.Key, "wait"), subkey.Branch(who.Key, "rest")
 	first, res, err := ls.acquire(ctx, waiter, req, nil)
 	switch {
 	case err != nil:

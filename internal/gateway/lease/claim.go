@@ -8,7 +8,7 @@ import (
 
 	"raftboard/client"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/network/inprocess"
 	"raftboard/internal/system/concurrent"
 	"raftboard/internal/testing/planted"
@@ -183,11 +183,11 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 		case err != nil:
 			return nil, err
 		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try left the line
-			c.key = stepkey.Next(c.key)
+			c.key = subkey.Next(c.key)
 		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
-			c.key, c.after = stepkey.Next(c.key), res.Next
+			c.key, c.after = subkey.Next(c.key), res.Next
 		case !contested && !c.keepRenewed(ctx, res): // the clean-up of an earlier claim has given the lease back
-			c.key, contested = stepkey.Next(c.key), true
+			c.key, contested = subkey.Next(c.key), true
 		default:
 			return res, nil
 		}

@@ -17,7 +17,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 )
@@ -219,7 +219,7 @@ func TestClaimsOfOnePrincipalUseUpNeitherKeysNorLoops(t *testing.T) {
 					if len(grants) != 1 {
 						return fmt.Errorf("no grant: %v, %w", res, err)
 					}
-					last[w], who.Key = grants[0].Handle, stepkey.Next(who.Key)
+					last[w], who.Key = grants[0].Handle, subkey.Next(who.Key)
 					if _, err := f.Release(t.Context(), who, last[w], true); err != nil {
 						return err
 					}

@@ -16,7 +16,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/gateway/lease"
 	"raftboard/internal/gateway/toolset"
-	"raftboard/internal/login/tokenfile"
+	"raftboard/internal/login/profile"
 	"raftboard/internal/worker/secrets"
 )
 
@@ -48,7 +48,7 @@ type Bridge struct {
 func (b Bridge) mask(text string) string {
 	token := b.Client.Token
 	if b.Client.TokenFile != "" {
-		token, _ = tokenfile.Read(b.Client.TokenFile)
+		token, _ = profile.ReadTokenFile(b.Client.TokenFile)
 	} else if token == "" && b.Client.TokenFunc != nil {
 		token, _ = b.Client.TokenFunc()
 	}

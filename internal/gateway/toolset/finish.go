@@ -10,7 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
 	"raftboard/internal/gateway/lease"
-	"raftboard/internal/keys/stepkey"
+	"raftboard/internal/keys/subkey"
 	"raftboard/internal/model/modeltext"
 )
 
@@ -161,7 +161,7 @@ func save(ctx context.Context, a *Agent, h lease.Handle, in finishInput) (_ *cli
 	res, err := store(a.Caller, key)
 	if in.ResultsKey == "" && client.CodeOf(err) == boardpb.Code_CODE_BAD_KEY { // the item's key is too long to go inside another
 		who := a.Caller
-		who.Key = stepkey.Next(who.Key)
+		who.Key = subkey.Next(who.Key)
 		res, err = store(who, h.Key)
 	}
 	if err != nil {

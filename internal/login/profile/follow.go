@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-
-	"raftboard/internal/login/tokenfile"
 )
 
 // PinVariable tells the child of a worker which cluster's login the files in its other variables must hold. It lists pins.
@@ -61,7 +59,7 @@ func (p Profile) CheckCluster() error {
 // otherwise keeps the one that it has.
 func (p Profile) FollowToken() (func() (string, error), error) {
 	return follow(p, func() (string, error) {
-		token, err := tokenfile.Read(p.TokenFile())
+		token, err := ReadTokenFile(p.TokenFile())
 		if err == nil && token == "" {
 			err = fmt.Errorf("%s holds no token", p.TokenFile())
 		}

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"raftboard/internal/login/invite"
-	"raftboard/internal/login/tokenfile"
 	"raftboard/internal/system/lazyregexp"
 	"raftboard/transport/certs"
 )
@@ -73,7 +72,7 @@ func CheckName(name string) error {
 
 func (p *Profile) readSettings() error {
 	path := filepath.Join(p.Dir, settingsFile)
-	text, err := tokenfile.Read(path) // an editor may have added a byte order mark
+	text, err := ReadTokenFile(path) // an editor may have added a byte order mark
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w %s in %s", ErrMissing, p.Name, filepath.Dir(p.Dir))
 	}
@@ -117,7 +116,7 @@ var tokenForm = lazyregexp.New(`^rbt_([a-z0-9]+)_[!-~]+$`)
 
 // TokenID is the ID by which an operator revokes the token.
 func (p Profile) TokenID() (string, error) {
-	token, err := tokenfile.Read(p.TokenFile())
+	token, err := ReadTokenFile(p.TokenFile())
 	if err != nil {
 		return "", err
 	}
@@ -165,7 +164,7 @@ func (p Profile) hasAuthority(hash [sha256.Size]byte) bool {
 // CheckLoginVariable refuses a profile that nobody named if RAFTBOARD_LOGIN is for another cluster. Python would go there.
 func (p Profile) CheckLoginVariable() error {
 	login, unfit := invite.Parse(os.Getenv("RAFTBOARD_LOGIN"), invite.Login)
-	token, _ := tokenfile.Read(p.TokenFile()) // the string of this login may pin an authority that was replaced since
+	token, _ := ReadTokenFile(p.TokenFile()) // the string of this login may pin an authority that was replaced since
 	if unfit == nil && login.Token != token && (!p.hasAuthority(login.Pin) || login.Cluster != p.Cluster) {
 		return fmt.Errorf("RAFTBOARD_LOGIN is for another cluster than the current profile, %s", p.Name)
 	}

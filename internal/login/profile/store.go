@@ -13,7 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"raftboard/internal/login/tokenfile"
 	"raftboard/internal/system/platform"
 	"raftboard/internal/worker/diskname"
 )
@@ -76,7 +75,7 @@ func (s Store) Current() (string, error) {
 	if _, err := os.Stat(s.currentFile()); s == "" || err != nil {
 		return "", nil
 	}
-	name, err := tokenfile.Read(s.currentFile())
+	name, err := ReadTokenFile(s.currentFile())
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && (name == "" || name == None):
 		return "", nil

@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"raftboard/internal/format/strictjson"
+	"raftboard/internal/format/jsonscan"
 )
 
 // largestWhole is the largest whole number that every JSON library reads exactly.
@@ -51,7 +51,7 @@ func Decode(schemaText, input []byte, into any) error {
 		return errors.New("the input is not UTF-8")
 	case err != nil:
 		return errors.New("the input is no JSON object: " + err.Error())
-	case strictjson.HasLoneSurrogate(input):
+	case jsonscan.HasLoneSurrogate(input):
 		return errors.New("the input contains half of a surrogate pair")
 	case string(raw) == "null":
 		raw = []byte("{}")
@@ -61,7 +61,7 @@ func Decode(schemaText, input []byte, into any) error {
 		err = json.Unmarshal(exact, into)
 	}
 	if err != nil {
-		return errors.New("the input does not fit the tool's schema: " + strictjson.Describe(err))
+		return errors.New("the input does not fit the tool's schema: " + jsonscan.DescribeError(err))
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 	var text string
 	isText := raw[0] == '"' && json.Unmarshal(raw, &text) == nil
 	inner := []byte(strings.TrimSpace(text))
-	if isText && s.Type != "string" && json.Valid(inner) && !strictjson.HasLoneSurrogate(inner) && kindOf(inner) == s.Type {
+	if isText && s.Type != "string" && json.Valid(inner) && !jsonscan.HasLoneSurrogate(inner) && kindOf(inner) == s.Type {
 		raw, isText = inner, false
 	}
 	switch kind := kindOf(raw); {

@@ -11,7 +11,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/format/roomtext"
+	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/format/units"
 )
 
@@ -89,5 +89,5 @@ func howToShrink(b *state.Board) string {
 	if b.Head().ClosedRev > 0 {
 		return "delete it with {board-delete $board}, because it is closed"
 	}
-	return cmp.Or(roomtext.RemoveItems(b.Counts(), "'**' $on"), "delete keys") + ", or drop earlier versions with {board-compact REV $on}"
+	return cmp.Or(nextstep.RemoveItems(b.Counts(), "'**' $on"), "delete keys") + ", or drop earlier versions with {board-compact REV $on}"
 }

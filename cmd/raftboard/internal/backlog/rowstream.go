@@ -3,7 +3,7 @@ package backlog
 import (
 	"cmp"
 
-	"raftboard/cmd/raftboard/internal/longlist"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
 )
 
@@ -13,8 +13,8 @@ type rowStream struct {
 	table render.Table
 	live  bool // the list has no end, so each row is printed at once and by itself
 
-	list  *longlist.List // of a document
-	bytes int            // of the cells in table
+	list  *spool.List // of a document
+	bytes int         // of the cells in table
 }
 
 func (a *app) newRowStream(columns ...string) *rowStream {
@@ -30,7 +30,7 @@ func (s *rowStream) begin(summary render.Object, member string) error {
 	if !s.isDocument() {
 		return nil
 	}
-	document := longlist.Document{Printer: s.out}
+	document := spool.Document{Printer: s.out}
 	s.list = document.List(member, s.out.Out)
 	return document.Begin(summary)
 }
@@ -64,7 +64,7 @@ func (s *rowStream) flush() error {
 // end prints what is left.
 func (s *rowStream) end() error {
 	if s.isDocument() {
-		return cmp.Or(s.list.End(), longlist.Document{Printer: s.out}.End())
+		return cmp.Or(s.list.End(), spool.Document{Printer: s.out}.End())
 	}
 	return s.flush()
 }

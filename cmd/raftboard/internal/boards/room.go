@@ -11,8 +11,8 @@ import (
 	"raftboard/cmd/raftboard/render"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/format/jsonform"
-	"raftboard/internal/format/roomtext"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -118,5 +118,5 @@ func (a *app) howToRemoveItems(ctx context.Context, namespace string) string {
 		a.console.Warn("note: the items were not counted: %v", err)
 	}
 	counts := slices.DeleteFunc(slices.Clone(described.GetCounts()), func(c *boardpb.NamespaceCounts) bool { return c.Pattern != namespace })
-	return a.console.Hint(cmp.Or(roomtext.RemoveItems(counts, "$pattern"), "{purge-done $pattern} removes the finished items"), namespace)
+	return a.console.Hint(cmp.Or(nextstep.RemoveItems(counts, "$pattern"), "{purge-done $pattern} removes the finished items"), namespace)
 }

@@ -13,7 +13,7 @@ import (
 	"raftboard/cmd/raftboard/render"
 	"raftboard/fsm/state"
 	"raftboard/internal/errors/hint"
-	"raftboard/internal/login/username"
+	"raftboard/internal/login/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 	wirepb "raftboard/transport/pb"
@@ -176,7 +176,7 @@ func (g *Globals) WhoAmI() (string, error) {
 		}
 		return g.AsName(), nil
 	}
-	return username.Default(), nil
+	return profile.DefaultName(), nil
 }
 
 // ExecutionFlag is of the reads that can show one execution alone.

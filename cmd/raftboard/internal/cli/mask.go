@@ -3,7 +3,7 @@ package cli
 import (
 	"os"
 
-	"raftboard/internal/login/tokenfile"
+	"raftboard/internal/login/profile"
 	"raftboard/internal/worker/secrets"
 )
 
@@ -11,7 +11,7 @@ import (
 func (g *Globals) Mask(text string) string {
 	var token string
 	if info, err := os.Stat(g.TokenFile); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
-		token, _ = tokenfile.Read(g.TokenFile) // without the file, the commands have no token to print
+		token, _ = profile.ReadTokenFile(g.TokenFile) // without the file, the commands have no token to print
 	}
 	return secrets.Find(os.Environ(), g.Token, token).Mask(text)
 }

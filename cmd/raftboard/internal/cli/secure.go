@@ -11,7 +11,7 @@ import (
 
 	"raftboard/cmd/raftboard/exitcode"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/login/tokenfile"
+	"raftboard/internal/login/profile"
 	"raftboard/transport"
 	"raftboard/transport/certs"
 )
@@ -95,7 +95,7 @@ func (g *Globals) checkToken(con *Console) error {
 		}
 		return nil
 	}
-	text, err := tokenfile.Read(g.TokenFile)
+	text, err := profile.ReadTokenFile(g.TokenFile)
 	if err != nil {
 		return exitcode.Usagef("--token-file my.token", "%v", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/longlist"
 	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
 )
@@ -15,8 +14,8 @@ const heldBytes = 4 << 20
 
 // dumpDocument gathers a dump in JSON or YAML, so that one which fails prints no part of a document.
 type dumpDocument struct {
-	document             longlist.Document
-	entries, leases      *longlist.List
+	document             spool.Document
+	entries, leases      *spool.List
 	entryText, leaseText spool.Spool
 }
 
@@ -24,7 +23,7 @@ func newDumpDocument(console *cli.Console) *dumpDocument {
 	empty := spool.Spool{Memory: heldBytes, NoDisk: func(cause error) {
 		console.Warn("note: the dump stays in memory (%v); use -o jsonl, or set %s to a folder with room for it", cause, spool.DirVariable())
 	}}
-	d := &dumpDocument{document: longlist.Document{Printer: console.Out}, entryText: empty, leaseText: empty}
+	d := &dumpDocument{document: spool.Document{Printer: console.Out}, entryText: empty, leaseText: empty}
 	d.entries, d.leases = d.document.List("entries", &d.entryText), d.document.List("leases", &d.leaseText)
 	return d
 }

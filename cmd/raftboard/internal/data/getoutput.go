@@ -1,7 +1,7 @@
 package data
 
 import (
-	"raftboard/cmd/raftboard/internal/longlist"
+	"raftboard/cmd/raftboard/internal/spool"
 	"raftboard/cmd/raftboard/render"
 )
 
@@ -11,7 +11,7 @@ type getOutput struct {
 	printer     *render.Printer
 	bytes       int
 	inParts     bool
-	list        *longlist.List // of -o json in parts
+	list        *spool.List // of -o json in parts
 }
 
 // makeRoom comes before each row.
@@ -32,7 +32,7 @@ func (o *getOutput) printPart() error {
 	case o.printer.Form != render.FormJSON:
 		return o.printer.Print(o.View)
 	case o.list == nil:
-		o.list = longlist.Document{Printer: o.printer}.List("", o.printer.Out)
+		o.list = spool.Document{Printer: o.printer}.List("", o.printer.Out)
 	}
 	for _, line := range o.Lines {
 		if err := o.list.Add(line); err != nil {

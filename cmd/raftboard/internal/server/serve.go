@@ -21,7 +21,6 @@ import (
 	"raftboard/cmd/raftboard/exitcode"
 	"raftboard/cmd/raftboard/hook"
 	"raftboard/cmd/raftboard/internal/cli"
-	"raftboard/cmd/raftboard/internal/sdnotify"
 	"raftboard/internal/gateway"
 	"raftboard/internal/system/platform"
 	"raftboard/node"
@@ -299,7 +298,7 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	if cfg.Metrics, err = processMetrics(); err != nil {
 		return err
 	}
-	sd := sdnotify.New()
+	sd := newSystemdNotifier()
 	started := sd.ExtendStart()
 	s, err := transport.Start(ctx, cfg)
 	started()

@@ -15,7 +15,7 @@ import (
 
 	"raftboard/fsm/board"
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/format/strictjson"
+	"raftboard/internal/format/jsonscan"
 )
 
 // Explain returns a better refusal than a parser's for a JSON document that is empty or has a common
@@ -48,7 +48,7 @@ func (r *Reader) Decode(name, formHint string, into any) error {
 			return err
 		}
 	}
-	if json.Valid(data) && strictjson.HasLoneSurrogate(data) {
+	if json.Valid(data) && jsonscan.HasLoneSurrogate(data) {
 		return refuse(boardpb.Code_CODE_BAD_REQUEST, "write whole Unicode characters", "%s contains half of a surrogate pair", Label(name))
 	}
 	text := AsYAML(data)

@@ -1,4 +1,4 @@
-package username
+package profile
 
 import (
 	"encoding/json"

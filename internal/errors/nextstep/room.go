@@ -1,4 +1,4 @@
-package roomtext
+package nextstep
 
 import boardpb "raftboard/fsm/pb"
 

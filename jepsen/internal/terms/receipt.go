@@ -1,4 +1,4 @@
-package paidwork
+package terms
 
 import "fmt"
 

@@ -1,4 +1,4 @@
-package filecache
+package attachfile
 
 import (
 	"cmp"

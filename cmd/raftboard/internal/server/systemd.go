@@ -1,4 +1,4 @@
-package sdnotify
+package server
 
 import (
 	"fmt"
@@ -8,26 +8,26 @@ import (
 	"time"
 )
 
-// Notifier speaks systemd's protocol: datagrams of NAME=VALUE lines to the socket in NOTIFY_SOCKET.
-type Notifier struct{ conn net.Conn }
+// systemdNotifier speaks systemd's protocol: datagrams of NAME=VALUE lines to the socket in NOTIFY_SOCKET.
+type systemdNotifier struct{ conn net.Conn }
 
-// New gives a silent one where systemd does not listen.
-func New() *Notifier {
+// newSystemdNotifier gives a silent one where systemd does not listen.
+func newSystemdNotifier() *systemdNotifier {
 	path := os.Getenv("NOTIFY_SOCKET")
 	if path == "" {
-		return &Notifier{}
+		return &systemdNotifier{}
 	}
 	if strings.HasPrefix(path, "@") {
 		path = "\x00" + path[1:] // an abstract socket
 	}
 	conn, err := net.Dial("unixgram", path)
 	if err != nil {
-		return &Notifier{} // not being supervised is no reason not to serve
+		return &systemdNotifier{} // not being supervised is no reason not to serve
 	}
-	return &Notifier{conn: conn}
+	return &systemdNotifier{conn: conn}
 }
 
-func (n *Notifier) Say(lines ...string) {
+func (n *systemdNotifier) Say(lines ...string) {
 	if n.conn != nil {
 		_, _ = n.conn.Write([]byte(strings.Join(lines, "\n")))
 	}
@@ -37,7 +37,7 @@ const startExtension = time.Minute
 
 // ExtendStart keeps systemd waiting until started is called. A large state can take longer to load than any
 // TimeoutStartSec, and a node that is killed for it only begins again.
-func (n *Notifier) ExtendStart() (started func()) {
+func (n *systemdNotifier) ExtendStart() (started func()) {
 	done := make(chan struct{})
 	go func() {
 		for {

@@ -1,4 +1,4 @@
-package stepkey
+package subkey
 
 import (
 	"crypto/sha256"

@@ -1,4 +1,4 @@
-package strictjson
+package jsonscan
 
 import (
 	"bytes"
@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 )
 
-// Describe words a decoding error without the names of Go types, which the reader has never seen.
-func Describe(err error) string {
+// DescribeError words a decoding error without the names of Go types, which the reader has never seen.
+func DescribeError(err error) string {
 	wrong, is := errors.AsType[*json.UnmarshalTypeError](err)
 	switch {
 	case errors.Is(err, io.EOF):

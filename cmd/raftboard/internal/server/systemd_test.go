@@ -1,4 +1,4 @@
-package sdnotify
+package server
 
 import (
 	"net"
@@ -19,7 +19,7 @@ func TestTheSupervisorIsToldThroughItsSocket(t *testing.T) {
 	}
 	defer func() { _ = l.Close() }()
 	t.Setenv("NOTIFY_SOCKET", path)
-	New().Say("READY=1", "STATUS=leader, term 4")
+	newSystemdNotifier().Say("READY=1", "STATUS=leader, term 4")
 	buf := make([]byte, 1000)
 	n, err := l.Read(buf)
 	if err != nil {
@@ -29,13 +29,13 @@ func TestTheSupervisorIsToldThroughItsSocket(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	t.Setenv("NOTIFY_SOCKET", "nobody")
-	New().Say("READY=1") // nobody listens: that is no reason to fail
+	newSystemdNotifier().Say("READY=1") // nobody listens: that is no reason to fail
 }
 
 func TestALongStartKeepsAskingForTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, systemd := net.Pipe()
-		started := (&Notifier{conn: node}).ExtendStart()
+		started := (&systemdNotifier{conn: node}).ExtendStart()
 		defer started()
 		for began := time.Now(); time.Since(began) < time.Hour; {
 			asked := time.Now()

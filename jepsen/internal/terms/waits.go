@@ -1,31 +1,31 @@
-package jobwaits
+package terms
 
 // These are values of history.Kind.
 const (
 	// Wait is one WaitFor, for items or for the clock.
 	Wait = "wait_for"
-	// Read reads all pages of a wait that is over. Args.Place is its name, and Result.Value is an Answer in JSON.
-	Read = "read_wait"
+	// ReadWait reads all pages of a wait that is over. Args.Place is its name, and Result.Value is an WaitAnswer in JSON.
+	ReadWait = "read_wait"
 )
 
 // Parents matches the items whose jobs wait.
 const Parents = "parents/*"
 
-// Answer is what a job learns from a wait.
-type Answer struct {
-	Rows   []Row `json:"rows"`
-	Failed bool  `json:"failed,omitempty"` // the board says that results are lacking
+// WaitAnswer is what a job learns from a wait.
+type WaitAnswer struct {
+	Rows   []WaitRow `json:"rows"`
+	Failed bool      `json:"failed,omitempty"` // the board says that results are lacking
 }
 
-// Row is what a job learns about one item.
-type Row struct {
+// WaitRow is what a job learns about one item.
+type WaitRow struct {
 	Key    string `json:"key"`
 	Status string `json:"status"`
 	Result string `json:"result,omitempty"`
 	By     string `json:"by,omitempty"`
 }
 
-// These are values of Row.Status.
+// These are values of WaitRow.Status.
 const (
 	Done      = "done"
 	Parked    = "parked"
@@ -42,6 +42,6 @@ const (
 	SawCancelled   = "answer with a cancelled child"
 	SawTimeout     = "answer after a timeout"
 	KeptAnswer     = "answer kept after a child was retried"
-	Fenced         = "wait of an earlier holder refused"
+	WaitFenced     = "wait of an earlier holder refused"
 	AcrossElection = "wait across an election"
 )

@@ -1,4 +1,4 @@
-package tokenfile
+package profile
 
 import (
 	"os"
@@ -12,7 +12,7 @@ func TestReadTakesWhatShellsAndEditorsWrite(t *testing.T) {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := Read(path); got != "rb" || err != nil {
+		if got, err := ReadTokenFile(path); got != "rb" || err != nil {
 			t.Errorf("%q was read as %q, %v", content, got, err)
 		}
 	}

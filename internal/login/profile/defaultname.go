@@ -1,4 +1,4 @@
-package username
+package profile
 
 import (
 	"crypto/sha256"
@@ -7,12 +7,11 @@ import (
 	"os/user"
 	"slices"
 	"strings"
-
-	"raftboard/internal/login/profile"
 )
 
-// Default is a legal name for the user of this process.
-func Default() string {
+// DefaultName is a legal name for the user of this process, for a caller that has no credential and states no name.
+// The Python and TypeScript clients follow the same rule, and all are tested with client/testdata/default_names.json.
+func DefaultName() string {
 	account := "" // a container often runs as a bare number
 	if u, err := user.Current(); err == nil {
 		account = u.Username
@@ -23,7 +22,7 @@ func Default() string {
 // nameFor takes the uid -1 on Windows, where a hash keeps the users apart.
 func nameFor(account string, uid int) string {
 	refused := []string{"", "all", "swarm", "system", "anonymous", "operator"}
-	if name := profile.FoldName(account); !slices.Contains(refused, name) {
+	if name := FoldName(account); !slices.Contains(refused, name) {
 		return name
 	}
 	if uid >= 0 {

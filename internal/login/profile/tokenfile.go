@@ -1,4 +1,4 @@
-package tokenfile
+package profile
 
 import (
 	"errors"
@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Read returns the file's text without a byte order mark and surrounding white space.
-func Read(path string) (string, error) {
+// ReadTokenFile returns the file's text without a byte order mark and surrounding white space.
+func ReadTokenFile(path string) (string, error) {
 	data, err := os.ReadFile(path)
 	// A container rarely runs as the user who created the file. Windows has no uid.
 	if errors.Is(err, fs.ErrPermission) && os.Geteuid() >= 0 {

@@ -1,4 +1,4 @@
-package longlist
+package spool
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package paidwork
+package terms
 
 // These are values of history.Kind.
 const (

@@ -1,2 +1,0 @@
-// Package jobsteps has the names that the workload, the checkers and the report share for the steps of jobs.
-package jobsteps
