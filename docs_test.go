@@ -83,8 +83,12 @@ func TestTheMapListsEveryPage(t *testing.T) {
 	}
 }
 
-func TestTheReadmeLinksTheAnswersToCommonQuestions(t *testing.T) {
-	links := captures(`\]\(([^)]+)\)`, readPage(t, "README.md"))
+func TestTheReadmeOrTheMapLinksTheAnswersToCommonQuestions(t *testing.T) {
+	const link = `\]\(([^)]+)\)`
+	links := captures(link, readPage(t, "README.md"))
+	for _, target := range captures(link, readPage(t, "docs/README.md")) {
+		links = append(links, filepath.ToSlash(filepath.Join("docs", target)))
+	}
 	for link, answer := range map[string]string{
 		"docs/concepts.md#why-not-redis-or-a-sqlite-file": "Redis",
 		"docs/keys.md#update-a-key-safely":                "--if-version",
@@ -95,7 +99,7 @@ func TestTheReadmeLinksTheAnswersToCommonQuestions(t *testing.T) {
 	} {
 		page, _, _ := strings.Cut(link, "#")
 		if !slices.Contains(links, link) || !strings.Contains(readPage(t, page), answer) {
-			t.Errorf("the README must link %s, and that page must show %q", link, answer)
+			t.Errorf("the README or docs/README.md must link %s, and that page must show %q", link, answer)
 		}
 	}
 	for _, task := range []struct{ name, link, code string }{
@@ -106,10 +110,10 @@ func TestTheReadmeLinksTheAnswersToCommonQuestions(t *testing.T) {
 		{"pass a PDF to a job", "docs/attachments.md", `--attach \S+\.pdf`},
 		{"run across regions", "docs/nodes.md#nodes-in-different-regions", `raftboard |RAFTBOARD_`},
 		{"write a worker in TypeScript", "docs/typescript.md", `await `},
-		{"add a stored field", "CONTRIBUTING.md#add-a-stored-field", `go test`},
+		{"add a stored field", "docs/extending.md#add-a-stored-field", `go test`},
 	} {
 		if !slices.Contains(links, task.link) || !slices.ContainsFunc(codeBlocksAt(t, task.link), regexp.MustCompile(task.code).MatchString) {
-			t.Errorf("to %s, the README must link %s, and a code block there must match %q", task.name, task.link, task.code)
+			t.Errorf("to %s, the README or docs/README.md must link %s, and a code block there must match %q", task.name, task.link, task.code)
 		}
 	}
 }

@@ -50,7 +50,7 @@
 // So what helps most is that many commands share an entry (groupCommit).
 //
 // Applying is the largest part of the rest, and most of it waits for memory that is not in the cache. So
-// no Result, of 700 bytes, is made where nobody waits for it. docs/performance.md has the shares.
+// no Result, of 700 bytes, is made where nobody waits for it. docs/benchmarks.md has the shares.
 //
 // # The data directory
 //

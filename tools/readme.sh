@@ -24,7 +24,7 @@ write_script() {
   echo wait
 }
 
-# Besides the text blocks, these are the verdict of the demo, and what the three programs print.
+# Besides the text blocks, these are the verdict of the demo, and what the two programs print.
 expected_lines() {
   awk '
     /^```/ { inside = 0 }
@@ -32,7 +32,6 @@ expected_lines() {
     /^```text$/ { inside = 1 }
     /^```python$/ { print "3" }
     /^```js$/ { print "HELLO" }
-    END { print "…world" }
   ' README.md
 }
 

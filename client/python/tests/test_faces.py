@@ -59,8 +59,9 @@ def test_the_worker_of_the_readme_can_run_twice(any_key_url):
 
 
 @needs_shell
-def test_the_readme_connects_an_agent_in_three_ways(binary, node, tmp_path):
-    script = re.search(r"\n(raftboard mcp config.*?)```", (ROOT / "README.md").read_text("utf-8"), re.DOTALL)[1]
+def test_getting_started_connects_an_agent_in_three_ways(binary, node, tmp_path):
+    page = (ROOT / "docs/getting-started.md").read_text("utf-8")
+    script = re.search(r"\n(raftboard mcp config.*?)```", page, re.DOTALL)[1]
     assert "localhost:8972" in script
     (tmp_path / "raftboard").symlink_to(Path(shutil.which(binary)).resolve())
     (tmp_path / "clone").mkdir()
