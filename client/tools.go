@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 	"raftboard/internal/model/modeltext"
 	"raftboard/internal/model/tooldef"
 	"raftboard/internal/system/concurrent"
@@ -359,6 +360,9 @@ func (t toolbox) written(ctx context.Context, r *boardpb.Result, summary string,
 	case r.GetDuplicateOf() != "":
 		return &Observation{Outcome: "ok", Text: "nothing was added: an equal item is there, " + r.DuplicateOf, Ref: r.DuplicateOf, Version: r.Version}, nil
 	case r.GetOutcome() == boardpb.Outcome_OUTCOME_OK:
+		if warning := marktext.CitationWarning(r); warning != "" {
+			summary += "\nWarning: " + warning
+		}
 		return &Observation{Outcome: "ok", Text: ref + " — " + summary, Ref: ref, Version: r.Version}, nil
 	}
 	return t.b.ToolRefusal(ctx, t.tool, r), nil

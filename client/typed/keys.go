@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"strconv"
 	"strings"
@@ -107,6 +108,9 @@ func Append[T any](ctx context.Context, b *Board, key string, value T, cites ...
 	res, err := b.board.Append(ctx, key, text, client.AppendOptions{Cites: cites})
 	if err != nil {
 		return "", b.explainUndeclared(ctx, err, key, asAppended)
+	}
+	if warning := marktext.WriteWarning(res); warning != "" {
+		slog.Warn("raftboard: " + warning)
 	}
 	return fmt.Sprint(key, "@", res.Version), nil
 }

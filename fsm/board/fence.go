@@ -1,6 +1,7 @@
 package board
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -150,7 +151,7 @@ func endLease(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause board
 	case cause == boardpb.EndedBy_ENDED_BY_CANCELLED:
 		next.Cancelled = to == parked // Redo cancels only the attempt
 	case to == parked, to == free && exhausted(x, l, cause):
-		next.State, next.Reason = parked, parkReason(l, cause, reason)
+		next.State, next.Reason = parked, parkReason(x, l, cause, reason)
 		x.Counters().Parks++
 	}
 	next.EndedTMs, next.EndedWallMs, next.Rev = x.T(), x.Wall(), x.Rev()
@@ -199,13 +200,17 @@ func exhausted(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
 
 // parkReason says how often an item was tried and how the last attempt ended; what its
 // worker said of that comes behind it, so it is shown as what a worker wrote.
-func parkReason(l *boardpb.Lease, cause boardpb.EndedBy, said string) string {
-	return Because(lastAttempt(l, cause), said)
+func parkReason(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy, said string) string {
+	return Because(lastAttempt(x, l, cause), said)
 }
 
 // lastAttempt is the part of it that the board itself says.
-func lastAttempt(l *boardpb.Lease, cause boardpb.EndedBy) string {
-	return fmt.Sprintf("attempt %d ended: %s", l.Attempts, endName(cause))
+func lastAttempt(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {
+	number := l.Attempts
+	if x.AtLevel(state.Level6) { // as the job and its log count them
+		number = cmp.Or(attemptSinceReopening(l), number)
+	}
+	return fmt.Sprintf("attempt %d ended: %s", number, endName(cause))
 }
 
 // lastLease ends a loop that was kept only by the lease that others, or time, just ended.

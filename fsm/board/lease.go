@@ -297,7 +297,7 @@ func emitEnd(x *state.Txn, kind boardpb.Kind, l *boardpb.Lease, p *boardpb.Previ
 		Holder: p.Owner, Cause: p.EndedBy})
 	if l.State == parked {
 		x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: boardpb.Surface_SURFACE_LEASE, Key: l.Key, Generation: p.Generation,
-			Holder: p.Owner, Cause: p.EndedBy, Reason: lastAttempt(l, p.EndedBy), To: orchestratorRole})
+			Holder: p.Owner, Cause: p.EndedBy, Reason: lastAttempt(x, l, p.EndedBy), To: orchestratorRole})
 	}
 	if p.EndedBy == boardpb.EndedBy_ENDED_BY_EXPIRED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TAKEOVER || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT {
 		lastLease(x, p.Loop)

@@ -117,7 +117,7 @@ func whyLease(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED && len(l.Previous) == 0 && inputHeader(b, l).GetTriggered():
 		rows = append(rows, WhyRow{What: "parked", Since: l.EndedWallMs, About: "more triggers in a row led to it than their limit allows", Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_PARKED:
-		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: tried(l.Attempts),
+		rows = append(rows, WhyRow{What: "parked", Who: l.Owner, Since: l.EndedWallMs, About: tried(cmp.Or(attemptSinceReopening(l), l.Attempts)),
 			Wording: bringBack(b, l)})
 	case status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
 		rows = append(rows, whyCancelled(l))
@@ -176,7 +176,8 @@ func whyWaits(b *state.Board, key string) (rows []WhyRow) {
 		if !wants(w, key) || !l.MayGoTo(state.Waiter(w)) || l.GetHasAttachments() && !w.TakesAttachments {
 			return true
 		}
-		needsWorker := !l.GetQuestion() && l.GetWait() == ""
+		hasEnded := l.GetState() == done || l.GetState() == parked
+		needsWorker := !hasEnded && !l.GetQuestion() && l.GetWait() == ""
 		suitsWorker := needsWorker && leaseinfo.FitsDisk(l, b.FailureStreak(b.Loop(w.Loop)))
 		if w.Next != nil && !suitsWorker {
 			return true

@@ -15222,7 +15222,7 @@ type Result struct {
 	// Following citations can take too long for a log entry. So the state machine only sets needs_marks, and the node
 	// that answers the caller replaces it with the other two (feature level 5).
 	NeedsMarks bool        `protobuf:"varint,120,opt,name=needs_marks,json=needsMarks,proto3" json:"needs_marks,omitempty"`
-	Mark       *Mark       `protobuf:"bytes,121,opt,name=mark,proto3" json:"mark,omitempty"`                                // of the value in a conflict
+	Mark       *Mark       `protobuf:"bytes,121,opt,name=mark,proto3" json:"mark,omitempty"`                                // of the value in a conflict, or of a new version that cites an invalidated record
 	InputNotes *InputNotes `protobuf:"bytes,122,opt,name=input_notes,json=inputNotes,proto3" json:"input_notes,omitempty"`  // claim
 	ForgetLane bool        `protobuf:"varint,140,opt,name=forget_lane,json=forgetLane,proto3" json:"forget_lane,omitempty"` // the board remembers many keys: send ForgetLanes when this lane is no longer used
 	File       *FileAnswer `protobuf:"bytes,150,opt,name=file,proto3" json:"file,omitempty"`
@@ -15232,8 +15232,10 @@ type Result struct {
 	// A refusal by the memory or the disk budget names the board that takes most of it, if the caller may see that board.
 	LargestBoard      string `protobuf:"bytes,162,opt,name=largest_board,json=largestBoard,proto3" json:"largest_board,omitempty"`
 	LargestBoardBytes uint64 `protobuf:"varint,163,opt,name=largest_board_bytes,json=largestBoardBytes,proto3" json:"largest_board_bytes,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The append asked to be unique, but its namespace does not compare values. The node that answers sets this.
+	NotUnique     bool `protobuf:"varint,164,opt,name=not_unique,json=notUnique,proto3" json:"not_unique,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
@@ -15810,6 +15812,13 @@ func (x *Result) GetLargestBoardBytes() uint64 {
 		return x.LargestBoardBytes
 	}
 	return 0
+}
+
+func (x *Result) GetNotUnique() bool {
+	if x != nil {
+		return x.NotUnique
+	}
+	return false
 }
 
 // Tally counts what an Enqueue, a Purge or a steering command did.
@@ -19532,7 +19541,7 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"\ablocked\x18\b \x01(\x04R\ablocked\x12\x1c\n" +
 	"\tcancelled\x18\t \x01(\x04R\tcancelled\x12\x1a\n" +
 	"\bassigned\x18\n" +
-	" \x01(\x04R\bassigned\"\xee\x15\n" +
+	" \x01(\x04R\bassigned\"\x8e\x16\n" +
 	"\x06Result\x125\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x1b.raftboard.board.v1.OutcomeR\aoutcome\x12,\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x18.raftboard.board.v1.CodeR\x04code\x12\x18\n" +
@@ -19626,7 +19635,9 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"finishOnly\x12\x1a\n" +
 	"\bno_steps\x18\xa1\x01 \x01(\bR\anoSteps\x12$\n" +
 	"\rlargest_board\x18\xa2\x01 \x01(\tR\flargestBoard\x12/\n" +
-	"\x13largest_board_bytes\x18\xa3\x01 \x01(\x04R\x11largestBoardBytesB\x0f\n" +
+	"\x13largest_board_bytes\x18\xa3\x01 \x01(\x04R\x11largestBoardBytes\x12\x1e\n" +
+	"\n" +
+	"not_unique\x18\xa4\x01 \x01(\bR\tnotUniqueB\x0f\n" +
 	"\r_failed_guardB\f\n" +
 	"\n" +
 	"_failed_op\"\x91\x04\n" +

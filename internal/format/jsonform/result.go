@@ -3,6 +3,7 @@ package jsonform
 import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/attempttext"
+	"raftboard/internal/format/marktext"
 )
 
 // Result is the answer to a write.
@@ -51,6 +52,7 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("needs", Needs(r.GetNeeds()))
 	o.AddSet("has_attachments", r.GetHasAttachments())
 	AddMark(&o, r.GetMark())
+	o.AddSet("warning", marktext.WriteWarning(r))
 	addInputNotes(&o, r.GetInputNotes())
 	o.AddSet("depth", r.GetDepth())
 	o.AddSet("retried", Retried(r.GetRetried()))

@@ -108,3 +108,24 @@ func ResultWarnings(item DoneItem) (warnings []string) {
 	}
 	return warnings
 }
+
+// CitationWarning tells the writer of a new version that it rests on an invalidated record. It is "" for any other answer.
+func CitationWarning(r *boardpb.Result) string {
+	if r.GetOutcome() != boardpb.Outcome_OUTCOME_OK || r.GetMark() == nil {
+		return ""
+	}
+	return Sentence(r.Mark) + ", so its readers will be warned: check it, and cite a version that is valid"
+}
+
+// WriteWarning is what the writer of a new version should know, or "".
+func WriteWarning(r *boardpb.Result) string {
+	var warnings []string
+	if warning := CitationWarning(r); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	if r.GetNotUnique() {
+		warnings = append(warnings, r.Key+" is not in a unique namespace, so the value was added without a check for an equal one: "+
+			"use a key such as findings/NAME, or give the namespace \"unique: true\" in the board's schema")
+	}
+	return strings.Join(warnings, "; ")
+}

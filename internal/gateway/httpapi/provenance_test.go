@@ -1,6 +1,7 @@
 package httpapi_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,5 +37,22 @@ func TestEveryValueComesWithItsMark(t *testing.T) {
 		c.call(200, "GET /search?pattern=facts/a&previews=true", "").want(`{"matches":[{"value":` + mark + `}]}`)
 		c.call(200, "GET /attachments?ref=facts/a", "").want(`{"rows":[` + mark + `]}`)
 		c.call(200, "GET /news", "").want(`{"fresh":true,"invalidated":[{"ref":"facts/a@1","by":"bob","used_in":"facts/b@1"}]}`)
+	})
+}
+
+func TestAWriterIsWarnedOfAnInvalidatedSourceAndOfAnIgnoredUnique(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, c *session) {
+		c.call(200, "POST /append/facts/a", "1")
+		c.call(200, "POST /invalidate", `{"ref":"facts/a@1","reason":"wrong host"}`)
+		for call, want := range map[string]string{
+			"POST /append/facts/b?cite=facts/a@1": "facts/b@1 rests on invalidated facts/a@1",
+			"PUT /keys/draft?cite=facts/a":        "draft@1 rests on invalidated facts/a@1",
+			"POST /append/questions?unique=true":  "questions is not in a unique namespace",
+		} {
+			if warning := c.call(200, call, "2").text("warning"); !strings.HasPrefix(warning, want) {
+				t.Errorf("%s warns %q, want %q", call, warning, want)
+			}
+		}
 	})
 }

@@ -60,3 +60,12 @@ func TestWhoeverReliedOnAnInvalidatedRecordHearsOfItOnce(t *testing.T) {
 		ann.hearsNothing()
 	})
 }
+
+func TestAWriterIsWarnedThatItCitesAnInvalidatedRecord(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, ann, bob *model) {
+		bob.find("findings/a", "wrong")
+		must(bob.Client.Board("").Invalidate(t.Context(), "findings/a@1", hostileText))
+		ann.call("ok", `\nWarning: findings/b@1 rests on invalidated findings/a@1`, `bb_append {"key":"findings/b","content":"so","summary":"so","cites":["findings/a@1"]}`)
+	})
+}

@@ -164,7 +164,9 @@ func (c *session) settle(ctx context.Context) {
 		if a.err != nil {
 			r = refusal.ResultOf(a.err)
 		}
-		if again := refusal.WasNotDone(r) && !a.left; again || r.File != nil || query.NeedsMarks(r) {
+		again := refusal.WasNotDone(r) && !a.left
+		readsBoard := r.File != nil || query.NeedsMarks(r) || service.MayWarnOfWrite(a.command, r)
+		if again || readsBoard {
 			c.goOn(ctx, a, r, a.leader)
 			continue
 		}

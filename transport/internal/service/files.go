@@ -20,7 +20,7 @@ func (s *Service) Told(ctx context.Context, c *boardpb.Command, r *boardpb.Resul
 	if c.GetActor() == nil { // it was not let in
 		return r
 	}
-	r = s.withMarks(ctx, c, r)
+	r = s.withWriteWarnings(ctx, c, s.withMarks(ctx, c, r))
 	if !board.AboutFiles(c) && r.File == nil || r.Code == boardpb.Code_CODE_UNAVAILABLE {
 		return r
 	}

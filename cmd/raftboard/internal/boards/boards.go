@@ -300,7 +300,7 @@ default. The board's limits are ` + settingNames() + `.
   keep_logs=1         store what jobs print, for raftboard logs; keep_logs=0 stops that
   max_rounds=N        park an item when jobs send its result back more than N times; 0 is no limit
 
-Without a PATTERN, those five change every leased namespace.`,
+Without a PATTERN, those five change every leased namespace that exists now.`,
 		Example: `raftboard board settings
 raftboard board settings 'config/*:mode=shared' max_value_bytes=1MiB
 raftboard board settings 'jobs/**:mode=leased' 'jobs/**:max_attempts=5' 'jobs/**:keep_done_ms=7d'

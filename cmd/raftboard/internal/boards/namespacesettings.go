@@ -114,6 +114,24 @@ func namespaceSettingLines(s *boardpb.BoardSettings) (lines []string) {
 	return lines
 }
 
+// changedQueues has a line for each setting of queues that was given without a pattern. Such a setting looks like one of
+// the whole board, but each namespace stores its own.
+func changedQueues(s *boardpb.BoardSettings, args []string) (lines string) {
+	var queues []string
+	for _, ns := range s.GetNamespaces() {
+		if ns.GetMode() == boardpb.Mode_MODE_LEASED {
+			queues = append(queues, ns.GetPattern())
+		}
+	}
+	for _, arg := range args {
+		name, _, _ := strings.Cut(arg, "=")
+		if slices.ContainsFunc(namespaceSettings(), func(q namespaceSetting) bool { return q.name == name && !q.anyMode }) {
+			lines += fmt.Sprintf("\n%s applies to %s, and not to a queue that is added later", name, strings.Join(queues, ", "))
+		}
+	}
+	return lines
+}
+
 // noteUnchangedTwins says when a setting of claims/* leaves the nested items as they are.
 func (a *app) noteUnchangedTwins(s *boardpb.BoardSettings, args []string) {
 	for _, arg := range args {

@@ -51,7 +51,7 @@ func (a *app) changeSettings(ctx context.Context, args []string) error {
 		return err
 	}
 	a.noteUnchangedTwins(sent, args)
-	return a.console.PrintResult(r, "changed the settings of board "+a.g.Board)
+	return a.console.PrintResult(r, "changed the settings of board "+a.g.Board+changedQueues(sent, args))
 }
 
 // replaceSettings does not try again after a conflict, because the file would undo the other change.

@@ -14,6 +14,7 @@ import (
 	"raftboard/cmd/raftboard/internal/cli"
 	"raftboard/cmd/raftboard/internal/transfer"
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/format/marktext"
 )
 
 type app struct {
@@ -139,6 +140,9 @@ func (a *app) write(ctx context.Context, did string, cmd *boardpb.Command, attac
 	r, err := a.send(ctx, cmd, attach...)
 	if err != nil {
 		return err
+	}
+	if warning := marktext.WriteWarning(r); warning != "" {
+		a.console.Warn("warning: %s", warning)
 	}
 	return a.console.PrintWrite(did, cmd, r)
 }

@@ -107,7 +107,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		}
 	}
 	for _, key := range matched {
-		answer, read, err := jsonform.GetRef(ctx, b, key, a.remote.ReadingAt(f.atRev))
+		answer, read, err := a.getRef(ctx, b, key, f.atRev)
 		if err != nil {
 			if miss(cli.Refused(err)); ctx.Err() != nil || exitcode.From(cli.Refused(err)) == exitcode.Unavailable {
 				break // every further key would wait as long

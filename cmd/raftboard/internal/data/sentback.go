@@ -1,0 +1,39 @@
+package data
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"raftboard/client"
+	"raftboard/internal/format/jsonform"
+	wirepb "raftboard/transport/pb"
+)
+
+// getRef reads a key or one of its versions. An item's result is the newest version of its key, and stays that after a retry.
+// The item's own job asks for its input with "get $RAFTBOARD_KEY", so it gets that instead, and anybody else gets a note.
+func (a *app) getRef(ctx context.Context, b *client.Board, ref string, atRev uint64) (*wirepb.GetAnswer, client.Read, error) {
+	opts := a.remote.ReadingAt(atRev)
+	answer, read, err := jsonform.GetRef(ctx, b, ref, opts)
+	item := answer.GetLease()
+	shown := fmt.Sprintf("%s@%d", item.GetKey(), answer.GetEntry().GetVersion())
+	if item.GetPostedVersion() == 0 || item.GetRetried().GetResultRef() != shown {
+		return answer, read, err
+	}
+	input := fmt.Sprintf("%s@%d", item.Key, item.PostedVersion)
+	if input == shown {
+		return answer, read, err
+	}
+	isOwnItem := item.Key == os.Getenv("RAFTBOARD_KEY") && item.Loop == os.Getenv("RAFTBOARD_LOOP")
+	if isOwnItem {
+		own, _, err := jsonform.GetRef(ctx, b, input, opts)
+		if err == nil {
+			own.Lease, own.Mode = item, answer.Mode
+		}
+		return own, read, err
+	}
+	if !a.console.Out.Machine() {
+		a.console.Suggest("note: $shown is a result that was sent back; the input is {get $input}", shown, input)
+	}
+	return answer, read, err
+}
