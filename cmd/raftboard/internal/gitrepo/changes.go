@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// State describes a work tree: its commit under the name HEAD, and each file that differs from that and is not ignored.
+// State describes a work tree, so that two states show what has changed. It maps "HEAD" to the commit, and each file
+// that differs from HEAD and is not ignored to its size, mode and time.
 type State map[string]string
 
 // StateOf reads the state of the work tree whose top is dir.

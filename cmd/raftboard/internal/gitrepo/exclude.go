@@ -11,7 +11,8 @@ import (
 	"raftboard/internal/worker/workpath"
 )
 
-// locate follows links to a file. It finds none that is missing, or outside every work tree.
+// locate returns the directory and the name of a file, after following links. found is false if the file is missing, or
+// outside every work tree.
 func locate(path string) (dir, name string, found bool) {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -31,7 +32,7 @@ func Tracks(ctx context.Context, path string) (bool, error) {
 	return out != "", err
 }
 
-// Exclude keeps "git add -A" from adding a file, in this clone only. It returns the list that it has extended,
+// Exclude keeps "git add -A" from adding a file, in this clone only. It returns the path of the exclude file that it has extended,
 // or "" if there was no need.
 func Exclude(ctx context.Context, path string) (list string, err error) {
 	dir, name, found := locate(path)

@@ -31,7 +31,7 @@ func Ignored(ctx context.Context, top, dir string, names ...string) (map[string]
 	ignored := map[string]bool{}
 	for i, args := range [][]string{{"check-ignore", "-z", "--stdin", "--no-index"}, {"ls-files", "-z"}} {
 		var stderr strings.Builder
-		cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor=false"}, args...)...) // it would run a program of the folder's choice
+		cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor=false"}, args...)...) // fsmonitor would run a program that the folder's configuration names
 		cmd.Dir, cmd.Env, cmd.Stderr = dir, env, &stderr
 		cmd.Stdin = strings.NewReader("./" + strings.Join(names, "\x00./")) // a leading colon would be a pathspec's magic
 		out, err := cmd.Output()

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Staged lists the files in which the next commit differs from each of its parents, and the top that they count from.
+// Staged lists the files in which the next commit differs from each of its parents, and the top directory to which their paths are relative.
 // So a merge does not change a file that it takes unchanged from one side. A renamed file has both its names.
 func Staged(ctx context.Context) (top string, files []string, err error) {
 	if top, err = git(ctx, "", "rev-parse", "--show-toplevel"); err != nil {

@@ -13,7 +13,11 @@ import (
 	"raftboard/internal/worker/landnote"
 )
 
-// hashOfFiles is "" for no files.
+// This file carries an item's attachments, which its command leaves in RAFTBOARD_OUT, from one attempt to the next.
+// Until the work lands, they are part of the offer: a result that the board stores without completing the item. If the
+// board cannot take the files, they stay on this machine as kept output, and a later attempt stores them.
+
+// hashOfFiles identifies a list of attachments in a note. It is "" for no files.
 func hashOfFiles(files []*boardpb.Attachment) string {
 	if len(files) == 0 {
 		return ""
@@ -49,10 +53,12 @@ type unstoredWork struct {
 	Offer     *boardpb.Offer // with the inherited files
 }
 
-// KindOfOutput keeps other workers from an output that is of use only with a commit of this clone.
+// KindOfOutput names the branch and the clone. Kept output is useless without its commit in this clone, so only a
+// worker with the same kind may take it.
 func (b *Branch) KindOfOutput() string { return fmt.Sprintf("git %s %s", b.Name, b.clone.dir) }
 
-// storeFiles gives the result the command's files, and the inherited ones that those do not replace.
+// storeFiles uploads the command's files, and attaches them to the result together with the inherited files that they
+// do not replace.
 func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer, committed bool) error {
 	own, err := a.Files(ctx, offer, asJSON(unstoredWork{landnote.Work{Ref: a.tree.Ref, Commit: a.tree.Commit, Ignored: a.note.Ignored}, committed,
 		&boardpb.Offer{Worker: a.Worker, Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.inherited}}))
@@ -61,6 +67,7 @@ func (a *attempt) storeFiles(ctx context.Context, offer *boardpb.Offer, committe
 	return err
 }
 
+// withInherited adds to own each inherited file whose name does not clash with one in own, as a file or as a directory.
 func withInherited(own, inherited []*boardpb.Attachment) []*boardpb.Attachment {
 	return slices.Concat(own, slices.DeleteFunc(slices.Clone(inherited), func(old *boardpb.Attachment) bool {
 		return slices.ContainsFunc(own, func(file *boardpb.Attachment) bool {
@@ -69,7 +76,8 @@ func withInherited(own, inherited []*boardpb.Attachment) []*boardpb.Attachment {
 	}))
 }
 
-// keptWork stores the files that this machine has kept, and returns their work if that only has to land.
+// keptWork stores the kept output of an earlier attempt on this machine. It returns the work that belongs to that
+// output if the work only has to land, and nil if the command has to run.
 func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 	var work unstoredWork
 	done, found, err := a.Kept(ctx)
@@ -80,9 +88,11 @@ func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 		return nil, err
 	}
 	q := a.clone.inquire(ctx)
-	if json.Unmarshal(done.Result, &work) != nil || !work.Committed || work.Commit != "" && q.commitOf(work.Ref) != work.Commit {
+	committed := json.Unmarshal(done.Result, &work) == nil && work.Committed
+	canLand := committed && (work.Commit == "" || q.commitOf(work.Ref) == work.Commit) // "" means that no file changed
+	if !canLand {
 		if q.err != nil {
-			return nil, a.putOff(ctx, q.err)
+			return nil, a.postponeStart(ctx, q.err)
 		}
 		a.log("this clone has no commit that goes with the kept files, so the command runs after all")
 		return nil, nil
@@ -92,6 +102,7 @@ func (a *attempt) keptWork(ctx context.Context) (*unstoredWork, error) {
 	return &work, nil
 }
 
+// takeOverKept is takeOver for the work that keptWork has returned.
 func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 	if a.note.From = nil; work.Commit != "" {
 		a.note.From = &work.Work
@@ -101,14 +112,16 @@ func (a *attempt) takeOverKept(ctx context.Context, work *unstoredWork) error {
 	return err
 }
 
-// passOnFiles offers the attachments of the work that the next attempt goes on with. If it cannot, that attempt warns.
+// passOnFiles offers the attachments again when an attempt ends without landing, because beginning its review has
+// cleared the earlier offer. If that fails, the next attempt warns that the files are lost.
 func (a *attempt) passOnFiles(ctx context.Context) {
 	files, next := a.inherited, a.note.Next
 	if next != nil {
 		files = a.done.Attachments
 	}
-	if len(files) > 0 && a.clearedOffer && (next == nil || next.FinishedFor == "") {
-		parting, cancel := a.lastPush(ctx)
+	offeredAsFinished := next != nil && next.FinishedFor != ""
+	if len(files) > 0 && a.clearedOffer && !offeredAsFinished {
+		parting, cancel := a.partingContext(ctx)
 		defer cancel()
 		_ = a.offer(parting, &boardpb.Complete{Attachments: files})
 	}

@@ -30,8 +30,9 @@ type Task struct {
 	Env   []string
 	Log   job.Log
 	Run   func(context.Context, Place) (client.Done, error)
-	// Files stores what the command has left for its result. If the command has made an offer, it returns the files of that.
-	// If it fails, it keeps the files with the memo, and Kept gives both to a later attempt on this machine.
+	// Files uploads the files that the command has left for its result. If the command has made an offer, Files returns
+	// the files of that offer. If the upload fails, the files and the memo stay on this machine, and Kept gives both to
+	// a later attempt.
 	Files func(ctx context.Context, offer *boardpb.Offer, memo []byte) ([]*boardpb.Attachment, error)
 	Kept  func(context.Context) (_ client.Done, found bool, _ error)
 }
@@ -44,35 +45,40 @@ type Place struct {
 	Rules string // for an agent's prompt
 }
 
+// attempt is one claim of an item: it prepares a work tree, runs the command, commits the changes and lands them.
+//
+// Meanwhile the item is under review on the board. A completion then does not end the item, but is stored as an offer.
+// The attempt also stores a note with the item, which tells readers its stage and tells the next attempt where the work
+// is.
 type attempt struct {
 	*Branch
 	Task
 	id       attemptID
 	tree     *tree
 	note     landnote.Note
-	sentNote string
+	sentNote string // the note as the board last got it
 
 	done    client.Done
 	cites   []string
-	offered bool // the board has done and cites
+	offered bool // the board has done and cites as an offer
 	inDoubt bool // a completion got no answer
 
 	commandFailed   bool
-	commandsMessage bool            // the commit has no subject of ours
+	commandsMessage bool            // the commit's subject is the command's, not the worker's
 	uncommitted     bool            // the finished work is handed over without a commit that could land
 	secured         bool            // any worker could land the work
 	pushed          string          // the last commit that the pre-push hook has passed
-	passingRefs     map[string]bool // on the remote, and needless once the work has landed
+	passingRefs     map[string]bool // temporary refs on the remote, to be deleted once the work has landed
 	candidate       candidate
-	lock, turn      *client.Lock // the place in the line, and the turn at the work's files
-	lostRaces       int
-	takesTurn       bool // the next attempt does
+	lock, turn      *client.Lock // the place in the landing line (train.go), and the lock on the work's files (turns.go)
+	lostRaces       int          // conflicts with faster items, which used no attempt
+	takesTurn       bool         // the next attempt must lock the work's files first
 
 	hasPrerequisites bool
-	landingStart     string // of the tip whose branch had them
+	landingStart     string // tip.Start when the prerequisites were checked
 
-	inherited    []*boardpb.Attachment // of the earlier work
-	clearedOffer bool                  // by beginning a new review
+	inherited    []*boardpb.Attachment // the attachments of the earlier work
+	clearedOffer bool                  // this attempt began a new review, which removed the earlier offer
 }
 
 // Attempt runs a task in a work tree of its own. It returns nil once it has completed the item. Otherwise it has saved
@@ -81,7 +87,7 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 	task.Env = b.clone.environment(task.Env)
 	a := &attempt{Branch: b, Task: task, id: attemptID{task.Lease.Key(), task.Lease.Generation()}, passingRefs: map[string]bool{}}
 	err := a.work(ctx)
-	if !a.commandFailed { // more tries are for a provider's outage, and would only pay for the same work again
+	if !a.commandFailed { // extra tries are meant for a provider's outage, and would only pay for the same work again
 		err = failkind.Check(err)
 	}
 	if a.tree == nil {
@@ -100,7 +106,7 @@ func (b *Branch) Attempt(ctx context.Context, task Task) error {
 			return err
 		}
 	}
-	if delete(a.passingRefs, a.ownRef()); len(a.passingRefs) > 0 { // each look at the remote fetches them
+	if delete(a.passingRefs, a.ownRef()); len(a.passingRefs) > 0 { // left there, they would slow down every fetch
 		concurrent.Notify(b.sweepNow)
 	}
 	b.warn(ctx, a.tree.remove())
@@ -115,7 +121,7 @@ func (a *attempt) work(ctx context.Context) error {
 	a.note = landnote.Note{Branch: a.Name, From: a.earlierWork(item)}
 	v, err := a.findStart(ctx, item.Lease)
 	if err != nil {
-		return a.putOff(ctx, err)
+		return a.postponeStart(ctx, err)
 	}
 	unstored, err := a.keptWork(ctx)
 	if err != nil {
@@ -126,7 +132,7 @@ func (a *attempt) work(ctx context.Context) error {
 	if needsCommand && a.Lease.FinishOnly() {
 		if from != nil {
 			a.note.Commit, a.note.Ref = from.Commit, from.Ref
-			a.tell(ctx, landnote.Saved, nil)
+			a.reportStage(ctx, landnote.Saved, nil)
 		}
 		return client.RetryAfter(time.Millisecond, kept.ErrNeedsJob)
 	}
@@ -147,7 +153,7 @@ func (a *attempt) work(ctx context.Context) error {
 	}
 	planted.Point("land.committed")
 	if err = a.land(ctx); err != nil && errors.Is(context.Cause(ctx), client.ErrAborted) { // the command need not run again
-		parting, cancel := a.lastPush(ctx)
+		parting, cancel := a.partingContext(ctx)
 		defer cancel()
 		_ = a.handOver(parting, nil) // the item goes back without a delay
 	}
@@ -182,7 +188,7 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 		return fmt.Errorf("%w: %w", job.ErrNotStarted, err)
 	}
 	if err != nil {
-		return a.putOff(ctx, err)
+		return a.postponeStart(ctx, err)
 	}
 	if !a.prepared.Swap(true) {
 		a.warn(ctx, a.tree.findMissingTools(ctx))
@@ -193,7 +199,7 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 	}
 	a.tree.InUse, a.clearedOffer = true, true
 	if err := a.tree.writeRecord(); err != nil {
-		return a.putOff(ctx, err)
+		return a.postponeStart(ctx, err)
 	}
 	planted.Point("land.prepared")
 	place := a.place()
@@ -220,12 +226,14 @@ func (a *attempt) runCommand(ctx context.Context, earlier *boardpb.ItemReview) e
 		a.cites, done.Cites = done.Cites, nil
 		a.done = done
 	}
-	if err = a.commit(ctx); err == nil || is[mendable](err) || is[uncommitted](err) { // before the line, where an upload would hold up the others
+	if err = a.commit(ctx); err == nil || is[mendable](err) || is[uncommitted](err) { // upload now, because in the landing line it would hold up other items
 		return cmp.Or(a.storeFiles(ctx, item.GetReview().GetOffer(), err == nil), err)
 	}
 	return err
 }
 
+// prepare makes the work tree, applies the earlier work and runs --setup. It returns the files in which that work
+// conflicts.
 func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	t := a.tree
 	if err := t.checkOut(ctx); err != nil {
@@ -258,6 +266,7 @@ func (a *attempt) prepare(ctx context.Context) (conflicts []string, err error) {
 	return conflicts, t.noteShared(ctx)
 }
 
+// accept takes an offer as this attempt's result.
 func (a *attempt) accept(offer *boardpb.Offer, me string) {
 	a.done, a.cites, a.offered = client.Done{Result: offer.Result, Attachments: offer.Attachments}, offer.Cites, true
 	if offer.Worker == me { // only its owner may write that key
@@ -268,7 +277,7 @@ func (a *attempt) accept(offer *boardpb.Offer, me string) {
 func (a *attempt) beginReview(ctx context.Context) error {
 	a.note.Stage = landnote.Working
 	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_BEGIN, func(r *boardpb.Review) {
-		r.CarriedFiles = a.inherited // below feature level 5, only passOnFiles keeps them
+		r.CarriedFiles = a.inherited // below feature level 5 this field is left out, and only passOnFiles preserves the files
 	})
 }
 
@@ -278,7 +287,7 @@ func (a *attempt) stepReview(ctx context.Context, step boardpb.ReviewStep, addLe
 	op := a.id.review(step, a.note)
 	addLevel5(op.GetReview())
 	a.sentNote = string(op.GetReview().Note)
-	return a.insist(ctx, func() error {
+	return a.retryOnBoard(ctx, func() error {
 		err := send(op)
 		if errors.Is(err, client.ErrNotActive) {
 			return send(a.id.review(step, a.note))
@@ -289,7 +298,7 @@ func (a *attempt) stepReview(ctx context.Context, step boardpb.ReviewStep, addLe
 
 // readOwnItem fails if the lease has ended, perhaps by the command's own doing.
 func (a *attempt) readOwnItem(ctx context.Context) (item *wirepb.ReviewAnswer, err error) {
-	err = a.insist(ctx, func() (err error) {
+	err = a.retryOnBoard(ctx, func() (err error) {
 		item, _, err = a.Board.Review(ctx, &wirepb.ReviewQuery{Key: a.id.Key, WithResult: true}, client.ReadOptions{})
 		return err
 	})
@@ -299,11 +308,12 @@ func (a *attempt) readOwnItem(ctx context.Context) (item *wirepb.ReviewAnswer, e
 	return item, err
 }
 
-// insist repeats a call to the board for as long as the lease lasts.
-func (a *attempt) insist(ctx context.Context, call func() error) error {
+// retryOnBoard repeats a call to the board for as long as the lease lasts, unless the error is one that waiting cannot end.
+func (a *attempt) retryOnBoard(ctx context.Context, call func() error) error {
 	for n := 0; ; n++ {
 		err := call()
-		if err == nil || isFinal(err) || errors.Is(err, errTipMoved) || errors.Is(err, errOutOfLine) {
+		mustStartOver := errors.Is(err, errTipMoved) || errors.Is(err, errOutOfLine)
+		if err == nil || isFinal(err) || mustStartOver {
 			return err
 		}
 		if a.warn(ctx, err); concurrent.Sleep(ctx, pause(n, 2*time.Second)) != nil {
@@ -312,8 +322,9 @@ func (a *attempt) insist(ctx context.Context, call func() error) error {
 	}
 }
 
-// tell shows readers how far the attempt is. Landing does not depend on it.
-func (a *attempt) tell(ctx context.Context, stage string, problem error) {
+// reportStage stores the attempt's stage and its problem, if any, in the note. That is only for readers: landing does not
+// depend on it.
+func (a *attempt) reportStage(ctx context.Context, stage string, problem error) {
 	if a.note.Stage, a.note.Problem = stage, ""; problem != nil {
 		a.note.Problem = cut(a.Mask(problem.Error()), 600)
 	}
@@ -323,7 +334,7 @@ func (a *attempt) tell(ctx context.Context, stage string, problem error) {
 
 // waitThrough pauses after the n-th failure that is not the item's fault, and tells whether to try again.
 func (a *attempt) waitThrough(ctx context.Context, n int, problem error) bool {
-	if a.tell(ctx, landnote.HeldUp, problem); n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil { // the trouble may be only this machine's
+	if a.reportStage(ctx, landnote.HeldUp, problem); n >= 3 && a.turn != nil && a.turn.Unlock(ctx) == nil { // the trouble may be only this machine's
 		a.turn = nil
 	}
 	return a.wait(ctx, n)
@@ -341,8 +352,8 @@ func (a *attempt) sendNote(ctx context.Context) {
 // ErrCannotStart marks an item that was postponed before its command ran. The worker has warned of the cause.
 var ErrCannotStart = errors.New("the command cannot start yet")
 
-// putOff gives back an item whose command cannot start now.
-func (a *attempt) putOff(ctx context.Context, problem error) error {
+// postponeStart gives back an item whose command cannot start now.
+func (a *attempt) postponeStart(ctx context.Context, problem error) error {
 	a.note.Ref = ""
 	delay := pause(len(a.Lease.Previous()), 30*time.Second)
 	switch {
@@ -350,10 +361,10 @@ func (a *attempt) putOff(ctx context.Context, problem error) error {
 	case is[unusableWork](problem) && ctx.Err() == nil:
 		return a.awaitEarlier(ctx, problem)
 	case errors.Is(problem, errPrerequisiteDropped):
-		a.tell(ctx, landnote.HeldUp, problem)
+		a.reportStage(ctx, landnote.HeldUp, problem)
 		a.warn(ctx, a.ask(ctx, "dropped "+a.landingStart, a.note.Problem))
-	default: // the next item would meet the same, so the slot waits rather than run through the whole queue
-		a.tell(ctx, landnote.HeldUp, problem)
+	default: // the next item would fail in the same way, so wait here rather than run through the whole queue
+		a.reportStage(ctx, landnote.HeldUp, problem)
 		a.wait(ctx, 2+len(a.Lease.Previous()))
 		delay = time.Second
 	}
@@ -369,6 +380,7 @@ func (a *attempt) place() Place {
 	return Place{Dir: dir, Tree: a.tree.Dir, Env: slices.Concat(a.Env, []string{"PWD=" + dir, "RAFTBOARD_CHECKOUT=" + a.clone.dir, "RAFTBOARD_WORK_TREE=" + a.tree.Dir})}
 }
 
+// limited applies the worker's time limit to a command, a check or a hook.
 func (b *Branch) limited(ctx context.Context) (context.Context, context.CancelFunc) {
 	if b.TimeLimit == 0 {
 		return context.WithCancel(ctx)

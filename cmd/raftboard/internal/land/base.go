@@ -9,6 +9,10 @@ import (
 	"strings"
 )
 
+// A command may use Git itself: it may commit, amend, pull, merge, stash or switch branches. This file works out from
+// the reflog what it did, so that its changes can become one commit on the right base. It also undoes the command's
+// changes to the branches that all work trees of the clone share.
+
 // rewind detaches HEAD at the commit that the command's work builds on, and leaves the files. It notes the messages of the
 // command's commits, and what the command has merged, or has begun to merge.
 func (a *attempt) rewind(ctx context.Context, d *draft, merging []string) error {
@@ -21,12 +25,14 @@ func (a *attempt) rewind(ctx context.Context, d *draft, merging []string) error 
 	*d, t.Merged = draft{base: t.Start}, nil
 	if moved := q.commitOf("HEAD") != t.Start; q.err == nil && (moved || len(merging) > 0) {
 		var newest string
-		newest, q.err = a.newestHead(ctx) // it may have pulled
+		newest, q.err = a.newestHead(ctx) // the command may have pulled
 		if d.base = t.baseOfWork(q, cmp.Or(newest, t.Start)); d.base == "" {
 			return cmp.Or(q.err, errors.New("the command has switched to a branch that shares no history with "+a.Name))
 		}
 		commits := append([]string{d.base + "..HEAD"}, merging...)
-		if (len(merging) > 0 || slices.ContainsFunc(q.movesOf("HEAD"), isMerge) || q.run("rev-list", "-1", "--merges", commits[0], "--") != "") && q.err == nil {
+		mayHaveMerged := len(merging) > 0 || slices.ContainsFunc(q.movesOf("HEAD"), isMerge) ||
+			q.run("rev-list", "-1", "--merges", commits[0], "--") != ""
+		if mayHaveMerged && q.err == nil {
 			t.Merged, q.err = a.findMerged(ctx, commits)
 		}
 		amended := q.messageOf(d.base)
@@ -43,7 +49,7 @@ func (a *attempt) rewind(ctx context.Context, d *draft, merging []string) error 
 	return q.err
 }
 
-// newestHead is that of the branch, even if landing has to wait.
+// newestHead returns the head of the branch on the remote, even if landing has to wait.
 func (b *Branch) newestHead(ctx context.Context) (string, error) {
 	v, err := b.look(ctx)
 	if isStop(err) || errors.Is(err, errCheckedOut) {
@@ -61,7 +67,7 @@ func (t *tree) restoreBranches(q *inquiry) {
 			continue
 		}
 		name, ended := move.how[strings.LastIndex(move.how, " ")+1:], moves[last].to
-		if last = i + 1; !q.contains(moves[0].to, ended) && name != t.Branch { // only that branch has them
+		if last = i + 1; !q.contains(moves[0].to, ended) && name != t.Branch { // leave the branch alone, because it is the only place that has these commits
 			continue
 		}
 		q.run("update-ref", "--no-deref", "HEAD", moves[0].to)
@@ -94,7 +100,7 @@ func (t *tree) findStranded(ctx context.Context, work []change) error {
 	}
 	for commit, where := range t.leftBehind(q) {
 		left := q.fields("diff", "-z", "--name-only", "--no-renames", cmp.Or(q.lookUp("merge-base", t.Start, commit), commit), commit, "--")
-		if len(left) > 0 && !slices.ContainsFunc(left, func(path string) bool { return inWork[path] }) { // else it has taken them along
+		if len(left) > 0 && !slices.ContainsFunc(left, func(path string) bool { return inWork[path] }) { // otherwise the command has carried the changes over
 			err := t.git.reading(strings.Join(left, "\x00")).do(ctx, "--literal-pathspecs", "restore", "--source="+commit, "--pathspec-from-file=-", "--pathspec-file-nul")
 			return errors.Join(errors.New("the command "+where+"; only what is checked out at the end lands"), err)
 		}
@@ -102,7 +108,8 @@ func (t *tree) findStranded(ctx context.Context, work []change) error {
 	return q.err
 }
 
-// leftBehind says of each commit that may hold such changes what the command did.
+// leftBehind finds the commits that may hold changes which the command has left on another branch or in the stash. It
+// maps each to a description of what the command did.
 func (t *tree) leftBehind(q *inquiry) map[string]string {
 	found, visited := map[string]string{}, map[string]bool{t.Start: true}
 	moves := q.movesOf("HEAD")
@@ -136,7 +143,8 @@ func (t *tree) noteShared(ctx context.Context) (err error) {
 	return cmp.Or(q.err, err)
 }
 
-// leftByCheckout tells how HEAD left a commit. A reset throws it away on purpose.
+// leftByCheckout tells whether HEAD moved away from a commit by a checkout. A reset does not count, because it throws
+// the commit away on purpose.
 func leftByCheckout(later []refMove, commit string) bool {
 	for _, move := range slices.Backward(later) {
 		if move.to != commit {
@@ -146,8 +154,9 @@ func leftByCheckout(later []refMove, commit string) bool {
 	return false
 }
 
-// baseOfWork is the commit from which the files came, or "". If the command checked out an older one, that is the base, or its
-// work would undo what has landed since. But an amendment goes back without the files.
+// baseOfWork returns the commit from which the tree's files came, or "" if there is none. If the command checked out a
+// commit older than t.Start, the older one is the base, or the work would undo what has landed since. An amended commit
+// also has an older parent, but amending leaves the files alone, so the base then stays t.Start.
 func (t *tree) baseOfWork(q *inquiry, newest string) string {
 	if q.commitOf("HEAD") == "" {
 		return ""

@@ -16,14 +16,16 @@ import (
 	"raftboard/internal/worker/landnote"
 )
 
-// This file decides whose fault a failure is. As a rule, it tries the same without the item's work.
+// This file decides whether a failed check, push or commit is the item's fault. As a rule, it repeats the operation
+// without the item's work: if that succeeds, the work is the cause. The blame functions turn an error of the first
+// group below into one of the second.
 
-// These failures have not been judged yet.
+// The cause of these failures is not known yet.
 type (
 	checkFailed struct{ error }
 	pushFailed  struct {
 		error
-		commit, kind string // of the ref
+		commit, kind string // kind is that of the ref, such as landingRefs
 	}
 	conflict struct {
 		error
@@ -34,7 +36,7 @@ type (
 
 // These say what becomes of the work.
 type (
-	mendable    struct{ error } // the next attempt's command goes on with it
+	mendable    struct{ error } // the next attempt runs the command again, on top of the work
 	landsLater  struct{ error } // a later attempt only lands it
 	uncommitted struct{ error } // a later attempt commits and lands it
 )
@@ -50,8 +52,8 @@ func is[E error](err error) bool {
 // askAfter is how often an item is postponed for a failing tip before a person is asked.
 const askAfter = 3
 
-// blameCheck fails the attempt if the check passes without its work. Otherwise the slot must become free, because the
-// next item may be the one that mends the branch.
+// blameCheck fails the attempt if the check passes without its work. Otherwise the branch itself is broken. The item is
+// then postponed rather than held, because the worker's next item may be the one that mends the branch.
 func (a *attempt) blameCheck(ctx context.Context, failed candidate) error {
 	err := a.tree.clean(ctx, failed.base)
 	if err == nil {
@@ -70,7 +72,7 @@ func (a *attempt) blameCheck(ctx context.Context, failed candidate) error {
 		advice = "correct --check or --setup and start the worker again, or add the missing program"
 	}
 	problem := fmt.Errorf("the check fails on the tip %s of %s too, so %s: %w", short(failed.base), a.Name, advice, err)
-	a.tell(ctx, landnote.HeldUp, problem)
+	a.reportStage(ctx, landnote.HeldUp, problem)
 	if from := a.note.From; from != nil && from.Postponed >= askAfter {
 		a.askForHelp(ctx, failed.base)
 	}
@@ -98,7 +100,8 @@ func (a *attempt) askForHelp(ctx context.Context, id string) {
 // freeRaces is how often an item may conflict with others before that uses its attempts.
 const freeRaces = 2
 
-// blameConflict gives the attempt back if another item was only faster.
+// blameConflict decides whether a conflict uses one of the item's attempts. It uses none if another item changed the
+// same files and merely landed first, up to freeRaces times.
 func (a *attempt) blameConflict(ctx context.Context, met conflict) error {
 	once, err := a.runsOnlyOnce(ctx)
 	if err != nil {
@@ -127,8 +130,8 @@ func (a *attempt) runsOnlyOnce(ctx context.Context) (bool, error) {
 	return a.MaxAttempts == 1, err
 }
 
-// blamePush fails the attempt if a hook takes an empty commit but not the work, which may hold a secret or a file that is
-// too large. Waiting would never end that. It returns nil if the push works now.
+// blamePush fails the attempt if a hook accepts an empty commit but not the work, which may hold a secret or a file
+// that is too large. Waiting would never end such a refusal. It returns nil if the push works now.
 func (a *attempt) blamePush(ctx context.Context, failed pushFailed) error {
 	try := func(commit string) error {
 		ref := a.refs() + a.id.refOf(failed.kind, commit)
@@ -170,10 +173,10 @@ type messageRefused struct{ error }
 func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
 	t, from := a.tree, a.note.From
 	again := from != nil && from.FinishedFor != "" && from.Form == landnote.Uncommitted
-	if a.uncommitted = true; again { // it needs no second ref
+	if a.uncommitted = true; again { // reuse the ref of the earlier attempt
 		t.InUse, t.Commit, t.Ref = false, from.Commit, from.Ref
 		t.Refused = t.Refused || from.Refused
-	} else if t.Commit != "" { // with its message, it could not leave this clone
+	} else if t.Commit != "" { // reword the commit, because with its refused message it could not be pushed
 		commit, err := a.clone.commitTree(ctx, t.Commit+"^{tree}", savedSubject+a.id.Key, append([]string{t.Commit + "^"}, t.Merged...)...)
 		if a.warn(ctx, err); err == nil {
 			t.Commit, t.Ref = commit, a.ownRef()
@@ -187,24 +190,32 @@ func (a *attempt) keepUncommitted(ctx context.Context, problem error) error {
 	}
 	advice := hint.Local.Reword("start the workers with a template that is accepted, such as --commit-message 'chore: {key}: {title}'")
 	held := fmt.Errorf("the worker's commit message is refused, so %s: %w", advice, problem)
-	a.tell(ctx, landnote.HeldUp, held)
+	a.reportStage(ctx, landnote.HeldUp, held)
 	postponed := a.handOver(ctx, held)
-	if !again && a.CommitMessage == "" && !a.landed.Load() && a.offered { // every further item would end here too
+	// If the default message is refused and nothing has landed yet, every further item would end here too.
+	defaultNeverPassed := a.CommitMessage == "" && !a.landed.Load()
+	if !again && defaultNeverPassed && a.offered {
 		return fmt.Errorf("%w: %w", client.ErrStopWork, exitcode.Usagef(advice+"; the work then lands without another run", "the commit message for %s is refused", a.id.Key))
 	}
 	a.askForHelp(ctx, "message "+a.CommitMessage)
 	return postponed
 }
 
-// persist runs a step on finished work that has no commit yet. While Git fails without that work too, as on a full
-// disk or with a locked signing key, it waits and tries again.
-func (a *attempt) persist(ctx context.Context, step func(context.Context) error) error {
+// mayBeOutage tells whether an error comes from Git, the operating system or the board, and so may pass by itself.
+func mayBeOutage(err error) bool {
+	ofGit := is[*gitError](err) || errors.Is(err, errNoProgress)
+	return ofGit || is[syscall.Errno](err) || is[*client.Error](err)
+}
+
+// retryThroughOutage runs an operation on finished work that has no commit yet. While Git fails without that work too, as on a
+// full disk or with a locked signing key, it waits and tries again.
+func (a *attempt) retryThroughOutage(ctx context.Context, operation func(context.Context) error) error {
 	for n, unexplained := 0, 0; ; n++ {
 		limited, cancel := a.limited(ctx) // for the hooks
-		err := step(limited)
+		err := operation(limited)
 		cancel()
-		ofGit := is[*gitError](err) || is[syscall.Errno](err) || is[*client.Error](err) || errors.Is(err, errNoProgress)
-		if !ofGit || is[mendable](err) || is[uncommitted](err) || ctx.Err() != nil {
+		causeIsKnown := is[mendable](err) || is[uncommitted](err)
+		if !mayBeOutage(err) || causeIsKnown || ctx.Err() != nil {
 			return err
 		}
 		_, trouble := a.clone.trialCommit(ctx, a.tree.Start)

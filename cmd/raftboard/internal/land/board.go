@@ -13,21 +13,23 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// The pointers of a branch have its name behind these.
+// Landing stores its state on the board in pointers, which are named values that a transaction changes by
+// compare-and-swap. The name of a pointer is one of these prefixes, followed by the name of the branch.
 const (
 	tipPointer      = "git/"
-	askedPointer    = "git-asked/" // which stop a person was last asked about
+	askedPointer    = "git-asked/" // the problem that a person was last asked about
 	baselinePointer = "git-baseline/"
 )
 
-// tip is the commit that the branch has to contain. Every writer of the board can forge it.
+// tip is the commit that the branch has to contain. Anybody who may write to the board can forge it, so Branch.judge
+// checks it against the remote.
 type tip struct {
 	Commit      string `json:"commit"`
 	Ref         string `json:"ref,omitempty"` // the landing ref of the item that made it
-	Start       string `json:"start"`         // the name of the start ref
+	Start       string `json:"start"`         // the name of the start ref, which changes whenever landing is started or resumed
 	Incarnation string `json:"incarnation"`
 
-	stored []byte // nil if the board has no tip
+	stored []byte // the pointer's value as it was read; nil if the board has no tip
 }
 
 func (b *Branch) readPointer(ctx context.Context, pointer string) ([]byte, error) {
@@ -49,11 +51,12 @@ func (b *Branch) readItem(ctx context.Context, key string) (*wirepb.ReviewAnswer
 	return got, err
 }
 
+// holds tells whether the attempt still has the lease.
 func (id attemptID) holds(l *boardpb.Lease) bool {
 	return l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == id.Generation
 }
 
-// ending is unspecified unless the item lists the attempt as ended.
+// ending tells how the attempt ended. It is unspecified unless the item lists the attempt as ended.
 func (id attemptID) ending(l *boardpb.Lease) boardpb.EndedBy {
 	for _, p := range l.GetPrevious() {
 		if p.Generation == id.Generation {
@@ -86,6 +89,7 @@ func (b *Branch) storeNote(ctx context.Context, id attemptID, note landnote.Note
 	return accepted(b.Board.Do(ctx, &boardpb.Command{Op: &boardpb.Command_Review{Review: op}}))
 }
 
+// move makes the compare-and-swap of one of the branch's pointers.
 func (b *Branch) move(pointer string, from, to []byte) *boardpb.TxnOp {
 	return &boardpb.TxnOp{Op: &boardpb.TxnOp_MovePointer{MovePointer: &boardpb.MovePointer{Name: pointer + b.Name, From: from, To: to}}}
 }
@@ -96,6 +100,7 @@ func (b *Branch) apply(ctx context.Context, ops ...*boardpb.TxnOp) error {
 
 var errTipMoved = errors.New("the tip has moved meanwhile")
 
+// accepted turns a refusal by the board into an error. A failed compare-and-swap becomes errTipMoved.
 func accepted(res *boardpb.Result, err error) error {
 	switch {
 	case err != nil || res.Outcome == boardpb.Outcome_OUTCOME_OK:
@@ -108,7 +113,7 @@ func accepted(res *boardpb.Result, err error) error {
 
 // isFinal tells that the board has refused something, and that waiting will not help.
 func isFinal(err error) bool {
-	if errors.Is(err, client.ErrLimitAttachments) { // waiting in the line would hold up items without files
+	if errors.Is(err, client.ErrLimitAttachments) { // this limit may pass, but waiting for it would hold up the items without files
 		return true
 	}
 	refused, is := errors.AsType[*client.Error](err)

@@ -46,17 +46,17 @@ type Branch struct {
 	Options
 	clone *clone
 	trees string   // the directory of work trees
-	home  string   // this process's records, inside .git
+	home  string   // this process's directory inside .git, with a record of each of its work trees
 	alive *os.File // locked for as long as this process lives
 
-	looking      chan struct{} // its holder may use latest and followed
+	looking      chan struct{} // a mutex that can be awaited with a context; it guards latest and followed
 	latest       sighting
-	followed     tip
+	followed     tip // the last tip that was found valid
 	conflict     atomic.Pointer[mergeConflict]
 	onBranch     atomic.Value  // the last tip's commit that the branch was seen to contain
 	prepared     atomic.Bool   // a work tree has been made and set up
 	landed       atomic.Bool   // a commit of this process has landed
-	lacksNothing atomic.Value  // the start of a tip whose branch was seen to have all done items
+	lacksNothing atomic.Value  // the tip.Start under which the branch was seen to have all done items
 	checking     chan struct{} // has an entry for each running check
 	sideHooks    sideHooks
 	sweepNow     chan struct{}
@@ -151,8 +151,9 @@ func (b *Branch) warn(ctx context.Context, problem error) {
 	}
 }
 
-// lastPush is for a push that outlives its attempt. If that is cut short, a later sweep repeats it.
-func (b *Branch) lastPush(ctx context.Context) (context.Context, context.CancelFunc) {
+// partingContext returns a context for a push that must outlive its attempt. After an abort of the worker, the push gets five
+// more seconds. If it is cut short, a later sweep repeats it.
+func (b *Branch) partingContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), hookSilence)
 	go func() {
 		select {
@@ -176,7 +177,8 @@ const (
 	sweepEvery   = 5 * time.Minute
 )
 
-// Watch does what dead workers have left undone, until ctx ends.
+// Watch does what dead workers have left undone, until ctx ends: it pushes a tip that has not reached the branch, and
+// sweeps up their work trees and refs.
 func (b *Branch) Watch(ctx context.Context) {
 	before, swept := "", time.Now()
 	for concurrent.Sleep(ctx, watchEvery) == nil {
@@ -198,7 +200,7 @@ func (b *Branch) Watch(ctx context.Context) {
 				continue
 			}
 			swept = time.Now()
-			b.warn(ctx, b.clone.do(ctx, "gc", "--auto", "--quiet")) // the other commands leave that out, so as not to hold up the line
+			b.warn(ctx, b.clone.do(ctx, "gc", "--auto", "--quiet")) // our other Git commands skip maintenance, so as not to hold up landing
 		}
 		b.sweep(ctx)
 	}

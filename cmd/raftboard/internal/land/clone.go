@@ -46,7 +46,7 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 		return nil, exitcode.Usagef("run it inside a clone of your repository", "this directory is not in a Git work tree: %v", err)
 	}
 	c.dir, c.shared, c.hooks, c.subdir = places[0], places[1], places[2], places[3]
-	if name, err := c.run(ctx, "check-ref-format", "--branch", branch); err != nil || name != branch || len(branch) > maxBranchBytes || strings.HasPrefix(branch, "refs/") || branch == "" {
+	if !c.isBranchName(ctx, branch) {
 		return nil, exitcode.Usagef("use a name such as agents/json-flag", "%q is not a valid name for a branch", branch)
 	}
 	q := c.inquire(ctx)
@@ -64,7 +64,15 @@ func openClone(ctx context.Context, guard *job.Guard, branch, worker string) (*c
 	return c, cmp.Or(q.err, c.chooseRemote(ctx, branch))
 }
 
-// maxBranchBytes leaves room in the names of the branch's pointers.
+// isBranchName tells whether landing can use a name. Git must print it unchanged, because Git expands names such as @{-1}.
+func (c *clone) isBranchName(ctx context.Context, branch string) bool {
+	if name, err := c.run(ctx, "check-ref-format", "--branch", branch); err != nil || name != branch {
+		return false
+	}
+	return branch != "" && len(branch) <= maxBranchBytes && !strings.HasPrefix(branch, "refs/")
+}
+
+// maxBranchBytes leaves room for a prefix in the names of the branch's pointers on the board.
 const maxBranchBytes = 200
 
 // environment keeps Git in a work tree from prompting, and from reaching into the user's checkout.
@@ -76,7 +84,7 @@ func (c *clone) environment(env []string) []string {
 	return slices.Concat([]string{"SSH_ASKPASS_REQUIRE=never"}, env, c.identity, []string{"GIT_TERMINAL_PROMPT=0", "GCM_INTERACTIVE=never", "GIT_EDITOR=:"})
 }
 
-// chooseRemote takes the one that "git push" would.
+// chooseRemote picks the remote that "git push" would use.
 func (c *clone) chooseRemote(ctx context.Context, branch string) error {
 	q := c.inquire(ctx)
 	remotes := strings.Fields(q.run("remote"))
@@ -101,7 +109,7 @@ func (c *clone) chooseRemote(ctx context.Context, branch string) error {
 		return exitcode.Usagef("choose one: git config remote.pushDefault "+remotes[0], "this clone has several remotes, and none is named origin")
 	}
 	if url := q.run("remote", "get-url", "--push", c.remote); url != "" && !strings.ContainsAny(url, ":~") && !filepath.IsAbs(url) {
-		c.git = c.with("url." + filepath.Join(c.dir, url) + ".insteadOf=" + url) // from a work tree, it would lead elsewhere
+		c.git = c.with("url." + filepath.Join(c.dir, url) + ".insteadOf=" + url) // from a work tree, a relative path would lead elsewhere
 	}
 	return q.err
 }

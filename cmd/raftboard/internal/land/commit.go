@@ -22,7 +22,7 @@ type draft struct {
 }
 
 // commit makes one commit of all that the command has left, and none if that is nothing. The command's own commits do not
-// land, because no check has seen them, and because they may hold conflict markers or the hosts' settings.
+// land, because no check has seen them, and because they may hold conflict markers or the settings of agent hosts.
 func (a *attempt) commit(ctx context.Context) error {
 	t := a.tree
 	if !exists(filepath.Join(t.Dir, ".git")) {
@@ -31,17 +31,17 @@ func (a *attempt) commit(ctx context.Context) error {
 	pending, _ := os.ReadFile(t.own("MERGE_HEAD")) // it is seldom there
 	merging := slices.DeleteFunc(strings.Fields(string(pending)), func(word string) bool { return !landnote.IsCommit(word) })
 	var d draft
-	err := a.persist(ctx, func(ctx context.Context) error { return a.rewind(ctx, &d, merging) })
+	err := a.retryThroughOutage(ctx, func(ctx context.Context) error { return a.rewind(ctx, &d, merging) })
 	if err == nil {
-		err = a.persist(ctx, func(ctx context.Context) error { return a.collect(ctx, &d) })
+		err = a.retryThroughOutage(ctx, func(ctx context.Context) error { return a.collect(ctx, &d) })
 	}
 	if err != nil || len(d.work)+len(t.Merged) == 0 {
 		return err
 	}
-	if err = a.persist(ctx, func(ctx context.Context) error { return a.commitDraft(ctx, d) }); err != nil {
+	if err = a.retryThroughOutage(ctx, func(ctx context.Context) error { return a.commitDraft(ctx, d) }); err != nil {
 		return a.blameCommit(ctx, d, err)
 	}
-	a.warn(ctx, t.writeRecord()) // without it, a sweep saves the files
+	a.warn(ctx, t.writeRecord()) // if the record lacks the commit, a sweep saves the files instead
 	return nil
 }
 
@@ -56,7 +56,7 @@ func (a *attempt) collect(ctx context.Context, d *draft) (err error) {
 	}
 	ignored, err := t.newIgnored(ctx)
 	if len(ignored) > 0 {
-		a.note.Ignored = briefly(ignored)
+		a.note.Ignored = fitIntoNote(ignored)
 		a.log("Git ignores these new files, so they do not land: %s", someOf(ignored))
 	}
 	if err = cmp.Or(err, a.keepEarlierMerge(ctx), a.checkSubmodules(ctx, d.work)); err == nil {
@@ -83,7 +83,9 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 	if len(d.messages) > 0 {
 		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, d.messages...))
 	}
-	if len(d.messages) == 0 || is[messageRefused](err) && (!a.commandsMessage || a.CommitMessage != "") {
+	// If a hook refuses the command's own message, the worker's subject goes on top only if the user has given a template.
+	mayReplaceSubject := !a.commandsMessage || a.CommitMessage != ""
+	if len(d.messages) == 0 || is[messageRefused](err) && mayReplaceSubject {
 		own := fillTemplate(a.CommitMessage, a.id.Key, a.Mask(titleOf(a.Input)))
 		t.Commit, err = t.commitWithHooks(ctx, d, message(a.id, append([]string{own}, d.messages...)...))
 		if a.commandsMessage = false; is[messageRefused](err) {
@@ -96,7 +98,8 @@ func (a *attempt) commitDraft(ctx context.Context, d draft) error {
 			}
 		}
 	}
-	t.Refused = is[mendable](err) || is[messageRefused](err) || t.Refused && err != nil
+	refusedNow := is[mendable](err) || is[messageRefused](err)
+	t.Refused = refusedNow || t.Refused && err != nil // only a successful commit clears an earlier refusal
 	return err
 }
 
@@ -147,7 +150,7 @@ func namingHooks(err error, hooks ...string) error {
 	return fmt.Errorf("the %s hook rejected the commit: %w", strings.Join(hooks, " or "), err)
 }
 
-// messageFile is written once the pre-commit hook has passed.
+// messageFile is written by Git once the pre-commit hook has passed, so it shows which hook has failed.
 const messageFile = "COMMIT_EDITMSG"
 
 // markedFiles lists the staged files that have more conflict markers than they had.

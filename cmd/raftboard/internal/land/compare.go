@@ -19,25 +19,38 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// This file finds the items on which the board and the branch disagree.
+// This file finds the items on which the board and the branch disagree. That can happen in two ways:
+//
+//   - A done item is "dropped" if the branch lacks its commit, as after a force push. Items that need it must wait.
+//   - The branch may already have an unfinished item, as after a restore of the board. That item would land twice.
+//
+// A rebase or a squash changes the hash of a commit, so commits are also recognized by the trailers that name their
+// item.
 
-// baseline says from where on they have to agree. Earlier items may belong to another day's branch of the same name.
-// It is no part of the tip, because older workers drop the fields that they do not know.
+// baseline is the point from which the board and the branch have to agree. Items that were done before it are not
+// compared, because they may belong to an earlier branch of the same name.
+//
+// It has a pointer of its own on the board. As a field of the tip it would get lost, because older workers drop the
+// fields that they do not know.
 type baseline struct {
-	Start   string  `json:"start"` // as in the tip
-	Commit  string  `json:"commit"`
-	WallMs  int64   `json:"wall_ms"`
+	Start   string  `json:"start"`             // the tip.Start to which it belongs
+	Commit  string  `json:"commit"`            // the head of the branch at that point
+	WallMs  int64   `json:"wall_ms"`           // the board's time at that point
 	Dropped bool    `json:"dropped,omitempty"` // landing was resumed without some done items
-	Drops   []int64 `json:"drops,omitempty"`   // when that was, for the last few times
+	Drops   []int64 `json:"drops,omitempty"`   // the times of the last few such resumptions
 }
 
 const maxDrops = 64
 
-// readBaseline goes by the date of the start ref if an older worker has started or resumed landing.
+// readBaseline returns the baseline of a view's tip. An older worker stores none when it starts or resumes landing. The
+// date of the start ref, which that worker pushed at the time, then stands in.
 func (b *Branch) readBaseline(ctx context.Context, v view) (base baseline, err error) {
 	stored, err := b.readPointer(ctx, baselinePointer)
-	if err != nil || json.Unmarshal(stored, &base) == nil && (base.Start == v.tip.Start || v.tip.Start == "") {
+	if err != nil {
 		return base, err
+	}
+	if json.Unmarshal(stored, &base) == nil && (base.Start == v.tip.Start || v.tip.Start == "") {
+		return base, nil
 	}
 	var date string
 	if start := v.refs[startRefs+v.tip.Start]; start != "" {
@@ -47,16 +60,18 @@ func (b *Branch) readBaseline(ctx context.Context, v view) (base baseline, err e
 	return baseline{WallMs: second * 1000}, err
 }
 
-// mention is an attempt that a commit names. Its trailers survive a rebase, and usually a squash, which indents them.
+// mention is an attempt that the trailers of a commit name. Trailers survive a rebase, and usually a squash, which
+// indents them.
 type mention struct {
 	attemptID
 	commit string
-	wallMs int64 // no earlier than the commit was made
+	wallMs int64 // an upper bound of the time at which the commit was made
 }
 
 var mentionForm = lazyregexp.New(`(?ms)^\s*` + itemTrailer + `: (\S+).*?^\s*` + generationTrailer + `: (\d+)`) // constant: see mention
 
-// mentions lists those of a history, the oldest first. It leaves out the history of another commit, if the clone has that.
+// mentions lists the attempts that are named in the commits of the Git range except..history, the oldest first. If the
+// clone lacks the commit except, it reads all of history. It deepens a shallow clone if necessary.
 func (b *Branch) mentions(q *inquiry, history, except string) (all []mention) {
 	if !landnote.IsCommit(except) {
 		except = ""
@@ -87,7 +102,7 @@ func attemptsOf(mentions []mention) map[attemptID]bool {
 	return ids
 }
 
-// listItems returns those that were last worked on for this branch, in the order in which they ended.
+// listItems returns the items in a state that were last worked on for this branch, in the order in which they ended.
 func (b *Branch) listItems(ctx context.Context, in boardpb.LeaseState) (rows []*wirepb.LeaseRow, err error) {
 	for q := (&wirepb.LeasesQuery{Pattern: "**", States: []boardpb.LeaseState{in}, Limit: 1000}); ; {
 		page, _, err := b.Board.Leases(ctx, q, client.ReadOptions{})
@@ -99,8 +114,8 @@ func (b *Branch) listItems(ctx context.Context, in boardpb.LeaseState) (rows []*
 	}
 }
 
-// findDropped lists the done items, and those of their commits that a history lacks. It asks the board, because no clone
-// need have fetched such a commit.
+// findDropped returns all done items of the branch, and those of their commits since the baseline that history lacks.
+// It takes the commits from the board, because it may be that no clone has ever fetched a dropped commit.
 func (b *Branch) findDropped(q *inquiry, history string, base baseline) (done []*wirepb.LeaseRow, dropped []mention) {
 	if q.err == nil {
 		done, q.err = b.listItems(q.ctx, boardpb.LeaseState_LEASE_STATE_DONE)
@@ -108,8 +123,10 @@ func (b *Branch) findDropped(q *inquiry, history string, base baseline) (done []
 	named := attemptsOf(b.mentions(q, history, base.Commit))
 	for _, row := range done {
 		for _, m := range b.landingsOf(q, row) {
+			// If landing was resumed without this commit and the item was done again later, the new commit replaces it.
 			redone := slices.ContainsFunc(base.Drops, func(wallMs int64) bool { return m.wallMs <= wallMs && wallMs < row.Lease.EndedWallMs })
-			if m.wallMs > base.WallMs && !redone && !named[m.attemptID] && !q.contains(history, m.commit) {
+			expected := m.wallMs > base.WallMs && !redone
+			if expected && !named[m.attemptID] && !q.contains(history, m.commit) {
 				dropped = append(dropped, m)
 			}
 		}
@@ -117,7 +134,8 @@ func (b *Branch) findDropped(q *inquiry, history string, base baseline) (done []
 	return done, dropped
 }
 
-// landingsOf has several for an item that was sent back, because its correction builds on its first commit.
+// landingsOf lists the commits that an item has landed on this branch. An item that was done and then sent back for a
+// correction has several. The branch needs them all, because the correction builds on the first.
 func (b *Branch) landingsOf(q *inquiry, row *wirepb.LeaseRow) (all []mention) {
 	for _, p := range row.Lease.Previous {
 		id, note := attemptID{row.Lease.Key, p.Generation}, landnote.Note{Branch: b.Name, Commit: row.Landing.Commit}
@@ -135,48 +153,60 @@ func (b *Branch) landingsOf(q *inquiry, row *wirepb.LeaseRow) (all []mention) {
 	return all
 }
 
-// compareItems fills in the two lists of a state, and the baseline with which landing would go on from head.
+// compareItems compares the board with the branch whose newest commit is head. It fills in s.OnlyOnBoard and
+// s.OnlyOnBranch, and sets s.baseline to the one that applies if landing is resumed at head.
 func (b *Branch) compareItems(ctx context.Context, s *State, head string) error {
 	q := b.clone.inquire(ctx)
-	var behind, ahead []mention
+	var onlyInTip, onlyInHead []mention
 	hasTip := s.Tip != "" && q.commitOf(s.Tip) != ""
 	if hasTip {
-		behind, ahead = b.mentions(q, s.Tip, head), b.mentions(q, head, s.Tip)
+		onlyInTip, onlyInHead = b.mentions(q, s.Tip, head), b.mentions(q, head, s.Tip)
 	}
 	began := s.baseline.WallMs
-	if len(behind) > 0 && !s.baseline.Dropped && strings.Contains(q.run("log", "--format=%T", s.Tip+".."+head, "--"), q.objectOf(s.Tip+"^{tree}")) { // a squash keeps the files
+	// If a commit of the branch has exactly the files of the tip, a squash has replaced the commits and nothing is lost.
+	squashed := len(onlyInTip) > 0 && !s.baseline.Dropped &&
+		strings.Contains(q.run("log", "--format=%T", s.Tip+".."+head, "--"), q.objectOf(s.Tip+"^{tree}"))
+	if squashed {
 		s.baseline = baseline{}
 	} else if s.tip.stored != nil {
-		kept := attemptsOf(ahead)
-		for _, m := range behind { // these include purged items
-			if !kept[m.attemptID] {
+		rebased := attemptsOf(onlyInHead)
+		for _, m := range onlyInTip { // unlike findDropped, this also finds items that the board has purged
+			if !rebased[m.attemptID] {
 				s.OnlyOnBoard = append(s.OnlyOnBoard, m.Key)
 			}
 		}
 		_, dropped := b.findDropped(q, head, s.baseline)
 		s.baseline.Dropped = false
 		for _, m := range dropped {
+			// Without a baseline, the item may be from an earlier branch of this name, so the tip must vouch for it if
+			// it can.
 			if began > 0 || !hasTip || q.contains(s.Tip, m.commit) {
 				s.OnlyOnBoard = append(s.OnlyOnBoard, m.Key)
+				// The baseline stays before the dropped commit, so that later comparisons still find it.
 				s.baseline.Dropped, s.baseline.WallMs = true, min(cmp.Or(s.baseline.WallMs, m.wallMs), m.wallMs-1)
 			}
 		}
 		s.OnlyOnBoard = without(s.OnlyOnBoard, nil)
 	}
-	known := attemptsOf(behind)
-	ahead = slices.DeleteFunc(ahead, func(m mention) bool { return known[m.attemptID] || m.wallMs < began })
+	known := attemptsOf(onlyInTip)
+	unknown := slices.DeleteFunc(onlyInHead, func(m mention) bool { return known[m.attemptID] || m.wallMs < began })
 	if s.tip.Incarnation != b.Board.Incarnation() {
-		ahead = append(b.landedElsewhere(q, head, s.Head != ""), ahead...)
+		unknown = append(b.landedElsewhere(q, head, s.Head != ""), unknown...)
 	}
-	return cmp.Or(q.err, b.findUnfinished(ctx, s, ahead))
+	return cmp.Or(q.err, b.findUnfinished(ctx, s, unknown))
 }
 
-// landedElsewhere lists what the board landed before it was restored, or what its original has landed if it is a fork. It needs no
-// tip, because a copy from before the first worker has none. A key may have been used on an earlier day, so it goes by the dates.
+// landedElsewhere lists the commits that another incarnation of the board has landed: the board itself before it was
+// restored, or its original if it is a fork. It does not use the tip, because a backup from before the first worker has
+// none.
+//
+// An unrelated item may have had the same key earlier. So a commit counts only if it is newer than the item.
 func (b *Branch) landedElsewhere(q *inquiry, head string, onRemote bool) (found []mention) {
 	described, _, err := b.Board.Describe(q.ctx, client.ReadOptions{})
 	board, except := described.GetHead(), ""
-	firstGeneration, mayBeFork := board.GetRestores()<<40, onRemote && board.GetTrimmedChangeRev() > 0 // a fork begins without events
+	// Each restore starts a new range of generations, so a lower generation is from before the last restore. A fork is
+	// not marked as one, but it begins without events, and so looks like a board whose events were trimmed.
+	firstGeneration, mayBeFork := board.GetRestores()<<40, onRemote && board.GetTrimmedChangeRev() > 0
 	if q.err = cmp.Or(q.err, err); firstGeneration == 0 && !mayBeFork {
 		return nil
 	} else if firstGeneration == 0 {
@@ -188,14 +218,21 @@ func (b *Branch) landedElsewhere(q *inquiry, head string, onRemote bool) (found 
 			q.err = err
 			break
 		}
-		if posted := item.GetEntry().GetWallMs(); err == nil && posted < m.wallMs && (m.Generation < firstGeneration || mayBeFork && posted < board.CreatedWallMs) {
+		if err != nil {
+			continue
+		}
+		posted := item.GetEntry().GetWallMs()
+		beforeRestore := m.Generation < firstGeneration
+		copiedByFork := mayBeFork && posted < board.CreatedWallMs
+		if posted < m.wallMs && (beforeRestore || copiedByFork) {
 			found = append(found, m)
 		}
 	}
 	return found
 }
 
-// findUnfinished notes the items that the branch has, and that the board would run without having sent them back.
+// findUnfinished sets s.OnlyOnBranch to the items that the board would still run although the branch has their commits.
+// It leaves out an item that was completed and then sent back, because that item is meant to run again.
 func (b *Branch) findUnfinished(ctx context.Context, s *State, onBranch []mention) error {
 	s.commits = map[string]string{}
 	for _, m := range onBranch {
@@ -206,7 +243,9 @@ func (b *Branch) findUnfinished(ctx context.Context, s *State, onBranch []mentio
 		sentBack := slices.ContainsFunc(item.GetLease().GetPrevious(), func(p *boardpb.Previous) bool {
 			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED && p.Generation >= m.Generation
 		})
-		if l := item.GetLease(); l.GetPosted() && l.State != boardpb.LeaseState_LEASE_STATE_DONE && !l.Cancelled && !sentBack {
+		l := item.GetLease()
+		wouldRun := l.GetPosted() && l.State != boardpb.LeaseState_LEASE_STATE_DONE && !l.Cancelled
+		if wouldRun && !sentBack {
 			s.OnlyOnBranch, s.commits[m.Key] = append(s.OnlyOnBranch, m.Key), m.commit
 		}
 	}
@@ -214,7 +253,7 @@ func (b *Branch) findUnfinished(ctx context.Context, s *State, onBranch []mentio
 	return nil
 }
 
-// without also drops repeats.
+// without returns the keys that are not among others, in their order and without repeats.
 func without(keys, others []string) (rest []string) {
 	seen := map[string]bool{}
 	for i, key := range slices.Concat(others, keys) {
@@ -228,7 +267,8 @@ func without(keys, others []string) (rest []string) {
 
 var errPrerequisiteDropped = errors.New("builds on a done item that the branch has lost")
 
-// checkPrerequisites holds up an item that builds on a dropped one, also through others, until a person has decided.
+// checkPrerequisites returns an error if the item depends on a dropped item, directly or through other done items. The
+// item then waits until a person has the dropped one done again, or accepts its loss.
 func (a *attempt) checkPrerequisites(ctx context.Context, item *boardpb.Lease, v view) error {
 	if a.landingStart, a.hasPrerequisites = v.tip.Start, len(item.Needs)+len(item.After) > 0; !a.hasPrerequisites || a.lacksNothing.Load() == v.tip.Start {
 		return nil
@@ -242,7 +282,7 @@ func (a *attempt) checkPrerequisites(ctx context.Context, item *boardpb.Lease, v
 	if q.err == nil && len(dropped) == 0 {
 		a.lacksNothing.Store(v.tip.Start)
 	}
-	causes := map[string]string{} // the dropped item on which a done one builds
+	causes := map[string]string{} // for each affected done item, the dropped item on which it builds
 	for _, m := range dropped {
 		causes[m.Key] = m.Key
 	}
@@ -258,6 +298,8 @@ func (a *attempt) checkPrerequisites(ctx context.Context, item *boardpb.Lease, v
 	return q.err
 }
 
+// causeAmong returns the dropped item behind the first affected prerequisite of an item, or "". If a prerequisite is a
+// pattern, the least key wins, so that the answer does not depend on the order of the map.
 func causeAmong(causes map[string]string, item *boardpb.Lease) (first string) {
 	for _, before := range slices.Concat(item.Needs, item.After) {
 		if first = cmp.Or(first, causes[before]); first != "" {

@@ -14,6 +14,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// An attempt that does not land saves its work as a commit, and names that commit in its note on the board. This file
+// lets the item's next attempt find the work and go on with it. Finished work only has to land. Otherwise the command
+// runs again, on files that already have the earlier changes.
+
 // earlierWork is the saved work that this attempt goes on with, or nil.
 func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 	if len(item.GetReview().GetNotes()) == 0 || item.Review.Notes[0].Generation <= item.Review.CancelledAfter {
@@ -34,6 +38,7 @@ func (a *attempt) earlierWork(item *wirepb.ReviewAnswer) *landnote.Work {
 	if kind, id := parseAttemptRef(work.Ref); kind != workRefs || id.Key != a.id.Key {
 		return nil
 	}
+	// The work counts as finished only if the task is unchanged and the board still has its result.
 	if work.FinishedFor != a.taskHash()+work.Form || item.Review.Offer == nil {
 		work.FinishedFor, work.Ignored = "", nil
 	}
@@ -52,7 +57,8 @@ func (a *attempt) taskHash() string {
 	return shortHash(parts...)
 }
 
-// fetchEarlier goes by the ref, so that a note cannot name a commit which no worker has saved.
+// fetchEarlier brings the earlier work into this clone. It fetches the work's ref and not the commit, so that a forged
+// note cannot name a commit which no worker has saved.
 func (a *attempt) fetchEarlier(ctx context.Context) error {
 	work := a.note.From
 	if work == nil {
@@ -88,20 +94,20 @@ func (a *attempt) awaitEarlier(ctx context.Context, problem error) error {
 	if work.Unusable >= mostTries && unknown == nil {
 		a.note.From, delay, problem = nil, time.Second, fmt.Errorf("the next attempt starts without the work in %s: %w", work.Ref, problem)
 	}
-	if a.tell(ctx, landnote.HeldUp, problem); a.note.From == nil && once && work.FinishedFor != "" { // its command has had its one run
+	if a.reportStage(ctx, landnote.HeldUp, problem); a.note.From == nil && once && work.FinishedFor != "" { // its command has had its one run
 		return problem
 	}
 	return client.RetryAfter(delay, fmt.Errorf("%w: %w", ErrCannotStart, problem))
 }
 
-// takeOver makes ready to land what an earlier attempt has finished. That needs no second ref.
+// takeOver prepares to land the work that an earlier attempt has finished. It reuses that attempt's commit and ref.
 func (a *attempt) takeOver(ctx context.Context, work *landnote.Work, offer *boardpb.Offer) error {
 	err := a.tree.checkOut(ctx)
 	if err == nil && work.Commit != "" {
 		err = a.tree.adoptMerged(ctx, work.Commit)
 	}
 	if err != nil {
-		return a.putOff(ctx, err)
+		return a.postponeStart(ctx, err)
 	}
 	a.tree.Commit, a.tree.Ref = work.Commit, work.Ref
 	return a.adoptOffer(ctx, work, offer)
@@ -109,7 +115,7 @@ func (a *attempt) takeOver(ctx context.Context, work *landnote.Work, offer *boar
 
 func (a *attempt) adoptOffer(ctx context.Context, work *landnote.Work, offer *boardpb.Offer) error {
 	a.log("the work of an earlier attempt only has to land, so the command does not run again")
-	a.note.Ignored = briefly(work.Ignored)
+	a.note.Ignored = fitIntoNote(work.Ignored)
 	a.accept(offer, a.Worker)
 	a.note.Stage = landnote.Working
 	return a.resumeReview(ctx, work)
@@ -127,7 +133,7 @@ func (a *attempt) commitEarlier(ctx context.Context, offer *boardpb.Offer) (err 
 		conflicts, err = a.prepare(ctx)
 	}
 	if err != nil {
-		return a.putOff(ctx, err)
+		return a.postponeStart(ctx, err)
 	}
 	if onTip && len(conflicts) > 0 {
 		return a.redoAfterConflict(ctx, conflicts)

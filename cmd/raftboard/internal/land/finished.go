@@ -12,9 +12,12 @@ import (
 	"raftboard/internal/worker/landnote"
 )
 
-// This file tells the board of finished work: first so that another worker could land it, and in the end as the result.
+// This file tells the board of finished work, in two stages. First the result is stored as an offer, which leaves the
+// item open, and the commit is pushed to a ref of its own, so that another worker could land it. In the end, one
+// transaction completes the item and moves the branch's tip.
 
-// freeDeaths is how often a worker may die with saved work before that uses attempts. The check may be what kills them.
+// freeDeaths is how often a worker may die with an item's saved work before that uses the item's attempts. There is a
+// limit because the check of this work may be what kills the workers.
 const freeDeaths = 3
 
 func (a *attempt) ownRef() string { return a.refs() + workRefs + a.id.inRef() }
@@ -36,12 +39,13 @@ func (a *attempt) secure(ctx context.Context) error {
 	}
 	if a.note.Stage != landnote.HeldUp {
 		a.log("no other machine can land this work yet: %v", err)
-		a.tell(ctx, landnote.Waiting, nil)
+		a.reportStage(ctx, landnote.Waiting, nil)
 	}
 	return nil
 }
 
-// resumeReview keeps the offer. Until a command starts, the death of this worker uses no attempt.
+// resumeReview stores the note without clearing the offer. From then until a command starts, the death of this worker
+// uses no attempt.
 func (a *attempt) resumeReview(ctx context.Context, work *landnote.Work) error {
 	return a.stepReview(ctx, boardpb.ReviewStep_REVIEW_STEP_RESUME, func(r *boardpb.Review) { r.RefundIfLost = work.Deaths < freeDeaths })
 }
@@ -54,7 +58,7 @@ func (a *attempt) pushFinished(ctx context.Context) error {
 	there, err := t.isShared(ctx)
 	if err == nil && !there {
 		a.note.Next.Unpushed = true
-		if err = a.resumeReview(ctx, a.note.Next); err == nil { // the push may take long, and a worker in this clone needs none
+		if err = a.resumeReview(ctx, a.note.Next); err == nil { // tell the board first: the push may take long, and a worker in this clone can land the work without it
 			err = a.sideHooks.run(func() error { return a.push(ctx, t.Commit, t.Ref) })
 		}
 	}
@@ -76,7 +80,7 @@ func (a *attempt) nextWork() *landnote.Work {
 func (a *attempt) offerFinished(ctx context.Context) error {
 	for !a.offered {
 		op := &boardpb.Complete{Result: a.done.Result, ResultsKey: a.done.ResultsKey, Cites: a.cites, Attachments: a.done.Attachments}
-		err := a.insist(ctx, func() error { return a.offer(ctx, op) })
+		err := a.retryOnBoard(ctx, func() error { return a.offer(ctx, op) })
 		if a.offered = err == nil; err != nil && !a.dropMissingCite(err) {
 			return err
 		}
@@ -104,25 +108,28 @@ func (a *attempt) handOver(ctx context.Context, problem error) error {
 	return client.RetryAfter(pause(a.note.Next.Postponed, 2*time.Minute), problem)
 }
 
-// offer needs a review that has begun, or it would complete the item.
+// offer stores a result without completing the item. The review must have begun, or the same operation would complete
+// it.
 func (a *attempt) offer(ctx context.Context, op *boardpb.Complete) error {
 	op.Key, op.Generation = a.id.Key, a.id.Generation
 	return accepted(a.Lease.Loop().Txn(ctx, nil, []*boardpb.TxnOp{{Op: &boardpb.TxnOp_Complete{Complete: op}}}))
 }
 
-// complete is the one step that decides. The commit is "" if the item changes no file.
+// complete completes the item, and applies moveTip in the same transaction. This alone decides whether the work lands.
+// The commit is "" if the item changes no file.
 func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*boardpb.TxnOp) error {
 	note := landnote.Note{Branch: a.Name, Stage: landnote.Unchanged, Ignored: a.note.Ignored}
 	if commit != "" {
 		note.Stage, note.Commit, note.Files, note.FilesChanged = landnote.Landed, commit, a.note.Files, a.note.FilesChanged
 	}
 	ops := append([]*boardpb.TxnOp{a.id.review(boardpb.ReviewStep_REVIEW_STEP_END, note)}, moveTip...)
-	err := a.insist(ctx, func() error {
+	err := a.retryOnBoard(ctx, func() error {
 		err := accepted(a.Lease.CompleteAfter(ctx, ops, a.done, a.cites))
-		a.inDoubt = a.inDoubt || err != nil && !isFinal(err) && !errors.Is(err, errTipMoved)
+		unanswered := err != nil && !isFinal(err) && !errors.Is(err, errTipMoved)
+		a.inDoubt = a.inDoubt || unanswered
 		return err
 	})
-	if err == nil || a.inDoubt && a.stored(ctx, commit) {
+	if err == nil || a.inDoubt && a.wasCompletedWith(ctx, commit) {
 		a.landed.CompareAndSwap(false, commit != "")
 		return nil
 	}
@@ -135,7 +142,8 @@ func (a *attempt) complete(ctx context.Context, commit string, moveTip ...*board
 	return err
 }
 
-// dropMissingCite tells whether the result is worth sending again.
+// dropMissingCite removes the citation for which the board has refused the result. It returns false if err is another
+// error.
 func (a *attempt) dropMissingCite(err error) bool {
 	if refused, is := errors.AsType[*client.Error](err); is {
 		var i int
@@ -148,8 +156,8 @@ func (a *attempt) dropMissingCite(err error) bool {
 	return false
 }
 
-// stored tells whether the item was completed with this commit.
-func (a *attempt) stored(ctx context.Context, commit string) bool {
+// wasCompletedWith tells whether the item was completed with this commit.
+func (a *attempt) wasCompletedWith(ctx context.Context, commit string) bool {
 	item, err := a.readItem(context.WithoutCancel(ctx), a.id.Key)
 	return err == nil && a.id.completed(item.Lease) && a.id.noteIn(item.Review).Commit == commit
 }

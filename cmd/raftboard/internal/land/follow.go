@@ -13,12 +13,16 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
+// The board decides which commit the branch has to contain, and calls it the tip. This file makes the remote follow: it
+// fetches the branch, checks that the tip can be trusted, and pushes the tip if the branch lacks it. If board and
+// branch no longer fit together, it stops landing with a StoppedError.
+
 // view is the board's tip, and the remote as it was a moment later.
 type view struct {
 	tip      tip
 	head     string            // of the branch; "" if the remote has none
 	refs     map[string]string // the start, landing and check refs, without their prefix
-	holdsTip bool
+	holdsTip bool              // the branch contains the tip
 }
 
 // base is what new work builds on. Beyond the tip it has what people have pushed.
@@ -29,14 +33,15 @@ func (v view) base() string {
 	return v.tip.Commit
 }
 
-// sighting is the outcome of a look.
+// sighting is the outcome of the last call of lookOnce, which concurrent callers of look share.
 type sighting struct {
 	began time.Time
 	view  view
 	err   error
 }
 
-// look returns a view that is newer than the call, or why landing cannot go on. Slots that ask at once share a fetch.
+// look returns a view that is newer than the call, or why landing cannot go on. Attempts that ask at once share a
+// fetch.
 func (b *Branch) look(ctx context.Context) (view, error) {
 	asked := time.Now()
 	select {
@@ -50,7 +55,8 @@ func (b *Branch) look(ctx context.Context) (view, error) {
 	}
 	seen := sighting{began: time.Now()}
 	seen.view, seen.err = b.lookOnce(ctx)
-	// A remote does not list its refs at one instant, and a shallow clone may not see how two commits are related.
+	// Look again before stopping, because a remote does not list its refs at one instant, and a shallow clone may not
+	// see how two commits are related.
 	if isStop(seen.err) && exists(filepath.Join(b.clone.shared, "shallow")) {
 		if seen.view, seen.err = b.lookOnce(ctx, "--deepen=256"); isStop(seen.err) {
 			seen.view, seen.err = b.lookOnce(ctx, wholeHistory)
@@ -106,7 +112,7 @@ func (b *Branch) fetchView(ctx context.Context, options ...string) (v view, err 
 	v.refs, err = b.clone.localRefs(ctx, here)
 	if v.head = v.refs["head"]; err == nil && b.clone.remote == "" && v.head != b.onBranch.Load() {
 		if dir, err := b.checkedOutIn(ctx); err != nil || isTree(dir) {
-			return v, cmp.Or(err, errCheckedOut) // its commits there are no person's
+			return v, cmp.Or(err, errCheckedOut) // the command's commits on it must not pass for a person's pushes
 		}
 	}
 	return v, err
@@ -216,8 +222,9 @@ func (b *Branch) explainRefusal(v view, refused error) error {
 	return stop
 }
 
-// publish fast-forwards the branch to a commit that contains both from and the tip, and deletes the landing ref and any needless ones in
-// the same step. It forces nothing: the two conditions only keep it from putting back what a person has taken off the branch.
+// publish fast-forwards the branch from the commit from to a commit that also contains the tip. The same push deletes
+// the tip's landing ref and the needless refs. Despite --force-with-lease, it forces nothing: the two leases only keep
+// it from putting back what a person has taken off the branch.
 func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needless ...string) error {
 	move := []string{"--force-with-lease=" + b.head() + ":" + from, commit + ":" + b.head()}
 	all := slices.Concat(move, []string{"--no-verify", "--atomic", "--force-with-lease=" + t.Ref + ":" + t.Commit, ":" + t.Ref})
@@ -236,7 +243,7 @@ func (b *Branch) publish(ctx context.Context, from, commit string, t tip, needle
 	return err
 }
 
-// mergeConflict saves trying the same merge again.
+// mergeConflict remembers a merge that failed, so that it is not tried again until the tip or the branch moves.
 type mergeConflict struct {
 	tip, head string
 	stop      *StoppedError

@@ -37,7 +37,8 @@ func (g git) reading(input string) git {
 	return g
 }
 
-// mechanical is for moving commits about, which neither a hook nor a recorded resolution may change.
+// mechanical returns a git without hooks and recorded conflict resolutions. It is for commands that only move work from
+// one base to another, and must not change it.
 func (g git) mechanical() git { return g.with("core.hooksPath="+os.DevNull, "rerere.enabled=false") }
 
 // gitError says that git ended with a status other than 0.
@@ -54,6 +55,7 @@ func (e *gitError) Error() string {
 	return fmt.Sprintf("git %s ended with %d: %s", e.command, e.status, e.said)
 }
 
+// statusOf returns git's exit status, or -1 if err is not a gitError.
 func statusOf(err error) int {
 	if e, is := errors.AsType[*gitError](err); is {
 		return e.status
@@ -65,12 +67,16 @@ func statusOf(err error) int {
 func (g git) run(ctx context.Context, args ...string) (string, error) {
 	for n := 1; ; n++ {
 		out, err := g.runOnce(ctx, args)
-		// These commands fail if they meet a work tree that another process is making or removing.
-		raced := statusOf(err) > 0 && (args[0] == "fetch" || args[0] == "worktree") && strings.Contains(err.Error(), "worktrees/")
+		raced := statusOf(err) > 0 && metChangingWorkTree(args[0], err)
 		if !raced || n == 8 || concurrent.Sleep(ctx, time.Duration(n)*25*time.Millisecond) != nil {
 			return out, err
 		}
 	}
+}
+
+// metChangingWorkTree tells whether a command has failed on a work tree that another process is making or removing.
+func metChangingWorkTree(command string, err error) bool {
+	return (command == "fetch" || command == "worktree") && strings.Contains(err.Error(), "worktrees/")
 }
 
 func (g git) do(ctx context.Context, args ...string) error {
@@ -122,7 +128,7 @@ func (g git) runOnce(ctx context.Context, args []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	process.Forget() // a git that is killed leaves its lock files in the user's repository
+	process.Forget() // the guard must not kill git, which would leave its lock files in the user's repository
 	err = process.Wait(ctx)
 	out, unread := readFromStart(stdout)
 	switch exit, failed := errors.AsType[*job.ExitError](err); {

@@ -13,6 +13,9 @@ import (
 	"raftboard/cmd/raftboard/internal/job"
 )
 
+// This file runs the repository's Git hooks apart from an item's own commit: to test them when the worker starts, to
+// learn whether they fail without the item's work, and to push commits that have no work tree.
+
 func (c *clone) hasHook(name string) bool {
 	info, err := os.Stat(filepath.Join(c.hooks, name))
 	return err == nil && info.Mode()&0o111 != 0
@@ -20,7 +23,8 @@ func (c *clone) hasHook(name string) bool {
 
 func (c *clone) hasPushHook() bool { return c.remote != "" && c.hasHook("pre-push") }
 
-// inScratchTree is for what must neither judge nor change the user's checkout, or the tree of an attempt.
+// inScratchTree calls run with a temporary work tree at a commit. A hook that runs there can neither see nor change the
+// user's checkout, or the tree of an attempt.
 func (b *Branch) inScratchTree(ctx context.Context, commit string, env []string, run func(*attempt) error) error {
 	a := &attempt{Branch: b, Task: Task{Env: b.clone.environment(env), Log: job.Log{Mask: b.Mask}}}
 	a.tree = b.newTree(attemptID{}, commit, a.Env)
@@ -66,7 +70,8 @@ func (c *clone) messageHooks() []string {
 	return slices.DeleteFunc([]string{"commit-msg", "prepare-commit-msg"}, func(name string) bool { return !c.hasHook(name) })
 }
 
-// tryMessageHooks returns how the hooks refuse the last message without the work. They may look at both.
+// tryMessageHooks runs the message hooks on the last commit message, but without the work, and returns their refusal.
+// That separates the two causes, because such a hook may look at the files as well as the message.
 func (a *attempt) tryMessageHooks(ctx context.Context, base string) (refusal, err error) {
 	for _, name := range a.clone.messageHooks() {
 		if refusal, err := a.tryHook(ctx, base, a.Env, name, a.tree.own(messageFile)); refusal != nil || err != nil {
@@ -120,8 +125,9 @@ func (b *Branch) checkCommitHook(ctx context.Context, commit string) error {
 	return err
 }
 
-// sideHooks are the pre-push hooks of work that waits for the line. They may run the same tests as the check, on the same port.
-// They do not wait for a check as a rule, because finished work has to leave the machine before its worker dies.
+// sideHooks tracks the pushes of work that is not in the landing line. Their pre-push hooks may run the same tests as
+// the check, on the same port, and so make the check fail. As a rule these pushes do not wait for a running check,
+// because finished work has to leave the machine before its worker dies.
 type sideHooks struct {
 	gate         sync.RWMutex
 	begun, ended atomic.Int64
@@ -135,15 +141,21 @@ func (h *sideHooks) run(push func() error) error {
 	return push()
 }
 
-// undisturbed repeats a step in the line that has failed beside such a hook, and keeps them waiting meanwhile.
-func (a *attempt) undisturbed(ctx context.Context, step func() error) error {
+// repeatIfDisturbed runs a check or a push of the landing line. If that fails while another item's pre-push hook ran, it runs
+// a second time, and all such hooks wait meanwhile.
+func (a *attempt) repeatIfDisturbed(ctx context.Context, operation func() error) error {
 	before := a.sideHooks.ended.Load()
-	err := step()
-	if err == nil || ctx.Err() != nil || a.ParallelChecks > 1 || a.sideHooks.begun.Load() == before || !a.clone.hasPushHook() {
+	err := operation()
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	// With parallel checks, the user has declared that tests can run side by side.
+	disturbed := a.ParallelChecks <= 1 && a.sideHooks.begun.Load() != before && a.clone.hasPushHook()
+	if !disturbed {
 		return err
 	}
 	a.log("the pre-push hook of another item ran at the same time, so this runs again alone")
 	a.sideHooks.gate.Lock()
 	defer a.sideHooks.gate.Unlock()
-	return step()
+	return operation()
 }

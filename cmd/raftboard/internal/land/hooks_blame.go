@@ -89,8 +89,9 @@ func (a *attempt) rejectsEveryMessage(ctx context.Context, base string, refusal 
 	return rejects
 }
 
-// needsTemplate tells whether the refusal of the worker's own message is answered by asking for --commit-message.
-// Work that already waits for a broken hook goes on waiting for that.
+// needsTemplate tells whether to ask the user for --commit-message after a hook has refused the worker's own message. A
+// template cannot help if the hook cannot run, or if the work already waits for a hook that still rejects every
+// message.
 func (a *attempt) needsTemplate(ctx context.Context, base string, refusal error) bool {
 	if from := a.note.From; from != nil && from.Refused {
 		return !a.rejectsEveryMessage(ctx, base, refusal)
@@ -102,7 +103,7 @@ func (a *attempt) needsTemplate(ctx context.Context, base string, refusal error)
 // The rejection alone would prove nothing, because the hook's rules may be newer than any message that we know.
 func (a *attempt) failsWithoutReading(ctx context.Context, hook, text string) (bool, error) {
 	file, output := a.tree.own(messageFile), a.tree.own("raftboard-hook-output")
-	a.Env = append(a.Env, "RAFTBOARD_HOOK_OUTPUT="+output) // an error has only the end of it
+	a.Env = append(a.Env, "RAFTBOARD_HOOK_OUTPUT="+output) // the error would have only the end of the output
 	if err := os.WriteFile(file, []byte(text+"\n"), 0o666); err != nil {
 		return false, err
 	}
@@ -143,7 +144,7 @@ func (a *attempt) tryCommitHook(ctx context.Context, base string) (refusal, err 
 func (a *attempt) waitForHook(ctx context.Context, problem error) error {
 	host := client.ThisProcess().Host
 	held := fmt.Errorf("a Git hook on %s also rejects a commit without this work, so fix the hook or push a fix to %s: %w", host, a.Name, problem)
-	a.tell(ctx, landnote.HeldUp, held)
+	a.reportStage(ctx, landnote.HeldUp, held)
 	if from := a.note.From; from == nil || !from.Refused {
 		a.askForHelp(ctx, "hook "+a.tree.Start)
 	}
@@ -154,10 +155,10 @@ func (a *attempt) waitForHook(ctx context.Context, problem error) error {
 func (a *attempt) redoAfterConflict(ctx context.Context, files []string) error {
 	once, err := a.runsOnlyOnce(ctx)
 	if err != nil {
-		return a.putOff(ctx, err)
+		return a.postponeStart(ctx, err)
 	}
 	a.note.From.FinishedFor, a.note.From.TakesTurn, a.note.Ref = "", true, a.note.From.Ref
-	a.tell(ctx, landnote.Saved, nil)
+	a.reportStage(ctx, landnote.Saved, nil)
 	met := fmt.Errorf("the work conflicts with %s in %s", a.Name, someOf(files))
 	if once {
 		return met
@@ -165,7 +166,7 @@ func (a *attempt) redoAfterConflict(ctx context.Context, files []string) error {
 	return client.RetryAfter(time.Millisecond, fmt.Errorf("%w; it had to wait for a hook, so this uses no attempt", met))
 }
 
-// withoutRefusedSubject leaves the command's own message of work that was saved after a refusal.
+// withoutRefusedSubject removes the subject that marks saved work as refused, and so leaves the command's own message.
 func withoutRefusedSubject(text string) string {
 	if strings.HasPrefix(text, refusedSubject) {
 		_, text, _ = strings.Cut(text, "\n")

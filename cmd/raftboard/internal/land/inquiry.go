@@ -25,7 +25,7 @@ func (q *inquiry) run(args ...string) (out string) {
 	return ""
 }
 
-// lookUp is run for a command that exits with 1 if there is no answer.
+// lookUp is like run, but takes the exit status 1 for an empty answer.
 func (q *inquiry) lookUp(args ...string) (out string) {
 	if q.err == nil {
 		if out = q.run(args...); statusOf(q.err) == 1 {
@@ -49,13 +49,14 @@ func (q *inquiry) messageOf(commit string) string {
 	return strings.TrimSpace(q.run("log", "-1", "--format=%B", commit, "--"))
 }
 
-// contains tells whether a commit is in the history of another. One that the repository lacks is in none.
+// contains tells whether commit is history or one of its ancestors. If the repository lacks either, the answer is no.
 func (q *inquiry) contains(history, commit string) bool {
 	if history == commit || q.err != nil {
 		return q.err == nil
 	}
 	err := q.git.do(q.ctx, "merge-base", "--is-ancestor", commit, history)
-	if err != nil && statusOf(err) != 1 && q.commitOf(commit) != "" && q.commitOf(history) != "" {
+	failed := err != nil && statusOf(err) != 1 // 1 means no
+	if failed && q.commitOf(commit) != "" && q.commitOf(history) != "" {
 		q.err = err
 	}
 	return err == nil
@@ -76,7 +77,7 @@ func (q *inquiry) movesOf(ref string) (moves []refMove) {
 	return moves
 }
 
-// These are for a single question.
+// The next two methods ask a single question, for callers that need no inquiry.
 
 func (g git) commitOf(ctx context.Context, name string) (string, error) {
 	q := g.inquire(ctx)

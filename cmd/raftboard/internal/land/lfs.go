@@ -21,7 +21,7 @@ func (c *clone) uploadLargeFiles(ctx context.Context, commit string) error {
 	return g.do(ctx, "lfs", "push", c.remote, commit)
 }
 
-// smallFile is "" for anything but a small regular file.
+// smallFile returns the content of a small regular file, and "" for anything else.
 func (t *tree) smallFile(name string) string {
 	name = filepath.Join(t.Dir, name)
 	if info, err := os.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() > 2048 {

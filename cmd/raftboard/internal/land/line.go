@@ -16,7 +16,11 @@ import (
 	"raftboard/internal/worker/landnote"
 )
 
-// candidate is the work on top of a commit.
+// This file lands an attempt's commit. The attempt joins the landing line, which is a lock on the board (see train.go).
+// There it rebases its work on the newest commit, runs the check, and completes the item while it moves the branch's
+// tip.
+
+// candidate is the work after a rebase on a commit, with the outcome of its check.
 type candidate struct {
 	base    string
 	commit  string // "" if base has all of the work already, or conflicts with it
@@ -25,7 +29,7 @@ type candidate struct {
 
 func (c candidate) movesTip() bool { return c.commit != "" && c.failure == nil }
 
-// land takes the committed work to the branch, and waits through what is not the item's fault.
+// land takes the committed work to the branch. After a failure that is not the item's fault, it waits and tries again.
 func (a *attempt) land(ctx context.Context) error {
 	if a.tree.Commit == "" {
 		return a.complete(ctx, "")
@@ -43,7 +47,9 @@ func (a *attempt) land(ctx context.Context) error {
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return context.Cause(ctx)
-		case err == nil || is[mendable](err) || is[uncommitted](err) || isFinal(err):
+		case err == nil:
+			return nil
+		case is[mendable](err) || is[uncommitted](err) || isFinal(err):
 			return err
 		case is[landsLater](err):
 			return a.handOver(ctx, err)
@@ -51,7 +57,7 @@ func (a *attempt) land(ctx context.Context) error {
 			a.note.Next.TakesTurn = true
 			return client.RetryAfter(time.Second, err)
 		case errors.Is(err, errTipMoved) || errors.Is(err, errOutOfLine):
-			a.tell(ctx, landnote.Waiting, nil)
+			a.reportStage(ctx, landnote.Waiting, nil)
 			continue
 		}
 		if !a.waitThrough(ctx, n, err) {
@@ -67,7 +73,7 @@ func (a *attempt) land(ctx context.Context) error {
 func (a *attempt) tryToLand(ctx context.Context) (err error) {
 	if a.note.Stage == landnote.HeldUp { // a machine that is cut off from the remote must not hold up the others
 		_, err = a.look(ctx)
-	} else if a.turn != nil && !a.tree.InUse { // it has let others go first, and need not wait in line to meet their changes
+	} else if a.turn != nil && !a.tree.InUse { // earlier work that has waited for its turn may conflict by now, so find that out before queueing
 		err = a.applyTo(ctx, a.tree.Start)
 	}
 	if err == nil && !a.secured {
@@ -100,7 +106,7 @@ func (a *attempt) tryToLand(ctx context.Context) (err error) {
 
 func (a *attempt) leaveLine(ctx context.Context) {
 	if a.note.Proposed, a.note.Aside = "", false; a.lock != nil {
-		_ = a.lock.Unlock(ctx) // else it runs out
+		_ = a.lock.Unlock(ctx) // if this fails, the lock expires
 	}
 }
 
@@ -111,7 +117,7 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 	if planted.Bug("M63") { // the bug: push first
 		_ = a.clone.moveRefs(afterwards, next.Commit+":"+a.head())
 	}
-	if err := a.undisturbed(ctx, func() error { return a.push(ctx, next.Commit, next.Ref) }); err != nil {
+	if err := a.repeatIfDisturbed(ctx, func() error { return a.push(ctx, next.Commit, next.Ref) }); err != nil {
 		return pushFailed{err, c.commit, landingRefs}
 	}
 	planted.Point("land.pushed")
@@ -120,7 +126,7 @@ func (a *attempt) moveTip(ctx context.Context, old tip) error {
 		return err
 	}
 	planted.Point("land.completed")
-	pushing, cancel := a.lastPush(ctx)
+	pushing, cancel := a.partingContext(ctx)
 	defer cancel()
 	if a.publish(pushing, c.base, next.Commit, next, slices.Collect(maps.Keys(a.passingRefs))...) != nil {
 		_, err := a.catchUp(pushing)
@@ -152,10 +158,10 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 		}
 		switch c, q := a.candidate, a.clone.inquire(ctx); {
 		case c.base == "":
-		case c.base == v.head, !c.movesTip() && q.contains(v.head, c.base): // others may have passed one that stands aside
+		case c.base == v.head, !c.movesTip() && q.contains(v.head, c.base): // work that will not land has let others pass, so its base may be older
 			return v, nil
 		case checks >= mostChecks && q.contains(v.head, c.base) && q.contains(c.base, v.tip.Commit):
-			return v, a.applyTo(ctx, v.head) // after the completion, a conflict would stop all landing
+			return v, a.applyTo(ctx, v.head) // only test for a conflict, which after the completion would stop all landing
 		case q.err != nil:
 			return v, q.err
 		}
@@ -166,7 +172,8 @@ func (a *attempt) checkOnNewest(ctx context.Context) (view, error) {
 	}
 }
 
-// sweepIfLeftOver is for the first in the line, who should see no landing refs.
+// sweepIfLeftOver asks for a sweep if the view has landing refs. The caller is first in the line, so such refs are left
+// over from other attempts.
 func (a *attempt) sweepIfLeftOver(v view) {
 	for name := range v.refs {
 		if strings.HasPrefix(name, landingRefs) {
@@ -175,11 +182,14 @@ func (a *attempt) sweepIfLeftOver(v view) {
 	}
 }
 
-// makeCandidate puts the work on base and checks it. A failure stays with the candidate, because it counts only once base
-// has landed. There is no candidate if the attempt ceases to come right after the commit ahead.
+// makeCandidate rebases the work on base, checks it and sets a.candidate. A conflict or a failed check is stored there
+// and not returned, because it counts only once base has landed.
+//
+// ahead is the commit of the predecessor in the line, or the tip. If that changes during the check, the candidate stays
+// empty.
 func (a *attempt) makeCandidate(ctx context.Context, base, ahead string) error {
 	if a.candidate, a.note.Proposed, a.note.Aside = (candidate{}), "", false; a.inTrain() {
-		a.tell(ctx, landnote.Waiting, nil)
+		a.reportStage(ctx, landnote.Waiting, nil)
 	}
 	commit, err := a.rebase(ctx, base)
 	if err == nil && commit != "" {
@@ -191,25 +201,30 @@ func (a *attempt) makeCandidate(ctx context.Context, base, ahead string) error {
 	case errors.Is(err, errOutdated):
 		a.log("%v, so the check starts again", err)
 		a.note.Proposed = ""
-	case err == nil || is[conflict](err) || is[checkFailed](err) || is[pushFailed](err):
+	case err == nil || dependsOnBase(err):
 		a.candidate = candidate{base, commit, err}
 		a.note.Aside = !a.candidate.movesTip()
 	default:
 		return err
 	}
 	if a.inTrain() {
-		a.tell(ctx, landnote.Waiting, nil)
+		a.reportStage(ctx, landnote.Waiting, nil)
 	}
 	return nil
+}
+
+// dependsOnBase tells whether an error is a verdict on one candidate, which the same work on another base may not get.
+func dependsOnBase(err error) bool {
+	return is[conflict](err) || is[checkFailed](err) || is[pushFailed](err)
 }
 
 func (a *attempt) checkCommit(ctx context.Context, commit, base, ahead string) error {
 	if err := a.propose(ctx, commit); err != nil {
 		return pushFailed{err, commit, checkRefs}
 	}
-	a.tell(ctx, landnote.Checking, nil)
+	a.reportStage(ctx, landnote.Checking, nil)
 	planted.Point("land.proposed")
-	return a.undisturbed(ctx, func() error {
+	return a.repeatIfDisturbed(ctx, func() error {
 		if err := a.tree.clean(ctx, commit); err != nil {
 			return err
 		}
@@ -257,10 +272,11 @@ func (a *attempt) applyTo(ctx context.Context, base string) error {
 	return err
 }
 
-// check runs the setup again, because the tree was cleaned, and other items may have changed what it installs.
+// check runs --check. It first runs --setup again, because the tree was cleaned, and other items may have changed what
+// the setup installs.
 func (a *attempt) check(ctx context.Context, what string) error {
 	select {
-	case a.checking <- struct{}{}: // the line alone does not see to that, because its lock can be lost or out of reach
+	case a.checking <- struct{}{}: // limit parallel checks here too, because the line's lock can be lost or out of reach
 		defer func() { <-a.checking }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -279,7 +295,8 @@ func (a *attempt) check(ctx context.Context, what string) error {
 	return err
 }
 
-// push shows the pre-push hook each commit once, in a tree with its files.
+// push pushes a commit to a ref. The pre-push hook runs only the first time for each commit, in a tree with that
+// commit's files.
 func (a *attempt) push(ctx context.Context, commit, ref string) (err error) {
 	if commit == a.pushed {
 		err = a.clone.moveRefs(ctx, commit+":"+ref)

@@ -13,6 +13,9 @@ import (
 	"raftboard/internal/worker/landnote"
 )
 
+// This file has the operations with which a person manages landing: to show its state, to resume it after it has
+// stopped, and to remove its traces from the board and the remote.
+
 // State compares the board's tip with the branch.
 type State struct {
 	Tip, Head, Refs string
@@ -24,8 +27,8 @@ type State struct {
 
 	tip      tip
 	baseline baseline
-	commits  map[string]string // of OnlyOnBranch
-	foreign  bool              // the remote shows no sign of this landing
+	commits  map[string]string // the commit of each item in OnlyOnBranch
+	foreign  bool              // the remote has no start ref of this landing, so it may be the wrong repository
 }
 
 // Decisions are what a person has allowed Resume or Forget to do.
@@ -63,7 +66,8 @@ func (b *Branch) stateAt(ctx context.Context, t tip) (State, error) {
 		if s.baseline, err = b.readBaseline(ctx, v); err == nil && s.Stopped != nil {
 			s.foreign, err = b.isForeign(ctx, v.tip)
 		}
-		if err != nil || s.Stopped == nil && s.HoldsTip && !s.baseline.Dropped {
+		nothingToCompare := s.Stopped == nil && s.HoldsTip && !s.baseline.Dropped
+		if err != nil || nothingToCompare {
 			return s, err
 		}
 	}
@@ -98,7 +102,7 @@ func (b *Branch) refuseForeign() error {
 		Hint: "run it in a clone of the workers' remote; if this is the right one, or if that is gone, add --force"}
 }
 
-// settled is State, after a tip that was only on its way has reached the branch.
+// settled is like State, but first pushes a valid tip that has not reached the branch yet.
 func (b *Branch) settled(ctx context.Context) (State, error) {
 	for {
 		s, err := b.State(ctx)
@@ -116,13 +120,13 @@ func (b *Branch) settled(ctx context.Context) (State, error) {
 // ErrWouldLandTwice comes with a State whose OnlyOnBranch lists the items.
 var ErrWouldLandTwice = errors.New("items that the branch already has would run and land again")
 
-// Resume makes the branch as it is the tip. It returns the state before that.
+// Resume lets landing go on from the branch as it is, by making its head the tip. It returns the state before that.
 func (b *Branch) Resume(ctx context.Context, may Decisions) (State, error) {
 	for {
 		s, err := b.settled(ctx)
 		switch twice := s.Stopped != nil && len(s.OnlyOnBranch) > 0; {
 		case err != nil:
-		case s.foreign && !s.HoldsTip && !may.Force: // one that has the tip may be where the repository has moved
+		case s.foreign && !s.HoldsTip && !may.Force: // a remote that has the tip is accepted, because the repository may have moved there
 			err = b.refuseForeign()
 		case twice && may.MarkDone:
 			err = b.markAllDone(ctx, &s)
@@ -153,7 +157,8 @@ func (b *Branch) markAllDone(ctx context.Context, s *State) error {
 	return cmp.Or(err, loop.Close(ctx))
 }
 
-// markDone completes an item without a result. What it needs must have been done too, even if that left no commit.
+// markDone completes an item without a result. It first completes the items that this one needs: they must have been
+// done too, even if they left no commit.
 func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key string) error {
 	item, err := b.readItem(ctx, key)
 	if err != nil || item.Lease == nil || item.Lease.State == boardpb.LeaseState_LEASE_STATE_DONE {
@@ -168,7 +173,7 @@ func (b *Branch) markDone(ctx context.Context, loop *client.Loop, s *State, key 
 		statuses := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_DELAYED}
 		_, _ = b.Board.Retry(ctx, client.Selection{Keys: []string{key}, Statuses: statuses}, client.RetryOptions{}) // else the claim says what is in the way
 	}
-	if item.Lease.Awaiting { // those items had ended, but nothing says how, so they run again
+	if item.Lease.Awaiting { // stop waiting for other items: they had ended, but nothing says how, so they run again
 		if _, err := b.Board.Edit(ctx, client.Selection{Keys: []string{key}}, client.Changes{After: &[]string{}, Reason: "its commit has landed"}); err != nil {
 			return err
 		}

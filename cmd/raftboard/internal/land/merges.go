@@ -9,8 +9,12 @@ import (
 	"strings"
 )
 
-// findMerged lists the newest commits in a range that a branch of the remote has. They stay parents of the work, or
-// Git would meet their conflicts again. The clone's own refs prove nothing, because a command can write them.
+// A command may merge another branch into its work. Its work then lands as a merge commit, with the merged commits as
+// further parents. This file finds those parents, and carries them over to the item's next attempt.
+
+// findMerged lists the newest commits in a range that are also on a branch of the remote. They must stay parents of the
+// work, or a later merge would meet the same conflicts again. It asks the remote, because a command can write the
+// clone's own refs.
 func (a *attempt) findMerged(ctx context.Context, commits []string) (merged []string, err error) {
 	branches := mirror(a.home) + filepath.Base(a.tree.Dir) + "/"
 	if err := a.clone.fetch(ctx, "+refs/heads/*:"+branches+"*"); err != nil {
@@ -31,7 +35,7 @@ func isMerge(move refMove) bool {
 	return strings.HasPrefix(move.how, "merge") || strings.HasPrefix(move.how, "pull")
 }
 
-// adoptMerged takes the further parents of saved work.
+// adoptMerged sets t.Merged to the parents of a saved commit, except the first.
 func (t *tree) adoptMerged(ctx context.Context, commit string) error {
 	parents, err := t.git.run(ctx, "rev-parse", commit+"^@")
 	_, further, _ := strings.Cut(parents, "\n")
@@ -42,10 +46,11 @@ func (t *tree) adoptMerged(ctx context.Context, commit string) error {
 // earlierMerge is what earlier work had merged.
 type earlierMerge struct {
 	parents []string
-	brought map[string][]string // the lines of its patch that came from those, by file
+	brought map[string][]string // by file, the lines of the work's patch that came from those parents
 }
 
-// patchLines lists by file what a diff adds and removes. One line stands for a file that has no such lines.
+// patchLines lists by file the lines that a diff adds and removes. For a file without such lines, as a binary one, the
+// diff's header stands in as a single line.
 func patchLines(q *inquiry, command ...string) map[string][]string {
 	files := map[string][]string{}
 	for patch := range strings.SplitSeq("\n"+q.run(append(command, "--patch", "--unified=0", "--no-renames", "--full-index", "--")...), "\ndiff --git ") {
@@ -59,9 +64,11 @@ func patchLines(q *inquiry, command ...string) map[string][]string {
 	return files
 }
 
-// common also drops repeats.
+// common returns the strings that are in both lists, without repeats.
 func common(some, others []string) []string { return without(some, without(some, others)) }
 
+// noteEarlierMerge records which lines the earlier work's merge has brought, for keepEarlierMerge to compare after the
+// command.
 func (t *tree) noteEarlierMerge(ctx context.Context) error {
 	m, q := earlierMerge{t.Merged, map[string][]string{}}, t.git.inquire(ctx)
 	for _, parent := range m.parents {
@@ -78,8 +85,9 @@ func (t *tree) noteEarlierMerge(ctx context.Context) error {
 	return q.err
 }
 
-// keepEarlierMerge keeps those parents unless the command has thrown most of their changes away. Git would take that for a
-// revert, and remove the changes from their own branch at the next merge.
+// keepEarlierMerge keeps the parents that the earlier work had merged, unless the command has thrown most of their
+// changes away. Git would take such a merge for a revert, and remove the changes from their own branch at the next
+// merge.
 func (a *attempt) keepEarlierMerge(ctx context.Context) error {
 	t, m, q := a.tree, a.tree.earlierMerge, a.tree.git.inquire(ctx)
 	if len(m.parents) == 0 {

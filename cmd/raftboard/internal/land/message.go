@@ -12,9 +12,10 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// The message of each landed commit ends with these trailers, which name the attempt that made it.
 const itemTrailer, generationTrailer = "Raftboard-Item", "Raftboard-Generation"
 
-// constant: that trailer in a message, any one trailer, and the trailers with which a message ends.
+// constant: the generation trailer in a message, any one trailer, and the trailers with which a message ends.
 var (
 	generationLine = lazyregexp.New(`(?m)^` + generationTrailer + `: \d+$`)
 	trailerForm    = lazyregexp.New(`\n([A-Za-z0-9-]+|BREAKING CHANGE): .*(\n[ \t]+\S.*)*`)
@@ -45,7 +46,8 @@ func fillTemplate(template, key, title string) string {
 	return fill(cut(title, max(72-utf8.RuneCountInString(subject), 20)))
 }
 
-// plainText keeps a text from passing for the trailers of another item.
+// plainText removes our trailers and control characters from a text, so that the text cannot pass for the trailers of
+// another item.
 func plainText(text string) string {
 	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
 		return strings.Contains(strings.ToLower(line), strings.ToLower(itemTrailer)) || strings.HasPrefix(line, generationTrailer)
@@ -58,7 +60,8 @@ func plainText(text string) string {
 	}, strings.Join(lines, "\n")))
 }
 
-// message joins several into one. Their trailers go into its last paragraph, because Git looks nowhere else.
+// message joins texts into the commit message of an attempt. Their trailers move to the last paragraph, because Git
+// looks for trailers nowhere else.
 func message(id attemptID, texts ...string) string {
 	var body strings.Builder
 	var trailers []string

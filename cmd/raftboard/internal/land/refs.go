@@ -12,7 +12,7 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// The kinds of refs below a branch's prefix. A worker that only writes the board cannot make any of them.
+// The kinds of refs below a branch's prefix. Making one takes the right to push, so they prove more than the board does.
 const (
 	startRefs   = "start/" // RANDOM: landing was started or resumed in this repository
 	landingRefs = "land/"  // KEY@GENERATION/COMMIT: a commit that may become the tip
@@ -35,8 +35,9 @@ type attemptID struct {
 	Generation uint64 `json:"generation"`
 }
 
-// inRef writes a dot as a comma, since Git forbids dots in many places, and marks capitals for file systems that ignore case.
-// It also marks the folders that Windows forbids, such as aux.
+// inRef encodes the attempt for the name of a ref. A dot becomes a comma, since Git forbids dots in many places. A plus
+// goes before each capital, for file systems that ignore case, and after each folder name that Windows forbids, such as
+// aux.
 func (id attemptID) inRef() string {
 	var name strings.Builder
 	for _, c := range strings.ReplaceAll(id.Key, ".", ",") {
@@ -54,7 +55,7 @@ func (id attemptID) inRef() string {
 	return strings.Join(segments, "/")
 }
 
-// refOf lacks the branch's prefix.
+// refOf names the attempt's landing or check ref for a commit, without the branch's prefix.
 func (id attemptID) refOf(kind, commit string) string { return kind + id.inRef() + "/" + short(commit) }
 
 // constant: the form of a ref. Of what the board says, only such refs and the names of commits reach a command line.

@@ -32,7 +32,8 @@ func (c *clone) remoteRefs(ctx context.Context, prefix string) (map[string]strin
 	return parseRefs(out, prefix), err
 }
 
-// pushFrom pushes, and runs the pre-push hook where g is.
+// pushFrom pushes, and runs the pre-push hook in the directory of g. It returns the reason for each ref that was
+// rejected.
 func (c *clone) pushFrom(ctx context.Context, g git, args ...string) (rejected map[string]string, err error) {
 	if g.silence = transferSilence; c.hasPushHook() && !slices.Contains(args, "--no-verify") {
 		g.silence = hookSilence

@@ -8,11 +8,15 @@ import (
 	"strings"
 
 	"raftboard/client"
+	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/testing/planted"
 	"raftboard/internal/worker/landnote"
 )
 
-// A note names so many files, in so many bytes of JSON.
+// This file saves work that has not landed, after a failure or the death of its worker. The work becomes a commit under
+// a ref of its own, which is pushed if possible, so that the item's next attempt can go on with it on any machine.
+
+// These limit the list of changed files in a note: its length, and its size as JSON.
 const maxFiles, maxFileBytes = 100, 8 << 10
 
 // describe puts the files that a commit changes into a note.
@@ -28,7 +32,8 @@ func (b *Branch) describe(ctx context.Context, note *landnote.Note, commit strin
 	return err
 }
 
-// save puts the work into the tree's ref in this clone, unless there is none. After an error, the tree must stay.
+// save points the tree's ref in this clone at the work, if there is any. After an error, the caller must not remove the
+// tree.
 func (t *tree) save(ctx context.Context) (err error) {
 	if t.Commit == "" && t.InUse && exists(t.Dir) {
 		if t.Commit, err = t.commitLeftovers(ctx); err == nil {
@@ -44,7 +49,7 @@ func (t *tree) save(ctx context.Context) (err error) {
 	return nil
 }
 
-// The second subject marks saved work that must not leave the clone.
+// These begin the subjects of saved work. Work that a hook has refused may hold a secret, so it must not leave the clone.
 const savedSubject, refusedSubject = "chore: save unfinished work on ", "chore: save refused work on "
 
 func (c *clone) wasRefused(ctx context.Context, commit string) (bool, error) {
@@ -77,7 +82,8 @@ func (t *tree) commitLeftovers(ctx context.Context) (string, error) {
 	return commit, err
 }
 
-// saveOwn is for an attempt that ends without landing. The board hears of it first, so that the next attempt finds the work.
+// saveOwn saves the work of an attempt that ends without landing. It stores the note before the item is given back, so
+// that the next attempt finds the work.
 func (a *attempt) saveOwn(ctx context.Context) error {
 	t, note := a.tree, a.note
 	if !t.InUse && t.Commit == "" {
@@ -93,15 +99,20 @@ func (a *attempt) saveOwn(ctx context.Context) error {
 		note.Stage, note.Problem = landnote.Saved, ""
 	}
 	a.share(ctx, t, &note)
-	// A completion that is still on its way must keep its own note.
 	item, err := a.readItem(ctx, a.id.Key)
-	if err == nil && item.Lease != nil && !a.id.completed(item.Lease) && (!a.inDoubt || !a.id.holds(item.Lease)) {
+	if err == nil && item.Lease != nil && !a.mayHaveCompleted(item.Lease) {
 		err = a.storeNote(ctx, a.id, note)
 	}
 	if err != nil && t.Commit != "" {
 		a.warn(ctx, fmt.Errorf("the board has not heard that the work on %s is saved in %s: %w", a.id.Key, t.Ref, err))
 	}
 	return nil
+}
+
+// mayHaveCompleted tells whether the attempt's completion was applied, or may still be on its way. The note that comes
+// with a completion must not be overwritten.
+func (a *attempt) mayHaveCompleted(l *boardpb.Lease) bool {
+	return a.id.completed(l) || a.inDoubt && a.id.holds(l)
 }
 
 // share pushes a tree's saved work, and describes it in a note.
@@ -111,7 +122,7 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 		return
 	}
 	b.warn(ctx, b.describe(ctx, note, t.Commit))
-	pushing, cancel := b.lastPush(ctx)
+	pushing, cancel := b.partingContext(ctx)
 	defer cancel()
 	there, err := t.isShared(pushing)
 	if err == nil && !there {
@@ -128,7 +139,7 @@ func (b *Branch) share(ctx context.Context, t *tree, note *landnote.Note) {
 	}
 }
 
-// isShared tells whether the remote has the work already, as it usually has that of an earlier attempt.
+// isShared tells whether the remote has the work already, as is usual for the work of an earlier attempt.
 func (t *tree) isShared(ctx context.Context) (bool, error) {
 	if t.InUse || t.shared == t.Commit {
 		return t.shared == t.Commit, nil
@@ -159,7 +170,7 @@ func (t *tree) pushSaved(ctx context.Context) error {
 }
 
 // rescue saves and removes the tree of a worker that has died. If that worker served another branch or board, the work
-// stays in the clone until one of those sweeps.
+// stays in the clone until a worker of that branch and board sweeps.
 func (b *Branch) rescue(ctx context.Context, t *tree) error {
 	if err := t.save(ctx); err != nil {
 		return err
@@ -173,7 +184,7 @@ func (b *Branch) rescue(ctx context.Context, t *tree) error {
 			last := t.Attempt.noteIn(item.Review)
 			note := landnote.Note{Branch: b.Name, Stage: landnote.Saved, From: last.From, Next: last.Next, Ignored: last.Ignored}
 			if b.share(ctx, t, &note); !t.Attempt.holds(item.Lease) {
-				_ = b.storeNote(ctx, t.Attempt, note) // it is refused under another name, but the first note has the ref too
+				_ = b.storeNote(ctx, t.Attempt, note) // the board refuses this under another worker's name, but the attempt's first note has the ref too
 			}
 		}
 	}

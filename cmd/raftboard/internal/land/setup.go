@@ -13,7 +13,8 @@ import (
 	"raftboard/internal/worker/landnote"
 )
 
-// This file tells the command's files from those that were in the tree before it.
+// This file separates the command's changes, which land, from what --setup or a post-checkout hook has written into the
+// work tree, which does not.
 
 // watchSetup records what the setup writes, which is no part of the work.
 func (t *tree) watchSetup(ctx context.Context, setUp func() error) (err error) {
@@ -32,7 +33,8 @@ func (t *tree) watchSetup(ctx context.Context, setUp func() error) (err error) {
 	return cmp.Or(t.noteIgnored(ctx), t.git.do(ctx, "read-tree", "--reset", t.SetUp[0]))
 }
 
-// noteIgnored is for a command that replaces .gitignore. A copy of .env must not land even then.
+// noteIgnored records what Git ignores before the command runs. A copy of .env must not land even if the command
+// replaces .gitignore.
 func (t *tree) noteIgnored(ctx context.Context) error {
 	status, err := t.git.paths(ctx, "status", "-z", "--porcelain", "--no-renames", "--untracked-files=normal", "--ignored=matching")
 	for _, entry := range status {
@@ -44,9 +46,14 @@ func (t *tree) noteIgnored(ctx context.Context) error {
 	return err
 }
 
+// wasIgnored tells whether noteIgnored has recorded a path, or a directory above it.
 func (t *tree) wasIgnored(path string) bool {
 	i, found := slices.BinarySearch(t.Ignored, path)
-	return found || i > 0 && strings.HasSuffix(t.Ignored[i-1], "/") && strings.HasPrefix(path, t.Ignored[i-1])
+	if found || i == 0 {
+		return found
+	}
+	before := t.Ignored[i-1]
+	return strings.HasSuffix(before, "/") && strings.HasPrefix(path, before)
 }
 
 // changesByPath compares two Git trees.
@@ -74,8 +81,9 @@ func (t *tree) writtenBySetup(ctx context.Context) (map[string]change, error) {
 // constant: the only new files of a setup that can be a part of the work. Any other may be a secret that the work has ceased to ignore.
 var lockFile = lazyregexp.New(`(\.lockb?|[.-]lock\.(json|yaml|hcl)|(^|/)go\.sum)$`)
 
-// mergeSetupAndWork runs after a setup on earlier work. What the setup writes only because of that work, such as the lock file of
-// a new dependency, is a part of it. What it writes anyway must not replace that work.
+// mergeSetupAndWork sorts the changes of a setup that ran on top of earlier work. What the setup writes only because of
+// that work, such as the lock file of a new dependency, becomes a part of the work. What it would write anyway is
+// undone where it has overwritten the work.
 func (a *attempt) mergeSetupAndWork(ctx context.Context) error {
 	t := a.tree
 	written, err := t.writtenBySetup(ctx)
@@ -99,7 +107,9 @@ func (a *attempt) mergeSetupAndWork(ctx context.Context) error {
 	return err
 }
 
-// dropUsualChanges runs the setup on the bare tip, and if need be a second time, to find the files that differ in each run.
+// dropUsualChanges removes from changes what the setup also writes without the earlier work. To learn that, it runs the
+// setup in a scratch tree. If changes remain, it runs the setup there once more, to find the files that differ in each
+// run.
 func (a *attempt) dropUsualChanges(ctx context.Context, changes map[string]change) (err error) {
 	var before map[string]change
 	for round, unsure := 0, len(changes) > 0; round < 2 && unsure && err == nil; round++ {
@@ -119,7 +129,9 @@ func (a *attempt) dropUsualChanges(ctx context.Context, changes map[string]chang
 		q := a.clone.inquire(ctx)
 		for name, c := range bare {
 			varies := round > 0 && c != before[name]
-			if varies && lockFile.MatchString(name) && changes[name].path != "" && before[name].path != "" { // npm may write the tree's name there
+			writtenInEachRun := changes[name].path != "" && before[name].path != ""
+			if varies && writtenInEachRun && lockFile.MatchString(name) {
+				// npm may write the tree's name into a lock file. The work has changed the file only if it differs by more than that.
 				varies = distance(q, c, changes[name]) == distance(q, c, before[name])
 			}
 			if c.isNew() || c.after == changes[name].after || varies {
@@ -191,8 +203,8 @@ func (t *tree) newIgnored(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// briefly keeps as many names as a note has room for.
-func briefly(names []string) []string {
+// fitIntoNote shortens a list of names to what a note has room for.
+func fitIntoNote(names []string) []string {
 	for names = names[:min(len(names), landnote.MaxIgnored)]; len(asJSON(names)) > 1<<10; {
 		names = names[:len(names)-1]
 	}

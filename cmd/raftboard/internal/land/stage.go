@@ -12,6 +12,9 @@ import (
 	"raftboard/cmd/raftboard/internal/mcpconfig"
 )
 
+// This file builds the Git index from a work tree. It stages the command's work, and leaves out the files that only
+// belong to this machine or to the setup.
+
 // change is one path of a diff. Each side is a mode and an object.
 type change struct{ path, before, after string }
 
@@ -57,7 +60,7 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 			own := filepath.Join(t.Dir, dir, ".git")
 			if info, missing := os.Lstat(own); missing == nil && info.IsDir() {
 				nested, err = true, cmp.Or(err, os.RemoveAll(own))
-			} else { // a further work tree, as an agent makes for its helpers
+			} else { // a linked work tree, such as an agent makes for its subagents
 				t.Ignored = slices.Sorted(slices.Values(append(t.Ignored, dir)))
 			}
 		}
@@ -72,7 +75,8 @@ func (t *tree) stage(ctx context.Context, base string) ([]change, error) {
 	return work, err
 }
 
-// unstageForeign takes the hosts' settings, the setup's files and the hooks of Git LFS out of the index.
+// unstageForeign takes out of the index what is not the command's work: the settings of agent hosts, the setup's files
+// and the hooks of Git LFS. It returns the remaining changes, and whether it took anything out.
 func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, found bool, err error) {
 	bySetup, err := t.writtenBySetup(ctx)
 	if err != nil {
@@ -83,7 +87,7 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	q := t.git.inquire(ctx)
 	for _, c := range all {
 		wanted := c.after
-		local := slices.Contains(t.Settings, c.path) || c.isNew() && (strings.HasSuffix(c.path, mcpconfig.HookFile) || t.wasIgnored(c.path))
+		local := t.belongsToMachine(c)
 		switch byGit := c.isNew() && t.isLFSHook(c.path) || t.Checkout[c.path] == c.after; {
 		case !local && !byGit && bySetup[c.path].after != c.after, t.cameByMerge(q, c):
 		case byGit:
@@ -106,7 +110,15 @@ func (t *tree) unstageForeign(ctx context.Context, base string) (work []change, 
 	return work, found, err
 }
 
-// commitIndex runs no hooks.
+// belongsToMachine tells whether a change is to the settings of an agent host, or adds a file that was ignored before.
+func (t *tree) belongsToMachine(c change) bool {
+	if slices.Contains(t.Settings, c.path) {
+		return true
+	}
+	return c.isNew() && (strings.HasSuffix(c.path, mcpconfig.HookFile) || t.wasIgnored(c.path))
+}
+
+// commitIndex commits what is staged, without running hooks.
 func (t *tree) commitIndex(ctx context.Context, parent, message string) (string, error) {
 	q := t.git.inquire(ctx)
 	content, merged := q.run("write-tree"), slices.DeleteFunc(slices.Clone(t.Merged), func(commit string) bool { return q.contains(parent, commit) })

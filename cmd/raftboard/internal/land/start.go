@@ -30,7 +30,9 @@ func (b *Branch) Start(ctx context.Context) error {
 	t, err := b.readTip(ctx)
 	if err == nil && t.stored == nil {
 		var s State
-		if s, err = b.stateAt(ctx, t); err == nil && s.Stopped != nil { // this tip stops all workers, as the one in a later backup would
+		// The branch has items that this board would run again, so the board is from a backup that had no tip yet. A
+		// tip of another incarnation stops all workers, as the tip in a later backup would.
+		if s, err = b.stateAt(ctx, t); err == nil && s.Stopped != nil {
 			err = b.begin(ctx, t, "before the restore", baseline{})
 		} else if err == nil {
 			err = b.begin(ctx, t, b.Board.Incarnation(), baseline{})
@@ -54,7 +56,8 @@ func (b *Branch) Start(ctx context.Context) error {
 	return nil
 }
 
-// checkBoard tries what landing needs. Its loop also creates a new board, which has no incarnation before.
+// checkBoard tests that the login and the cluster allow landing. Opening a loop also creates the board if it is new,
+// and so gives it the incarnation that the names of the refs depend on.
 func (b *Branch) checkBoard(ctx context.Context) error {
 	loop, err := b.Board.OpenLoop(ctx, client.LoopOptions{Label: "work"})
 	if err == nil {
@@ -78,7 +81,8 @@ func explainRemote(err error) error {
 	return exitcode.Usagef("git fetch, git commit and git push must work here; if one asks for a password, use a credential helper or an ssh agent", "%v", err)
 }
 
-// begin makes the branch's head the tip, and first makes the branch if the remote lacks it. An empty baseline begins here and now.
+// begin starts or resumes landing. It makes the branch if the remote lacks it, pushes a new start ref, and stores the
+// branch's head as the tip. If base is empty, the baseline becomes that head and the present time.
 func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base baseline) error {
 	c := b.clone
 	v, err := b.fetchView(ctx)
@@ -102,7 +106,7 @@ func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base ba
 	start := randomName()
 	ref := b.refs() + startRefs + start
 	empty, err := c.run(ctx, "mktree")
-	if err == nil { // it has no history, which a shallow clone would have to fetch
+	if err == nil { // the start ref's commit has no parent, so that a shallow clone need not fetch any history for it
 		empty, err = c.commitTree(ctx, empty, "chore: start landing on "+b.Name)
 	}
 	if err == nil {
@@ -131,6 +135,7 @@ func (b *Branch) begin(ctx context.Context, old tip, incarnation string, base ba
 			return err
 		}
 	}
+	// Delete the start ref that is not in use: the old one after a success, and else the new one.
 	b.warn(ctx, c.moveRefs(ctx, ":"+ref))
 	return err
 }
@@ -153,7 +158,8 @@ func (b *Branch) firstCommit(ctx context.Context) (commit, remark string, err er
 	return cmp.Or(own, head), remark, q.err
 }
 
-// isLeftOver tells whether the clone's own branch is a copy of the remote's, as a review leaves one.
+// isLeftOver tells whether the clone's own branch is only a copy of a branch that the remote once had, as remains when
+// a person has checked it out for a review. A new branch must not begin there.
 func (b *Branch) isLeftOver(q *inquiry) bool {
 	tracks := q.lookUp("config", "branch."+b.Name+".merge") == b.head()
 	copies := regexp.MustCompile(`^(clone:|(fetch|pull) .*[ +]` + regexp.QuoteMeta(b.Name) + `\b[ :]|.*[ /]` + regexp.QuoteMeta(b.clone.remote+"/"+b.Name) + `(:|$))`)
@@ -168,8 +174,9 @@ func (b *Branch) isLeftOver(q *inquiry) bool {
 	return tracks // the reflog has expired
 }
 
-// endsWithReview tells whether the commits on top of that copy prepare nothing. Either HEAD has their changes, or it has since
-// changed their files together with most others of the branch, as a squash merge does.
+// endsWithReview tells whether the local commits on top of copied were only part of a review, and prepare no new work.
+// That is so if HEAD has their changes. It is also so if HEAD has since changed their files together with most other
+// files of the branch, as a squash merge does.
 func (b *Branch) endsWithReview(q *inquiry, copied string) bool {
 	changedFrom := func(commit string) []string {
 		return q.fields("diff-tree", "-r", "-z", "--name-only", commit, b.head(), "--")

@@ -23,6 +23,7 @@ func (b *Branch) sweep(ctx context.Context) {
 	b.warn(ctx, b.sweepRefs(ctx))
 }
 
+// sweepHomes clears the directories in .git/raftboard whose workers have died. A live worker holds the lock on its own.
 func (b *Branch) sweepHomes(ctx context.Context) {
 	homes, err := os.ReadDir(filepath.Dir(b.home))
 	b.warn(ctx, err)
@@ -64,8 +65,10 @@ func (b *Branch) rescueRecord(ctx context.Context, record string) error {
 	return b.rescue(ctx, t)
 }
 
-// sweepRefs reads the refs, then their items, and then the tip. An attempt that had ended by then cannot move the tip any
-// more, so its landing ref is not needed once the branch contains that tip.
+// sweepRefs deletes the refs of ended attempts that are no longer needed, and pushes saved work that the remote lacks.
+//
+// The order of the reads makes that safe: first the refs, then their items, and then the tip. An attempt that had ended
+// by then cannot move the tip any more, so its landing ref is not needed once the branch contains that tip.
 func (b *Branch) sweepRefs(ctx context.Context) error {
 	remote, err := b.clone.remoteRefs(ctx, b.refs())
 	if err != nil {
@@ -98,8 +101,9 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	for i, name := range names {
 		ref, commit, item := b.refs()+name, all[name], items[i]
 		kind, id := parseAttemptRef(ref)
+		goneMeanwhile := kind == landingRefs && v.refs[name] == ""
 		switch saved := workRefs + id.inRef(); {
-		case kind == "" || id.holds(item.Lease) || kind == landingRefs && v.refs[name] == "":
+		case kind == "" || id.holds(item.Lease) || goneMeanwhile:
 			continue
 		case kind == checkRefs || isPurged(id, item):
 		case id.completed(item.Lease) && isMerged(q, v, id.noteIn(item.Review).Commit):
@@ -108,7 +112,7 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 				b.warn(ctx, b.pushLate(ctx, id, ref, commit, item))
 			}
 			continue
-		case all[saved] == "": // its machine may never come back
+		case all[saved] == "": // save the landing ref's commit as work first, because its machine may never come back
 			copies, all[saved] = append(copies, commit+":"+b.refs()+saved), commit
 		}
 		if remote[name] != "" {
@@ -127,12 +131,13 @@ func (b *Branch) sweepRefs(ctx context.Context) error {
 	return errors.Join(err, b.clone.reading(forgotten.String()).do(ctx, "update-ref", "--stdin"))
 }
 
-// isMerged is false for a done item that a person has resumed without.
+// isMerged tells whether the branch has the commit of a done item. It does not if a person has resumed landing without
+// that item.
 func isMerged(q *inquiry, v view, landed string) bool {
 	return !landnote.IsCommit(landed) || q.contains(v.head, landed) // it may have changed nothing
 }
 
-// isPurged is also true if a new item has taken the key.
+// isPurged tells whether the attempt's item has been removed from the board, even if a new item has taken its key.
 func isPurged(id attemptID, item *wirepb.ReviewAnswer) bool {
 	return !item.Lease.GetPosted() || id.ending(item.Lease) == 0 && len(item.Lease.Previous) < state.MaxPrevious
 }

@@ -15,9 +15,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// The line is made of locks. An attempt that checks alone locks the line's whole path. With parallel checks, each locks a
-// path of its own below that, and the generations of these locks give their order. So the board keeps the two kinds apart,
-// and takes a dead worker out of the line.
+// The landing line is the queue in which finished attempts are checked and land. With parallel checks it is a merge
+// train: each attempt is checked on top of the commit that its predecessor proposes, before that commit has landed.
+//
+// The line is made of path locks on the board. An attempt that checks alone locks the line's whole path. With parallel
+// checks, each locks a path of its own below that, and the generations of these locks give their order. So the board
+// keeps the two kinds apart, and takes a dead worker out of the line.
 //
 // All this only saves checks. Whatever locks and notes say, a commit lands only if the branch has its parent.
 
@@ -39,12 +42,17 @@ func (a *attempt) joinLine(ctx context.Context) (*client.Lock, error) {
 	}
 }
 
-// tryLock is for paths within dir. If somebody has locked all paths, it returns no lock and is not busy. Such a lock keeps
-// others off the files, and must not stop landing.
+// tryLock locks paths within dir. busy says that another attempt is in the way, so that the caller should wait. If the
+// obstacle is a lock on all paths of the board, tryLock returns neither a lock nor busy: such a lock keeps others off
+// the files, and must not stop landing.
 func (a *attempt) tryLock(ctx context.Context, dir string, paths []string, opts client.LockOptions) (_ *client.Lock, busy bool, _ error) {
 	opts.Literal = true
 	lock, res, err := a.Lease.Loop().Lock(ctx, paths, opts)
-	return lock, lock == nil && err == nil && res.Field != boardpb.FieldDeadlock && (len(res.Locks) == 0 || isWithin(res.Locks[0].Path, dir)), err
+	if lock != nil || err != nil {
+		return lock, false, err
+	}
+	heldByAttempt := len(res.Locks) == 0 || isWithin(res.Locks[0].Path, dir)
+	return nil, heldByAttempt && res.Field != boardpb.FieldDeadlock, nil
 }
 
 // locksWithin lists the locks within dir that overlap some paths, the oldest first.
@@ -65,11 +73,12 @@ func (b *Branch) readLine(ctx context.Context) ([]*boardpb.PathLock, error) {
 // inTrain tells whether others may be checked at the same time.
 func (a *attempt) inTrain() bool { return a.lock != nil && a.ParallelChecks > 1 }
 
-// position is what an attempt has ahead of it in the line.
+// position is what an attempt has ahead of it in the line. An attempt "stands aside" if its candidate will not land,
+// because it has failed or is empty. Those behind then skip it.
 type position struct {
-	first       bool      // all who are ahead stand aside
-	predecessor attemptID // otherwise, the nearest who does not
-	commit      string    // that the predecessor proposes, if it does yet
+	first       bool      // nobody is ahead, or all of those stand aside
+	predecessor attemptID // otherwise, the nearest attempt ahead that does not
+	commit      string    // what the predecessor proposes; "" if nothing yet
 	tooFarBy    int       // how many must leave before this attempt may check
 }
 
@@ -105,18 +114,20 @@ func (a *attempt) readPosition(ctx context.Context) (position, error) {
 	return position{first: true}, nil
 }
 
-// followUntilFirst keeps the candidate on top of what the predecessor proposes.
+// followUntilFirst waits until the attempt is first in the line. Meanwhile it checks the work on top of each commit
+// that its predecessor proposes.
 func (a *attempt) followUntilFirst(ctx context.Context) error {
 	for missing := ""; ; {
 		var p position
-		err := a.insist(ctx, func() (err error) {
+		err := a.retryOnBoard(ctx, func() (err error) {
 			p, err = a.readPosition(ctx)
 			return err
 		})
 		if err != nil || p.first {
 			return err
 		}
-		if p.commit == "" || p.commit == a.candidate.base || p.commit == missing || planted.Bug("M65") && a.candidate.movesTip() {
+		nothingNew := p.commit == "" || p.commit == a.candidate.base || p.commit == missing
+		if nothingNew || planted.Bug("M65") && a.candidate.movesTip() {
 			if concurrent.Sleep(ctx, min(time.Duration(1+2*p.tooFarBy)*lineEvery, watchEvery)) != nil {
 				return context.Cause(ctx)
 			}
@@ -137,8 +148,8 @@ func (a *attempt) followUntilFirst(ctx context.Context) error {
 
 var errOutdated = errors.New("the line ahead of this item has changed")
 
-// whileBehind returns a context that ends once the attempt no longer comes right after a commit, which is first what its
-// predecessor proposes and then the tip.
+// whileBehind returns a context that ends once the attempt no longer comes right after commit. It compares commit with
+// what the predecessor proposes, or with the tip if the attempt is first.
 func (a *attempt) whileBehind(ctx context.Context, commit string) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stopped := make(chan struct{})

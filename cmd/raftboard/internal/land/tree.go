@@ -14,7 +14,8 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// tree is a linked work tree. Its exported fields are its record, from which another worker can save and remove it.
+// tree is a linked Git work tree, as "git worktree add" makes one. Its exported fields are written to a record in .git,
+// from which another worker can save the work and remove the tree if this worker dies.
 type tree struct {
 	Dir      string            `json:"dir"` // never used again, because a fenced command may still write there
 	Attempt  attemptID         `json:"attempt"`
@@ -61,7 +62,7 @@ func (t *tree) attach(c *clone, record string, env []string) {
 	t.git.dir, t.git.env = t.Dir, env
 }
 
-// own is one of the files that Git keeps for this tree.
+// own returns the path of a file that Git keeps for this tree below .git/worktrees.
 func (t *tree) own(name string) string {
 	return filepath.Join(t.clone.shared, "worktrees", filepath.Base(t.Dir), name)
 }
@@ -106,7 +107,8 @@ func (t *tree) inSubmodules(ctx context.Context, line string) (string, error) {
 	return t.git.run(ctx, "submodule", "foreach", "--quiet", "--recursive", line)
 }
 
-// copySettings brings the hosts' settings that the user has not committed. It follows no link out of the tree.
+// copySettings copies the uncommitted settings of agent hosts from the user's checkout into the tree. It follows no
+// link out of the tree.
 func (t *tree) copySettings(ctx context.Context) error {
 	root, err := os.OpenRoot(t.Dir)
 	if err != nil {
@@ -121,7 +123,7 @@ func (t *tree) copySettings(ctx context.Context) error {
 			if err != nil {
 				continue
 			}
-			// "git diff" may write the user's index.
+			// Skip a committed file that is unchanged. This compares hashes, because "git diff" may write the user's index.
 			if exists(filepath.Join(t.Dir, name)) && q.run("hash-object", "--", name) == q.objectOf("HEAD:"+name) {
 				continue
 			}

@@ -25,7 +25,8 @@ const (
 
 func (b *Branch) turnsPath() string { return ".git/turns/" + b.Name }
 
-// turnPaths stand for the files that a commit changes.
+// turnPaths returns the paths to lock for the files that a commit changes. If those are too many, one path covers all
+// files.
 func (b *Branch) turnPaths(ctx context.Context, commit string) (paths []string, err error) {
 	changes, err := b.clone.changes(ctx, "diff-tree", commit+"^", commit)
 	if len(changes) > state.MaxLockPaths {
@@ -44,7 +45,8 @@ func (waitsForTurn) Error() string {
 	return "it waits for its turn, because another item resolves a conflict in the same files"
 }
 
-// takeTurn waits only as long as the slot has nothing else to do.
+// takeTurn locks the files of earlier work that has had a conflict. It waits for the locks only while the worker has no
+// other item to run. Otherwise it returns waitsForTurn, and the item is postponed.
 func (a *attempt) takeTurn(ctx context.Context) error {
 	from := a.note.From
 	if from == nil || !from.TakesTurn {
@@ -54,7 +56,7 @@ func (a *attempt) takeTurn(ctx context.Context) error {
 	if err != nil || len(paths) == 0 {
 		return err
 	}
-	a.tell(ctx, landnote.Waiting, nil)
+	a.reportStage(ctx, landnote.Waiting, nil)
 	for opts := (client.LockOptions{For: a.Lease.For()}); ; opts.Wait = turnWait {
 		var busy bool
 		if a.turn, busy, err = a.tryLock(ctx, a.turnsPath(), paths, opts); !busy {
@@ -74,12 +76,14 @@ func (a *attempt) takeTurn(ctx context.Context) error {
 	return a.awaitRunningChecks(ctx)
 }
 
-// limitsClaims tells that a free slot could start nothing, or that claiming the item again and again would use up a rate.
+// limitsClaims tells whether a rule of the queue makes it useless to give the item back: the worker could start no
+// other item, or claiming this one again and again would use up a rate.
 func limitsClaims(rule *wirepb.RuleRow) bool {
 	return rule.Rule.GetRate() != nil || rule.HoldsBack == boardpb.FieldPaused || rule.HoldsBack == boardpb.FieldBudget
 }
 
-// awaitRunningChecks lets the items land that have looked for turns before this one began.
+// awaitRunningChecks waits for the items that are being checked now. They called respectTurns before this turn began,
+// so they may still change its files.
 func (a *attempt) awaitRunningChecks(ctx context.Context) error {
 	line, err := a.readLine(ctx)
 	if len(line) == 0 {
@@ -105,7 +109,7 @@ func (a *attempt) limitTurn(ctx context.Context) (stop func() bool) {
 
 // respectTurns refuses a commit that could spoil the work of an item whose turn it is.
 func (a *attempt) respectTurns(ctx context.Context, commit string) error {
-	if !a.secured { // its next claimant might have to run the command again
+	if !a.secured { // do not postpone work that is not secured, because its next claimant might have to run the command again
 		return nil
 	}
 	paths, err := a.turnPaths(ctx, commit)
