@@ -54,7 +54,7 @@ type answers struct {
 type answered struct {
 	*Answer                 // nil until a line answers
 	line    int             // that answered
-	flaw    string          // of the first line that names the item and does not answer
+	flaw    string          // what is wrong with the first line that names the item but is no valid answer
 	counts  json.RawMessage // of the last line that has any; they were spent even if its answer is flawed
 }
 
@@ -78,7 +78,7 @@ func (a *answers) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// endLine takes the line that has gathered. The last one needs no newline.
+// endLine parses the line that Write has gathered. It is also called at the end, so the last line needs no newline.
 func (a *answers) endLine() {
 	printed := a.line
 	line, overlong := bytes.TrimSpace(bytes.TrimPrefix(a.line, []byte("\ufeff"))), a.overlong
@@ -257,6 +257,8 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 	answer.RetryAfter, answer.PauseWorker = delay("retry_after", time.Millisecond), delay("pause_worker", time.Second)
 	later := max(answer.RetryAfter, answer.PauseWorker)
 	reason := startOf(mask.apply(text("error")))
+	givesBack := answer.Park || later > 0
+	fails := reason != "" || given("error") && !hasResult
 	switch {
 	case flaw != "":
 		return nil, flaw
@@ -264,9 +266,9 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 		return nil, `has a "park" that is neither true nor false`
 	case answer.Park && later > time.Millisecond:
 		return nil, `has both "park" and "retry_after" or "pause_worker", which exclude each other`
-	case hasResult && reason == "" && (answer.Park || later > 0): // obeying it would drop the result, perhaps for ever
+	case hasResult && reason == "" && givesBack: // obeying it would drop the result, perhaps for ever
 		return nil, `has a "result" beside "park", "retry_after" or "pause_worker"; print those only with an "error"`
-	case reason != "" || answer.Park || later > 0 || given("error") && !hasResult:
+	case fails || givesBack:
 		answer.Err = errors.New(cmp.Or(reason, "the command gave no reason"))
 	case result == nil:
 		return nil, `has neither "result" nor "error"`
@@ -282,7 +284,7 @@ func answerOf(fields map[string]json.RawMessage, mask Mask) (_ *Answer, flaw str
 	return answer, ""
 }
 
-// startOf words the start of an error's text for a reason.
+// startOf makes one short, safe line of the start of an error's text, for the reason of a failure.
 func startOf(text string) string {
 	text = render.Safe(strings.Join(strings.Fields(string(dropTerminalCodes([]byte(redraw.Last(text))))), " "))
 	if len(text) > reasonBytes {
@@ -292,7 +294,9 @@ func startOf(text string) string {
 }
 
 func (a *Answer) equals(b *Answer) bool {
-	return bytes.Equal(a.Result, b.Result) && fmt.Sprint(a.Err) == fmt.Sprint(b.Err) && a.Park == b.Park && a.RetryAfter == b.RetryAfter && a.PauseWorker == b.PauseWorker
+	sameOutcome := bytes.Equal(a.Result, b.Result) && fmt.Sprint(a.Err) == fmt.Sprint(b.Err)
+	sameRetry := a.Park == b.Park && a.RetryAfter == b.RetryAfter && a.PauseWorker == b.PauseWorker
+	return sameOutcome && sameRetry
 }
 
 // collect returns the answers. If some items have none, the error says why. ended is how the command ended.

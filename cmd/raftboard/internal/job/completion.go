@@ -13,7 +13,8 @@ import (
 	"raftboard/internal/worker/attachfile"
 )
 
-// completion is also written by the Python client.
+// completion is a file in $RAFTBOARD_OUT, with which a job asks its worker to complete the item for it. The Python
+// client writes the same format.
 type completion struct {
 	Result     []byte           `json:"result"`
 	ResultsKey string           `json:"results_key"`
@@ -29,15 +30,15 @@ func LeaveCompletion(out string, op *boardpb.Complete, copies ...string) error {
 	return os.WriteFile(filepath.Join(out, attachfile.Completion), text, 0o644)                   // in a container, the job may be another user
 }
 
-// LeftCompletion returns what a job has left in that way. It is intact unless the job has since added, removed or shortened
-// a file. A file may grow, because the refusal itself may go to a log there.
+// LeftCompletion reads what LeaveCompletion has written. It is intact unless the job has since added, removed or
+// shortened a file. A file may grow, because the job may write the error of its failed upload to a log there.
 func LeftCompletion(out string) (_ client.Done, found, intact bool) {
 	c, found := readCompletion(out)
 	intact = found && maps.EqualFunc(c.Sizes, sizesIn(out), func(then, now int64) bool { return now >= then })
 	return client.Done{Result: c.Result, ResultsKey: c.ResultsKey, Cites: c.Cites}, found, intact
 }
 
-// WithdrawCompletion removes what was left, so that the job can complete its item anew.
+// WithdrawCompletion undoes LeaveCompletion, so that the job can complete its item anew.
 func WithdrawCompletion(out string) error {
 	c, found := readCompletion(out)
 	if !found {

@@ -12,8 +12,9 @@ import (
 	"raftboard/internal/worker/joblog"
 )
 
-// The processes of a command keep their counts in a file beside its directories, where they add up, and where the worker finds
-// what the board may lack. Appending puts all lines into one order without a lock. The Python client shares the file.
+// The processes of a command write their counts, such as tokens or dollars, to a file beside its directories. The
+// amounts add up there, and the worker reads from it what the board may lack. Appending puts all lines into one order
+// without a lock. The Python client shares the file.
 //
 //	KEY - attempt GENERATION   the worker follows this attempt
 //	KEY - ended -              it no longer does
@@ -134,7 +135,8 @@ func (f CountFile) NoteAmounts(amounts []*boardpb.Count) error {
 	return f.dir.appendCounts(lines)
 }
 
-// NoteSkippedStep makes later totals doubtful, because a running total would count that step again.
+// NoteSkippedStep records that a step was skipped. Later totals then get a warning, because a running total would count
+// that step again.
 func (f CountFile) NoteSkippedStep() {
 	_ = f.dir.appendCounts(fmt.Appendln(nil, f.lease.Key, "- skipped -")) // only a warning depends on it
 }

@@ -12,8 +12,8 @@ import (
 
 const readCountsEvery = 5 * time.Second
 
-// ForwardCounts hands the counts that the board may lack to their leases, which send them until they are acknowledged.
-// Call it before the command starts. It reads the file for the last time in stop.
+// ForwardCounts polls a command's file of counts, and hands those that the board may lack to their leases, which send
+// them until they are acknowledged. Call it before the command starts. stop reads the file for the last time.
 func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
 	var opening, closing []byte
 	for _, lease := range leases {
@@ -45,10 +45,11 @@ func ForwardCounts(in string, leases ...*client.Lease) (stop func()) {
 type forwarder struct {
 	dir    StepDir
 	leases []*client.Lease
-	taken  []joblog.Tally // for each lease
+	taken  []joblog.Tally // for each lease, the totals that it was last given
 }
 
-// forward keeps following a name that it has taken once, or the lease would put an old total back.
+// forward gives each lease its changed totals. Once a lease has been given a name, it gets every later total of that
+// name too, even one that the board has. Otherwise it would send its old total again.
 func (f forwarder) forward() {
 	lines := f.dir.countLines()
 	for i, lease := range f.leases {

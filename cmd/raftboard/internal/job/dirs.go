@@ -30,13 +30,15 @@ type Dirs struct {
 	lock *os.File // keeps SweepDirs away; nil on a system without locks
 }
 
-// dirsPrefix names the machine, because its locks may not reach others that share the temporary directory.
+// dirsPrefix identifies the machine and the user. Machines may share a temporary directory without seeing each other's
+// locks, and must then not sweep each other's directories.
 func dirsPrefix() string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("raftboard-files-%x-", crc32.ChecksumIEEE(fmt.Append(nil, host, os.Getuid())))
 }
 
-// madeByWorker tells whether a command may leave notes for its worker beside the directory of inputs.
+// madeByWorker tells whether a worker has made the directory of inputs. Only then may a command write files for the
+// worker beside it.
 func madeByWorker(in string) bool {
 	return strings.HasPrefix(filepath.Base(filepath.Dir(in)), "raftboard-files-")
 }
@@ -74,8 +76,9 @@ func (d *Dirs) Env() []string { return []string{"RAFTBOARD_IN=" + d.In(), "RAFTB
 // Remove deletes the directories with all that is in them.
 func (d *Dirs) Remove() error { return removeLocked(d.top, d.lock) }
 
-// SweepDirs removes the directories of workers that were killed. Without locks, only a worker's own guard knows that.
-// What it cannot remove stays for the next sweep.
+// SweepDirs removes the directories of workers that were killed, which it knows by their free locks. On a system
+// without locks, only a worker's own guard can tell that, and it removes the directories that have its process id in
+// their names. What cannot be removed stays for the next sweep.
 func SweepDirs() {
 	entries, _ := os.ReadDir(os.TempDir()) // a worker needs none for items without files
 	prefix, ofNodes := dirsPrefix(), nodesPrefix()

@@ -69,7 +69,8 @@ func (e *StoppedError) Unwrap() error { return e.Cause }
 // Complete tells that nothing is known to have survived the stop.
 func (e *StoppedError) Complete() bool { return len(e.survivors) == 0 && !e.keptOpen }
 
-// Fate ends the explanation of why a command did not run to its end. It is empty unless err is a StoppedError.
+// Fate returns a clause that says whether a stopped command has really ended, to append to a message. It is empty
+// unless err is a StoppedError.
 func Fate(err error) string {
 	const told = "; the command was told to stop, but "
 	switch stopped, is := errors.AsType[*StoppedError](err); {

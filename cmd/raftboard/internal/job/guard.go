@@ -65,7 +65,7 @@ func (g *Guard) watch(t *tree) (forget func()) {
 	return func() { _, _ = fmt.Fprintln(g.pipe, -t.leader) }
 }
 
-// WatchLoop registers a loop that holds items for this process.
+// WatchLoop registers a loop, the session that holds this process's leases, to be closed if this process dies.
 func (g *Guard) WatchLoop(id string) { _, _ = fmt.Fprintln(g.pipe, loopPrefix+id) }
 
 // ForgetLoop undoes WatchLoop.

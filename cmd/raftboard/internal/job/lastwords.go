@@ -8,6 +8,8 @@ import (
 	"raftboard/internal/worker/redraw"
 )
 
+// This file turns the end of a command's output into the reason of its failure: one short line without secrets.
+
 const (
 	// reasonBytes leaves room in a reason for the exit status, and for what the board puts in front
 	// when it parks the item. The board would cut the end, which matters most.
@@ -69,6 +71,7 @@ func addLastWords(ending error, stdout, stderr tail, mask Mask) {
 	}
 }
 
+// shareRoom joins the ends of both streams in at most room bytes. Each gets half, and what the other leaves unused.
 func shareRoom(stdout, stderr string, room int) string {
 	if stdout == "" || stderr == "" {
 		return lastBytes(stderr+stdout, room)

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// NodesDir holds the file with the nodes' addresses. SweepDirs removes it if its process was killed.
+// NodesDir is a temporary directory for the file from which a worker's commands read the nodes' addresses. SweepDirs
+// removes it if its process was killed.
 type NodesDir struct {
 	path string
 	lock *os.File // as in Dirs
@@ -17,7 +18,7 @@ type NodesDir struct {
 
 func nodesPrefix() string { return strings.Replace(dirsPrefix(), "-files-", "-nodes-", 1) }
 
-// NewNodesDir only chooses the name within the temporary directory.
+// NewNodesDir chooses a name within the directory temp, but makes nothing yet.
 func NewNodesDir(temp string) *NodesDir {
 	return &NodesDir{path: filepath.Join(temp, nodesPrefix()+rand.Text())}
 }

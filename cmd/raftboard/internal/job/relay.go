@@ -26,7 +26,8 @@ type Relay struct {
 	givenUp        chan struct{}     // closed when a stopped command's output has waited long enough for its reader
 }
 
-// outlet writes to an output of this process. Such a file has no deadline, so a write that hangs is left behind.
+// outlet writes to this process's standard output or error. Such a file has no deadline, so each write runs in a
+// goroutine, which is abandoned if it still hangs when givenUp is closed.
 type outlet struct {
 	file    *os.File
 	givenUp <-chan struct{}
@@ -110,8 +111,8 @@ func (r *Relay) Finish(process *Process, ending error) (err error) {
 	return err
 }
 
-// Unwritten is, after Finish, the error of a standard output that could not be stored, as on a full disk. The command
-// has not seen it. A reader that has left, such as head, wanted no more.
+// Unwritten returns, after Finish, the error of a standard output that could not be written, as on a full disk. The
+// command itself has not seen that error. A pipe whose reader has left, such as head, does not count.
 func (r *Relay) Unwritten() error {
 	for out := range r.pipes {
 		if out.failed == nil || !platform.SameStream(out.file, os.Stdout) {

@@ -70,9 +70,9 @@ func (s *stream) Write(p []byte) (int, error) {
 	return s.lines.Write(p)
 }
 
-// Run gives the command an item's value on its standard input, and returns the result that its
-// standard output makes. No process of the
-// command's group survives the call. With RequireFinish, the error after exit status 0 is an *UnfinishedError.
+// Run gives the command an item's value on its standard input, and returns the result that its standard output makes.
+// No process of the command's group survives the call. With RequireFinish, the error after exit status 0 is an
+// *UnfinishedError.
 func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) ([]byte, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -92,7 +92,7 @@ func (r *Runner) Run(ctx context.Context, value []byte, env []string, log Log) (
 	}
 	addLastWords(err, said.end, stderr.end, log.Mask)
 	switch {
-	case r.RequireFinish && err == nil: // an agent gives up on standard output, and some log their steps on standard error
+	case r.RequireFinish && err == nil: // prefer stdout: an agent says there why it gave up, and some only log to stderr
 		return nil, &UnfinishedError{Output: cmp.Or(said.end.words(log.Mask), stderr.end.words(log.Mask))}
 	case stdout.tooLarge:
 		return nil, ErrTooLarge
@@ -118,7 +118,7 @@ func (r *Runner) RunBatch(ctx context.Context, keys []string, lines []byte, env 
 	return stdout.collect(err)
 }
 
-// execute copies the output itself, because exec.Cmd either waits for every process that holds a
+// execute runs the command. It copies the output itself, because exec.Cmd either waits for every process that holds a
 // pipe or, with WaitDelay, drops what it has not read yet.
 func (r *Runner) execute(ctx context.Context, input []byte, env []string, stdout, stderr io.Writer) error {
 	cmd := program.Command(r.Argv...)

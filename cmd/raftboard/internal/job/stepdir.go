@@ -15,14 +15,14 @@ import (
 	"raftboard/internal/worker/steps"
 )
 
-// StepDir is where the steps of a command, which are separate processes, meet each other and their worker.
-// It is the directory above $RAFTBOARD_IN, and goes with it.
+// StepDir is the directory through which the steps of a command, which are separate processes, talk to each other and
+// to their worker. It is the directory above $RAFTBOARD_IN, and is removed with it. A "call" is one run of a step.
 type StepDir string
 
 const (
 	runningSteps = "steps-running"  // has a locked file for each call that is under way
 	pendingSteps = "steps-pending"  // has a file for each result that the board has not taken yet
-	stepNames    = "steps-names"    // has a journal for each name
+	stepNames    = "steps-names"    // has a file of events for each step's name
 	stepWarnings = "steps-warnings" // has a line for each warning that the worker is to show
 	stepsStopped = "steps-stopped"  // exists once the command has failed
 )
@@ -44,8 +44,9 @@ func (d StepDir) Warn(text string) error {
 	return appendToFile(d.path(stepWarnings), []byte(strings.ReplaceAll(text, "\n", " ")+"\n"))
 }
 
-// Finish is for the worker, once the command has ended so. After a failure it lets the running steps finish, so that the
-// next attempt need not pay for them again. Then it passes on the warnings of the steps.
+// Finish is called by the worker once the command has ended, with the command's error. After a failure it lets the
+// running steps finish, so that the next attempt need not pay for them again. Then it passes on the warnings of the
+// steps.
 func (d StepDir) Finish(ctx context.Context, ending error, warn func(string)) {
 	if _, failed := errors.AsType[*ExitError](ending); failed && !d.stop(ctx) {
 		warn("warning: " + steps.OutOfGrace())
@@ -56,7 +57,7 @@ func (d StepDir) Finish(ctx context.Context, ending error, warn func(string)) {
 	}
 }
 
-// stop returns false if the steps have outlasted their time.
+// stop keeps new steps from starting, and waits for the running ones. It returns false if they outlast steps.Grace.
 func (d StepDir) stop(ctx context.Context) bool {
 	_ = os.WriteFile(d.path(stepsStopped), nil, 0o644) // without it, the wait is still bounded
 	for deadline := time.Now().Add(steps.Grace); time.Now().Before(deadline); {

@@ -15,11 +15,12 @@ import (
 	"raftboard/internal/worker/steps"
 )
 
-// A journal has a line for each event of a name: one of these words, and the call. Appending puts the events of all
-// processes into one order, without a lock, which not every system has.
+// Steps are stored by name, so a job must notice when it uses a name twice, even from different processes. Each name
+// has a file with a line for each event: one of these words, and the id of the call, which is one run of the step.
+// Appending puts the events of all processes into one order without a lock, which not every system has.
 const callBegan, callReturned, callFailed = "began", "returned", "failed"
 
-// Ledger opens the names of the attempt that has a lease. In a batch, each item has its own.
+// Ledger returns the record of the step names that an attempt has used. In a batch, each item has its own.
 func (d StepDir) Ledger(lease *boardpb.LeaseRef) (steps.Ledger, error) {
 	if d == NoDir {
 		return nil, ErrNoDirs
@@ -37,7 +38,7 @@ type stepLedger struct {
 	lease *boardpb.LeaseRef
 }
 
-func (d StepDir) journalOf(lease *boardpb.LeaseRef, name string) string {
+func (d StepDir) eventFileOf(lease *boardpb.LeaseRef, name string) string {
 	return d.path(stepNames, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, lease.Key, lease.Generation, name))))
 }
 
@@ -49,7 +50,7 @@ func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
 	for errors.Is(platform.Lock(marker), platform.ErrLocked) { // the worker is looking at it
 		time.Sleep(time.Millisecond)
 	}
-	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, journal: l.dir.journalOf(l.lease, name)}
+	call := &stepCall{dir: l.dir, id: filepath.Base(marker.Name()), marker: marker, eventFile: l.dir.eventFileOf(l.lease, name)}
 	use, err := call.begin()
 	if err != nil {
 		call.Close()
@@ -59,9 +60,9 @@ func (l stepLedger) Begin(name string) (steps.Call, steps.Use, error) {
 }
 
 type stepCall struct {
-	dir         StepDir
-	id, journal string
-	marker      *os.File
+	dir           StepDir
+	id, eventFile string
+	marker        *os.File
 }
 
 func (c *stepCall) begin() (steps.Use, error) {
@@ -78,7 +79,7 @@ func (c *stepCall) begin() (steps.Use, error) {
 			events = fmt.Appendln(events, callFailed, other)
 		}
 	}
-	if err := appendToFile(c.journal, fmt.Appendln(events, callBegan, c.id)); err != nil {
+	if err := appendToFile(c.eventFile, fmt.Appendln(events, callBegan, c.id)); err != nil {
 		return steps.First, err
 	}
 	_, running, err = c.replay()
@@ -87,7 +88,7 @@ func (c *stepCall) begin() (steps.Use, error) {
 
 // replay returns the state of the name, and the calls that have not ended.
 func (c *stepCall) replay() (name steps.Name, running map[string]steps.Use, _ error) {
-	text, err := os.ReadFile(c.journal)
+	text, err := os.ReadFile(c.eventFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return name, nil, err
 	}
@@ -104,7 +105,8 @@ func (c *stepCall) replay() (name steps.Name, running map[string]steps.Use, _ er
 	return name, running, nil
 }
 
-// Shared says yes when in doubt, because a step that is not stored still gives the right result.
+// Shared tells whether calls of this name have overlapped, so that none of them may be stored. It says yes when in
+// doubt, because a step that is not stored still gives the right result.
 func (c *stepCall) Shared() bool {
 	name, _, err := c.replay()
 	return err != nil || name.Shared()
@@ -115,7 +117,7 @@ func (c *stepCall) End(returned bool) {
 	if returned {
 		event = callReturned
 	}
-	_ = appendToFile(c.journal, fmt.Appendln(nil, event, c.id)) // if that fails, so does the next call of the name
+	_ = appendToFile(c.eventFile, fmt.Appendln(nil, event, c.id)) // if that fails, so does the next call of the name
 }
 
 func (c *stepCall) Close() {

@@ -28,7 +28,8 @@ func (d StepDir) KeepPending(lease *boardpb.LeaseRef, step *boardpb.StepValue) (
 	return func() { _ = os.Remove(file.Name()) }, errors.Join(err, file.Close())
 }
 
-// Pending returns the results that the steps of an attempt have left unstored, without those that shared a name.
+// Pending returns the results that the steps of an attempt have left unstored. It leaves out steps that ran side by
+// side under one name, which must not be stored.
 func (d StepDir) Pending(lease *boardpb.LeaseRef) (left []*boardpb.StoreSteps) {
 	files, _ := os.ReadDir(d.path(pendingSteps)) // only a step makes it
 	for _, file := range files {
@@ -38,7 +39,7 @@ func (d StepDir) Pending(lease *boardpb.LeaseRef) (left []*boardpb.StoreSteps) {
 			continue // the step was killed while it wrote, and runs again
 		}
 		isOwn := op.Key == lease.Key && op.Generation == lease.Generation
-		calls := stepCall{journal: d.journalOf(lease, op.Steps[0].Name)}
+		calls := stepCall{eventFile: d.eventFileOf(lease, op.Steps[0].Name)}
 		if isOwn && !calls.Shared() {
 			left = append(left, op)
 		}

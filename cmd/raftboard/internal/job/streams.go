@@ -17,6 +17,9 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
+// This file converts between JSON values and a command's streams: an item's value becomes its input, its output becomes
+// a result, and its other lines become text that is safe to show on a terminal.
+
 var (
 	// ErrTooLarge says that a command printed more than a value can hold.
 	ErrTooLarge = fmt.Errorf("the output makes a result of more than %d bytes, which no board accepts", state.MaxValueBytes)

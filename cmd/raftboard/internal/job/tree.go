@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// markVariable has a new value for each command. It is all that links a daemon to the command that started it.
+// markVariable is an environment variable with a random value for each command, which is that command's mark. All
+// processes that the command starts inherit it. It is all that links a daemon to the command that started it.
 const markVariable = "RAFTBOARD_JOB"
 
 // tree finds the processes of one command: those with its mark, and those without any mark whose parent or session is
@@ -48,7 +49,7 @@ func (t *tree) find(all []markedProcess) {
 	}
 }
 
-// ended tells that no process is left. It saves the search for as long as a known one runs.
+// ended tells that no process is left. It skips the costly search for new members as long as a known one runs.
 func (t *tree) ended(c *census) bool {
 	if !slices.ContainsFunc(t.members, platform.Process.Runs) {
 		t.find(c.take())
@@ -56,7 +57,8 @@ func (t *tree) ended(c *census) bool {
 	return len(t.members) == 0
 }
 
-// terminateOutsiders sends SIGTERM to the members that the group's signal misses. To many programs, a second one means "at once".
+// terminateOutsiders sends SIGTERM to the members that the process group's signal misses. It spares the others, because
+// many programs take a second SIGTERM as an order to stop at once.
 func (t *tree) terminateOutsiders() {
 	for _, p := range t.members {
 		if p.Group != t.leader {

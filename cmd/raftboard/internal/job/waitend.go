@@ -13,8 +13,9 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// A shell goes on after a command that fails. So a wait that has no results for its job does not exit: it adds a line to
-// this file, and stands still until the worker has ended the whole job.
+// endedFile lets a wait (step --wait-for or --sleep) end its whole job. A shell would go on after a command that fails.
+// So a wait that has no results does not exit: it adds a line to this file, and blocks until the worker has killed the
+// job.
 const endedFile = "ended-by-wait"
 
 // Verdict says what becomes of an item whose job a wait has ended.
@@ -28,7 +29,7 @@ const (
 	StopWorker Verdict = "stop"
 )
 
-// EndedByWait is the error of such a job, and a line of the file.
+// EndedByWait is the error of a job that a wait has ended. As JSON, it is a line of endedFile.
 type EndedByWait struct {
 	Verdict Verdict `json:"verdict"`
 	Reason  string  `json:"reason"`
@@ -48,7 +49,7 @@ func (d StepDir) End(ending EndedByWait) error {
 	return appendToFile(d.path(endedFile), append(line, '\n'))
 }
 
-// IsEnded tells whether any process has asked for that.
+// IsEnded tells whether any process has called End.
 func (d StepDir) IsEnded() bool { return len(d.endings()) > 0 }
 
 func (d StepDir) endings() (all []*EndedByWait) {
@@ -64,7 +65,8 @@ func (d StepDir) endings() (all []*EndedByWait) {
 	return all
 }
 
-// Await is for the worker. It calls await, which waits for the process, with a context that ends when a wait asks for that.
+// Await is called by the worker. It runs await, which waits for the process, with a context that ends when a wait asks
+// to end the job.
 func (d StepDir) Await(ctx context.Context, p *Process, await func(context.Context) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -93,7 +95,8 @@ func (d StepDir) watchForEnd(ctx context.Context, stop context.CancelCauseFunc) 
 // cleanUpTime is how long the traps of a job may take when a wait ends it.
 const cleanUpTime = 2 * time.Second
 
-// stopAtWait is stop for a job whose waits outlast SIGTERM, so that a shell which traps it cannot go on to its next line.
+// stopAtWait is stop for a job that a wait has ended. The waits ignore SIGTERM, so that a shell which traps the signal
+// cannot go on to its next line. So this gives only the other processes time to end, and then kills them all.
 func (p *Process) stopAtWait(dir StepDir) {
 	p.tree.find(p.census.take())
 	if len(p.tree.members) > 0 { // Windows lists none, and its shells would answer Ctrl-Break with a prompt

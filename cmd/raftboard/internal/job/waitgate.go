@@ -20,8 +20,12 @@ import (
 	"raftboard/internal/worker/steps"
 )
 
-// A wait may end its job, so it lets running steps and posts finish, and holds back new ones. Each process locks a file of its
-// own before it looks for those of the other kind. So at least one of any two sees the other, and a killed one holds up nobody.
+// A wait (step --wait-for or --sleep) may end its job, which must not cut off a step or a post in another of the job's
+// processes. The gate is a reader-writer lock across those processes: a wait lets running steps and posts finish, and
+// holds back new ones. Steps and posts are both "calls" here.
+//
+// Each process locks a file of its own before it looks for the files of the other kind. So of any call and wait, at
+// least one sees the other, and a killed process holds up nobody.
 const (
 	gate         = "gate"          // has those files, whose names begin with their kind
 	waitTurn     = "wait-turn"     // is locked by the wait that talks to the board
@@ -74,9 +78,10 @@ func pollUntil(ctx context.Context, done func() bool) error {
 // Waits tells that a wait is under way, or has ended the job.
 func (d StepDir) Waits() bool { return d.announced(kindWait) > 0 || d.IsEnded() }
 
-// PassGate is for a step or a post. It returns once no wait is under way, and none goes to the board until leave is called.
+// PassGate is called by a step or a post. It returns once no wait is under way, and no wait goes to the board until
+// leave is called.
 func (d StepDir) PassGate(ctx context.Context) (leave func(), err error) {
-	if d == NoDir || InStep() { // the step has passed for all that it starts
+	if d == NoDir || InStep() { // the enclosing step has passed the gate for all that it starts
 		return func() {}, nil
 	}
 	for {
@@ -149,7 +154,7 @@ func (d StepDir) NotePost(args []string, failure string) error {
 	return os.WriteFile(path, []byte(failure), 0o644)
 }
 
-// FailedPost returns one of those failures.
+// FailedPost returns one of the failures that NotePost has recorded, if there is any.
 func (d StepDir) FailedPost() (failure string, found bool) {
 	files, _ := os.ReadDir(d.path(failedPosts)) // only a failure makes it
 	if len(files) == 0 {

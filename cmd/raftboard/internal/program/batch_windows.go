@@ -15,7 +15,7 @@ const longestBatchLine = 7500
 var plainWord = lazyregexp.New(`^[\pL\pN_./\\:@+*?#$-]+$`) // constant: cmd neither splits nor interprets it
 
 // batchLine returns the command line on which cmd runs a batch file with the given text. A batch file may read an
-// argument as "%~1", or pass it on with %*, and it refuses what would not arrive as typed in both ways.
+// argument as "%~1", or pass it on with %*. batchLine refuses an argument that would not arrive as typed in both ways.
 func batchLine(path, text string, args []string) (string, error) {
 	if strings.Contains(path, "%") {
 		return "", fmt.Errorf("%w: the path %s contains a percent sign", errBatch, path)

@@ -11,7 +11,8 @@ func currentConsole() (c console) {
 	return c
 }
 
-// useUTF8 runs before each program, because an earlier one, or another worker in this console, may have changed it.
+// useUTF8 switches the console to UTF-8. It runs before each program, because an earlier program, or another worker in
+// this console, may have changed the code pages.
 func (c console) useUTF8() {
 	const utf8 = 65001
 	if c != (console{}) {

@@ -10,7 +10,7 @@ import (
 // otherwise fill the process table. It leaves this process's own commands to exec.Cmd, which needs their status.
 type reaper struct {
 	mu      sync.Mutex
-	own     map[int]int // counts, because an id can be used again before it is forgotten
+	own     map[int]int // the ids of our own commands, with counts, because an id can be used again before it is forgotten
 	starts  int
 	changed *sync.Cond // own has changed
 }
@@ -26,7 +26,8 @@ func newReaper() *reaper {
 	return r
 }
 
-// spare starts a process that the caller waits for. The caller must call waited right after that.
+// spare calls start, and keeps the reaper away from the new process. The caller must wait for that process, and call
+// waited right afterwards.
 func (r *reaper) spare(start func() (pid int, err error)) (waited func(), err error) {
 	if r == nil {
 		_, err = start()

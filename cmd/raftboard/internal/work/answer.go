@@ -64,7 +64,8 @@ func (a *app) warnOfUnawaited(r *boardpb.Result) {
 	}
 }
 
-// readAnswer takes words for text. Broken JSON is refused, because an answer cannot be taken back.
+// readAnswer turns yes and no into true and false, and other plain words into a JSON string. It refuses what begins
+// like JSON but is broken, because an answer cannot be taken back.
 func (a *app) readAnswer(value cli.ValueFlags, args []string) ([]byte, error) {
 	raw, literal, err := value.Load(args, a.console.In.Text)
 	if err != nil {

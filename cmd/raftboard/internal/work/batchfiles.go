@@ -20,7 +20,10 @@ import (
 	"raftboard/internal/worker/kept"
 )
 
-// subdirOf names the directories of an item within those of its batch. A key would not do, because one can lie below another.
+// This file moves the attachments of a batch: it downloads each item's inputs before the command, and uploads its
+// outputs afterwards. Each item has a subdirectory of its own in the batch's RAFTBOARD_IN and RAFTBOARD_OUT.
+
+// subdirOf names an item's subdirectory after its lease. The key would not do, because one key can lie below another.
 func subdirOf(lease *client.Lease) string {
 	const longestName = 255
 	handle := handleOf(lease).String()
@@ -33,8 +36,8 @@ func (w *workRun) filesInBatch(dirs *job.Dirs, lease *client.Lease) jobFiles {
 	return f
 }
 
-// moveEach transfers the files of some items, and sets their errors. Once the store has failed one, the rest do not wait
-// for it again: their context has ended, with that failure as its cause.
+// moveEach transfers the files of some items, and sets their errors. Once the attachment store has failed for one item,
+// the rest do not wait for it again: they get a context that has ended, with that failure as its cause.
 func moveEach(ctx context.Context, items []*client.ItemResult, move func(context.Context, *client.ItemResult) error) {
 	const itemsAtOnce = 4
 	outage, begin := context.WithCancelCause(ctx)
@@ -55,7 +58,8 @@ func moveEach(ctx context.Context, items []*client.ItemResult, move func(context
 	})
 }
 
-// storeKeptOfBatch ends the items whose output this machine has kept. It moves the others to the front, and returns them.
+// storeKeptOfBatch ends the items for which this machine has kept output from an earlier attempt, by uploading that
+// output. It moves the other items to the front of results, and returns them.
 func (w *workRun) storeKeptOfBatch(dirs *job.Dirs, results []client.ItemResult) []client.ItemResult {
 	var tried []*client.ItemResult
 	for i := range results {
@@ -100,7 +104,8 @@ func (w *workRun) completeNow(item *client.ItemResult) error {
 	return item.Err
 }
 
-// fetchBatch makes directories only for items with files, because one directory costs more than a whole item without them.
+// fetchBatch downloads the inputs. It makes directories only for items with files, because making a directory takes
+// longer than all the rest of an item without files.
 func (w *workRun) fetchBatch(ctx context.Context, dirs *job.Dirs, results []client.ItemResult) {
 	var items []*client.ItemResult
 	for i := range results {

@@ -50,8 +50,9 @@ func (a *app) batchEnv(ctx context.Context, leases []*client.Lease) []string {
 		"RAFTBOARD_NOTE=", "RAFTBOARD_EARLIER_RESULT=", "RAFTBOARD_EARLIER_INPUT=", warningsVariable+"=", cli.ReleaseParksVariable+"=false")
 }
 
-// jobEnv keeps Python from holding back output, which a stopped job would lose. The user's own value comes later, and wins.
-// An inherited step or work tree would belong to the job of an outer worker.
+// jobEnv is the part of the environment that single items and batches share. It keeps Python from buffering output,
+// which a stopped job would lose; the user's own value comes later, and wins. It empties the variables of a step and of
+// a work tree, because inherited ones would belong to the job of an outer worker.
 func (a *app) jobEnv(ctx context.Context) []string {
 	return append([]string{"PYTHONUNBUFFERED=1", posts.StepVariable + "=", treeCheckVariable + "="}, a.remote.ConnectionEnv(ctx)...)
 }

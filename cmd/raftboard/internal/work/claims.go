@@ -46,10 +46,11 @@ raftboard claims 'claims/**' --all`,
 			if c.Flags().Changed("expiring") && f.expiring <= 0 {
 				return exitcode.Usagef("--expiring 30s", "--expiring %v must be above zero", f.expiring)
 			}
-			if f.all && (f.free || f.parked || f.done || f.reclaimable) {
+			byOneState := f.free || f.done || f.reclaimable // --parked may be combined with --cancelled
+			if f.all && (byOneState || f.parked) {
 				return exitcode.Usagef("leave out one of them", "--all excludes --free, --parked, --done and --reclaimable")
 			}
-			if f.cancelled && (f.all || f.free || f.done || f.reclaimable) {
+			if f.cancelled && (byOneState || f.all) {
 				return exitcode.Usagef("leave out one of them", "--cancelled excludes --all, --free, --done and --reclaimable")
 			}
 			b, err := a.remote.Board(ctx)
@@ -81,7 +82,7 @@ raftboard claims 'claims/**' --all`,
 	return c
 }
 
-// queries turns the flags into what is asked: by default the held ones and those that ran out.
+// queries turns the flags into queries. Without flags, they ask for held and parked items, and for leases that ran out.
 func (f *claimsFlags) queries(pattern, me string) []*wirepb.LeasesQuery {
 	base := func(states ...boardpb.LeaseState) *wirepb.LeasesQuery {
 		q := &wirepb.LeasesQuery{Pattern: pattern, Holder: f.holder, ExpiringWithinMs: f.expiring.Milliseconds(), States: states}
@@ -116,7 +117,8 @@ func (f *claimsFlags) byStatus() bool {
 	return f.free || f.parked || f.cancelled || f.done || f.reclaimable || f.all
 }
 
-// lists tells parked items from cancelled ones, which the board stores in the same state.
+// lists tells whether the flags ask for an item. The queries cannot separate parked items from cancelled ones, because
+// the board stores both in the same state.
 func (f *claimsFlags) lists(l *boardpb.Lease) bool {
 	switch l.Status() {
 	case boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
@@ -264,7 +266,7 @@ func partialNote(l *boardpb.Lease) string {
 	return "partial work: " + board.SomeOf(refs[:1], uint64(len(refs))+uint64(omitted))
 }
 
-// ClaimRow is a lease as people see it. Red says what the word says.
+// ClaimRow is a lease as a row of a table. Its colors only stress what its words already say.
 func ClaimRow(row *wirepb.LeaseRow, now int64) []render.Cell {
 	l := row.GetLease()
 	word, left, note := render.Cell{Text: jsonform.LeaseWord(l)}, render.Cell{}, ""

@@ -11,7 +11,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// take claims for claim and run, and says so if it has to wait.
+// take makes the claim of the commands claim and run. If it has to wait, it tells the user.
 func (a *app) take(ctx context.Context, taker *cli.Taker, keys []string, f claimFlags) (*boardpb.Result, error) {
 	if err := cli.CheckWait(f.wait); err != nil {
 		return nil, err

@@ -70,20 +70,20 @@ func (l commandLine) without(flag string) commandLine {
 	return l
 }
 
-// fixed returns the call without a mistake, which may be nil.
+// fixed returns the call with a mistake corrected. m may be nil.
 func (l commandLine) fixed(m *itemarg.Mistake) commandLine {
 	if m == nil {
 		return l
 	}
 	l.command = m.Fix
-	if m.Stdin && l.pattern == "" { // run puts nothing there
+	if m.Stdin && l.pattern == "" { // run puts no input on stdin, so a shell has to pipe it in
 		pipe := []string{"sh", "-c", `input=$1; shift; printf "%s\n" "$input" | "$@"`, "--", itemarg.Usual}
 		l.command = itemarg.Command{Argv: append(pipe, m.Fix.Argv...), Placeholder: itemarg.Usual}
 	}
 	return l.without("batch")
 }
 
-// advise ends some advice with the call that lacks a mistake.
+// advise appends the corrected call to some advice.
 func (l commandLine) advise(advice string, m *itemarg.Mistake) string {
 	needsPipe := m != nil && m.Stdin && l.pattern == ""
 	if needsPipe && runtime.GOOS == "windows" { // cmd cannot put an argument on standard input without interpreting it
@@ -129,7 +129,8 @@ func (l commandLine) check() (path string, err error) {
 	return path, nil
 }
 
-// warnOfDoubts gives each doubt a warning, and all of them one corrected line.
+// warnOfDoubts warns of each part of the call that is allowed but probably a mistake, and then prints one line that
+// corrects them all.
 func (l commandLine) warnOfDoubts() {
 	console, advice := l.a.console, ""
 	if l.has("timeout") && !l.has("time-limit") {

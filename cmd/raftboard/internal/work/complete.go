@@ -51,13 +51,19 @@ func (a *app) complete(ctx context.Context, op *boardpb.Complete, paths []string
 		return a.sendCompletion(ctx, op, inJob)
 	}
 	refused, err := transfer.RefusalIn(err), cli.Refused(err)
-	if inJob && (errcode.RulesOutFiles(refused) || errcode.HoldsUpFiles(refused) || exitcode.From(err) == exitcode.Unavailable) {
+	if inJob && isStorageProblem(refused, err) {
 		return a.leaveToWorker(op, paths, err)
 	}
 	return err
 }
 
-// sendCompletion lets the completion of a job's own item carry the counts that the board may lack.
+// isStorageProblem tells whether an upload has failed because the board cannot take the files, now or ever. The worker
+// deals with that better than its job: it can wait for longer, keep the output, or park the item.
+func isStorageProblem(refused *boardpb.Result, err error) bool {
+	return errcode.RulesOutFiles(refused) || errcode.HoldsUpFiles(refused) || exitcode.From(err) == exitcode.Unavailable
+}
+
+// sendCompletion completes an item. If that is the job's own, it also sends the counts that the board may still lack.
 func (a *app) sendCompletion(ctx context.Context, op *boardpb.Complete, inJob bool) error {
 	send := func(spent *boardpb.Report) error {
 		return a.lease(ctx, "completed", op.Key, &boardpb.Command{Op: &boardpb.Command_Complete{Complete: op}, WithReport: spent})
@@ -116,7 +122,8 @@ func filesLeftIn(dir string) ([]transfer.File, error) {
 	return transfer.Walk(dir, "")
 }
 
-// patienceFor lets a job wait for the store about as long as its work would take again, but well within its time limit.
+// patienceFor is how long a job waits for the attachment store: about as long as it would take to do the work again,
+// but well within its time limit.
 func (a *app) patienceFor(ctx context.Context, key string) (time.Duration, error) {
 	b, err := a.remote.Board(ctx)
 	if err != nil {

@@ -8,8 +8,11 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// limitDrain returns a context that ends with aborted, or when the drain has lasted for timeout. It stands in for the
-// client's DrainTimeout, because transfers and landings must stop too, and a command must be dead before its item goes back.
+// limitDrain implements --drain-timeout. The drain begins when claiming ends. The returned context ends with aborted,
+// or when the drain has lasted for timeout.
+//
+// The client's own DrainTimeout is not enough, because transfers and landings must stop too, and a command must be dead
+// before its item goes back.
 func limitDrain(claiming, aborted context.Context, timeout time.Duration, warn func(string)) (_ context.Context, stop func()) {
 	if timeout == 0 {
 		return aborted, func() {}

@@ -7,6 +7,7 @@ import (
 	"raftboard/internal/format/marktext"
 )
 
+// warningsVariable gives a job a line for each problem that the board has noted about its inputs.
 const warningsVariable = "RAFTBOARD_INPUT_WARNINGS"
 
 func inputWarnings(held *client.Lease) []string { return marktext.InputWarnings(held.InputNotes()) }

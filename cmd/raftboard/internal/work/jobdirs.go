@@ -28,7 +28,7 @@ func removeDirs(warn func(string), dirs *job.Dirs) {
 	}
 }
 
-// sweepDirs removes, beside the work, what was left when a worker and its guard were both killed.
+// sweepDirs removes, in the background, the directories that were left when a worker and its guard were both killed.
 func sweepDirs() (wait func()) {
 	var sweeper sync.WaitGroup
 	sweeper.Go(job.SweepDirs)

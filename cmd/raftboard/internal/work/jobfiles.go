@@ -38,7 +38,8 @@ func (f jobFiles) warn(format string, args ...any) {
 	}
 }
 
-// fetch downloads the inputs. Its error, like that of store, is one for a work function.
+// fetch downloads the inputs. Like store, it returns an error that the work function can pass on to the client as it
+// is.
 func (f jobFiles) fetch(ctx context.Context) error {
 	if !f.lease.HasAttachments() {
 		return nil
@@ -60,7 +61,8 @@ func (f jobFiles) fetch(ctx context.Context) error {
 	return fmt.Errorf("the item's files could not be fetched: %w", err)
 }
 
-// outcome takes a command as a success if it has left its completion to the worker. Its exit status then only reports that.
+// outcome counts a command as a success if it has left its completion to the worker (see job.LeaveCompletion). A bad
+// exit status then only says that the command could not complete the item itself.
 func (f jobFiles) outcome(done client.Done, ending error) (client.Done, error) {
 	if ending == nil || commandFailed(ending) {
 		if left, found, intact := job.LeftCompletion(f.out); intact {
@@ -81,18 +83,24 @@ func commandFailed(ending error) bool {
 	return exited || unfinished || errors.Is(ending, client.ErrTimeLimit)
 }
 
-// store adds the outputs to the result of a command that has ended so. If it has completed its item itself, it is too late for that.
-// Ctx must outlast the lease, because the files of a failure are stored after its time limit too.
+// store attaches the command's outputs to its result. ending is the command's error, and failed says that this is the
+// command's own fault. If the command has completed its item itself, it is too late to attach anything, so store only
+// warns.
+//
+// ctx must outlast the lease, because the files of a failure are stored after its time limit too.
 func (f jobFiles) store(ctx context.Context, done client.Done, ending error, failed bool) (client.Done, error) {
 	has, err := job.HasOutputs(f.out)
 	if !has && err == nil {
 		return done, ending
 	}
-	switch ended, itself := f.lease.EndedElsewhere(context.WithoutCancel(ctx)); {
+	ended, itself := f.lease.EndedElsewhere(context.WithoutCancel(ctx))
+	failedItself := ended.Outcome == client.AttemptFailed || ended.Outcome == client.AttemptParked
+	workerWillFail := failed && !itself
+	switch {
 	case ended.Outcome == client.AttemptDone:
 		f.checkResult(context.WithoutCancel(ctx))
 		return done, ending
-	case has && (ended.Outcome == client.AttemptFailed || ended.Outcome == client.AttemptParked || failed && !itself):
+	case has && (failedItself || workerWillFail):
 		return done, f.storeFailed(ctx, ending)
 	case itself || ending != nil || err != nil:
 		return done, cmp.Or(ending, err)
@@ -102,7 +110,8 @@ func (f jobFiles) store(ctx context.Context, done client.Done, ending error, fai
 	})
 }
 
-// storeKept stores the output that this machine has kept of an earlier attempt. If there is one, the command must not run.
+// storeKept uploads the output that this machine has kept from an earlier attempt. If it finds any, the command must
+// not run.
 func (f jobFiles) storeKept(ctx context.Context) (done client.Done, found bool, err error) {
 	if mayHaveKeptOutput(f.lease) {
 		done, err = f.upload(func(opts client.KeepOptions) (client.Done, error) {
@@ -133,7 +142,8 @@ func (f jobFiles) upload(send func(client.KeepOptions) (client.Done, error)) (cl
 
 const keepFailedUsage = "store what a failed CMD has left in $RAFTBOARD_OUT, for logs --download"
 
-// storeFailed returns the failure, which may be nil if the command has failed its item itself.
+// storeFailed uploads the outputs of a failed attempt under --keep-failed, and otherwise says that they are dropped. It
+// returns the failure, which may be nil if the command has failed its item itself.
 func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	const dropped = "its files in RAFTBOARD_OUT were dropped; --keep-failed stores them"
 	switch {
@@ -150,7 +160,8 @@ func (f jobFiles) storeFailed(ctx context.Context, failure error) error {
 	return failure
 }
 
-// showProgress reports a transfer each second. A shorter one costs no commit, and leaves the command's own progress in place.
+// showProgress reports the progress of a transfer to the board each second. A transfer of under a second causes no
+// write, and leaves the command's own progress in place.
 func (f jobFiles) showProgress(doing string) (_ client.TransferOptions, stop func() (shown bool)) {
 	var mu sync.Mutex
 	text, ended := doing, make(chan bool)

@@ -14,7 +14,8 @@ func (a *app) logOf(held *client.Lease, show func(lines []byte)) job.Log {
 	return job.Log{Show: show, Stdout: held.Stdout(), Stderr: held.Stderr(), Mask: a.g.Mask}
 }
 
-// stillToLog is what the log lacks about a command that has ended its own attempt, or nil.
+// stillToLog is for a command that has ended its own attempt on the board. It returns the part of the command's error
+// that the attempt's log should still get, or nil.
 func stillToLog(ended client.Attempt, ending error) error {
 	if _, exitedWell := errors.AsType[*job.UnfinishedError](ending); exitedWell || ended.Outcome == client.AttemptWaiting {
 		return nil

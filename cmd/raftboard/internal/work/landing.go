@@ -75,7 +75,7 @@ the items that build on a dropped one wait until you retry that one, or give --a
 	return c
 }
 
-// printLanding shows a branch as it was before the command did something, if it did.
+// printLanding shows the state of a branch. After --resume or --forget, did says which, and s is the state from before.
 func (a *app) printLanding(branch, did string, may land.Decisions, s land.State) error {
 	status, details := "behind", []string{"a worker moves the branch to the tip, or asks a person if the remote refuses"}
 	var cause, nextStep string

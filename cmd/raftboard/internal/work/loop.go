@@ -17,7 +17,8 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// defaultLease is what a claim without --ttl will get, as far as it can be told; it sizes the loop only.
+// defaultLease guesses the lease time that a claim without --ttl will get. The guess only sets the TTL of the claim's
+// loop, which is its session on the board.
 func (a *app) defaultLease(ctx context.Context, key, pattern string) time.Duration {
 	answer, _ := a.remote.Describe(ctx) // the claim itself reports a failure
 	for _, ns := range answer.GetHead().GetSettings().GetNamespaces() {
@@ -102,7 +103,7 @@ raftboard loop keepalive $LOOP`,
 	return c
 }
 
-// loopAlive reads what the keepalive says about the loop.
+// loopAlive prints the answer to a keepalive, or returns the board's refusal to renew the loop.
 func (a *app) loopAlive(r *boardpb.Result, id string) error {
 	for _, s := range r.GetLoops() {
 		if s.GetLoop() == id && s.GetCode() != boardpb.Code_CODE_UNSPECIFIED {

@@ -13,6 +13,8 @@ import (
 	"raftboard/cmd/raftboard/internal/winshell"
 )
 
+// This file explains a call of work that lacks the -- before its command, and prints the corrected line if it can.
+
 // refuseShape refuses a call of work that lacks its pattern, its -- or its command.
 func (a *app) refuseShape(c *cobra.Command) error {
 	line, found := a.withDash(c, winshell.Typed())
@@ -22,7 +24,8 @@ func (a *app) refuseShape(c *cobra.Command) error {
 	return exitcode.Usagef(line, "work needs one PATTERN in quotes, then --, then the command")
 }
 
-// explainFlagError sees that the unknown flag in "work PATTERN sh -c …" belongs to the command.
+// explainFlagError handles an unknown flag. In "work PATTERN sh -c …", it recognizes that the flag belongs to the
+// command.
 func (a *app) explainFlagError(c *cobra.Command, err error) error {
 	if line, found := a.withDash(c, winshell.Typed()); found {
 		return exitcode.Usagef("put -- before the command: "+line, "%v", err)
@@ -65,7 +68,8 @@ func (a *app) withDash(c *cobra.Command, typed []string) (line string, found boo
 	return a.g.Mask(itemarg.Line(joinCorrected(c, hideToken(own), command)...)), true
 }
 
-// joinCorrected also corrects the use of a placeholder, so that the line does not lead to a second message.
+// joinCorrected joins the worker's own words and the command with --. It also corrects the use of the placeholder of
+// -I, so that the line does not lead to a second error.
 func joinCorrected(c *cobra.Command, own, argv []string) []string {
 	command := itemarg.Command{Argv: argv, Placeholder: c.Flag(replaceFlag).Value.String()}
 	if command.Placeholder == "--" {

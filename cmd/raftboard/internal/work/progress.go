@@ -67,7 +67,7 @@ func (a *app) progress(ctx context.Context, news progressNews) error {
 	first, held := news.reports[0], news.held()
 	file := countFileOf(held)
 	a.warnOfTotals(held, news.totals)
-	// The notes come first, because the job may be stopped while this waits.
+	// Write the totals to the worker's file first, because the job may be stopped while this waits for the board.
 	noted := len(news.totals) > 0 && file.NoteTotals(news.totals, false) == nil
 	if err := a.add(ctx, held, news.amounts); err != nil {
 		return err

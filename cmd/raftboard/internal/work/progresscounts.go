@@ -18,14 +18,18 @@ import (
 	"raftboard/internal/worker/joblog"
 )
 
-// addPatience is how long a job waits to store an addition itself. It is well within the hour for which the board knows a repeat.
+// A job reports counts, such as tokens or dollars, as totals (--count) or as amounts to add (--add). This file parses
+// them, and sees to it that none is lost. As a rule they go into a file that the worker reads (see job.CountFile).
+
+// addPatience is how long a job waits to store an addition itself. It is well within the hour for which the board
+// recognizes a repeated request, so a retry cannot add twice.
 const addPatience = 30 * time.Minute
 
 func countFileOf(held *boardpb.LeaseRef) job.CountFile {
 	return job.CountFileOf(cli.Getenv("RAFTBOARD_IN"), held)
 }
 
-// add makes amounts safe: in the file that the worker follows, or else on the board.
+// add records amounts in the worker's file. If no worker reads that file, it sends them to the board.
 func (a *app) add(ctx context.Context, held *boardpb.LeaseRef, amounts []*boardpb.Count) error {
 	if len(amounts) == 0 {
 		return nil
@@ -82,7 +86,8 @@ func (a *app) warnOfTotals(held *boardpb.LeaseRef, totals []*boardpb.Count) {
 	}
 }
 
-// confirmCounts gives the counts that run has taken over as much time as a worker that stops does.
+// confirmCounts sends the counts that the command of run has left unsent. It waits as long for the board as a worker
+// that stops would.
 func (a *app) confirmCounts(ctx context.Context, held *client.Lease, totals []*boardpb.Count) {
 	if len(totals) == 0 {
 		return

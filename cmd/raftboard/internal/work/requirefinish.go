@@ -18,6 +18,9 @@ import (
 	"raftboard/internal/gateway/toolset"
 )
 
+// This file deals with commands that complete or fail their items themselves, as coding agents do under
+// --require-finish.
+
 const requireFinishUsage = "fail the attempt unless CMD completes the item itself, with bb_finish or raftboard complete"
 
 // isAgentHost tells whether a command is a coding agent, which takes its standard input for a prompt.
@@ -37,15 +40,17 @@ func handleOf(held *client.Lease) lease.Handle {
 	return lease.Handle{Incarnation: loop.Board().Incarnation(), Loop: loop.ID(), Key: held.Key(), Generation: held.Generation()}
 }
 
-// commandContext ends when a command must be stopped. That is when working ends, unless the command has ended its
-// lease itself: it may then say its last words, until aborted ends or the time limit is over.
+// commandContext returns a context that ends when a command must be stopped. As a rule, that is when working ends. But
+// a command that has ended its lease itself may run on to its own end, until aborted ends or the time limit is over.
 func commandContext(working, aborted context.Context, held *client.Lease, timeLimit time.Duration) (context.Context, context.CancelFunc) {
 	began := time.Now()
 	ctx, stop := context.WithCancelCause(context.WithoutCancel(working))
 	unhook := context.AfterFunc(working, func() {
-		// Only a refused renewal leaves the cause open. Any other loss must not wait for a read.
+		// The command can only have ended the lease itself if the loss has no known cause. Only then is it worth
+		// a read of the item: any other loss must stop the command at once.
 		e, cause := held.Ended(), context.Cause(working)
-		if !errors.Is(cause, client.ErrLost) || e.Cause != boardpb.EndedBy_ENDED_BY_UNSPECIFIED || e.Refused != nil || !endedItself(ctx, held) {
+		unexplained := errors.Is(cause, client.ErrLost) && e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil
+		if !unexplained || !endedItself(ctx, held) {
 			stop(cause)
 			return
 		}
@@ -65,7 +70,7 @@ func commandContext(working, aborted context.Context, held *client.Lease, timeLi
 	return ctx, func() { unhook(); watcher.Stop(); stop(nil) }
 }
 
-// withLease ends with ctx or with the lease.
+// withLease returns a context that ends with ctx or with the lease.
 func withLease(ctx context.Context, held *client.Lease) (context.Context, context.CancelFunc) {
 	ctx, stop := context.WithCancelCause(ctx)
 	unhook := context.AfterFunc(held.Context(), func() { stop(context.Cause(held.Context())) })
@@ -77,7 +82,8 @@ func endedItself(ctx context.Context, held *client.Lease) bool {
 	return ended
 }
 
-// afterCompletion words how a command went wrong that had completed its item, as in "agent && tests". It returns nil if it did not.
+// afterCompletion describes how a command has failed after it completed its item, as "agent && tests" can. It returns
+// nil if the command did not fail.
 func afterCompletion(ending error) error {
 	if _, failed := errors.AsType[*job.ExitError](ending); failed || errors.Is(ending, client.ErrTimeLimit) {
 		return fmt.Errorf("after the completion, %w", ending)

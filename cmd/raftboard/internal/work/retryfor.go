@@ -49,7 +49,7 @@ func (w *workRun) lacksProgram(err error) bool {
 	return notFound && w.retryFor > 0 && !w.hasSucceeded.Load()
 }
 
-// missingProgramError ends the worker as a command does that cannot start.
+// missingProgramError stops the worker in the same way as a command that cannot start.
 type missingProgramError struct{ exit error }
 
 func (e missingProgramError) Error() string {

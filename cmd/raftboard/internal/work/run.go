@@ -168,7 +168,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	moving, stopMoving := withLease(ctx, lease)
 	defer stopMoving()
 	if err := files.fetch(moving); err != nil {
-		return a.finishUnmoved(ctx, f, lease, err)
+		return a.finishFailedTransfer(ctx, f, lease, err)
 	}
 	stopCounts := job.ForwardCounts(files.in, lease)
 	env, cleanUp, err := a.childEnv(lease, dirs, f.requireFinish, true)
@@ -197,16 +197,22 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	if err := relay.Finish(process, err); err != nil {
 		a.console.WarnOfLoss("warning: the command's background processes lose their output; redirect it, or give --no-logs: %v", err)
 	}
+	// These are functions, because endedItself may read the item from the board.
+	exitedUnfinished := func() bool { return err == nil && f.requireFinish && !endedItself(ctx, lease) }
+	settlesItself := func() bool { return f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) }
 	// Without the login, a failure is probably not the item's.
-	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || err == nil && f.requireFinish && !endedItself(ctx, lease)) {
+	if gone := a.g.CheckLogin(); gone != nil && (errors.As(err, &exit) || exitedUnfinished()) {
 		return errors.Join(gone, a.finish(f, lease, client.ErrStopWork))
 	}
-	if _, left, intact := job.LeftCompletion(files.out); left && (err == nil || intact && commandFailed(err)) && !endedItself(ctx, lease) {
+	// A command that could not store its files has left its completion to us, and may have failed for that alone.
+	_, left, intact := job.LeftCompletion(files.out)
+	failureExcused := intact && commandFailed(err)
+	if left && (err == nil || failureExcused) && !endedItself(ctx, lease) {
 		done, err := files.outcome(client.Done{}, err)
 		done, err = files.store(ctx, done, err, err != nil)
 		return a.finishStored(ctx, f, lease, done, err)
 	}
-	if err != nil || f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease) {
+	if err != nil || settlesItself() {
 		failure := cmp.Or[error](err, &job.UnfinishedError{})
 		if _, noted := files.store(ctx, client.Done{}, failure, commandFailed(failure)); noted != failure {
 			files.warn("%v", noted)
@@ -215,7 +221,7 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	switch exited := err == nil || errors.As(err, &exit); {
 	case afterWait(err) != nil: // the wait has said why
 		return cmp.Or[error](a.finish(f, lease, afterWait(err)), &exitcode.Silent{Status: exitcode.State})
-	case exited && (f.requireFinish || isAgentHost(argv[0]) && endedItself(ctx, lease)):
+	case exited && settlesItself():
 		return a.requireFinish(ctx, f, lease, exit)
 	case err == nil:
 		if lost := relay.Unwritten(); lost != nil {
@@ -260,20 +266,20 @@ func (a *app) finishStored(ctx context.Context, f *runFlags, lease *client.Lease
 		a.console.WarnOfLoss("%s", where.Where)
 	}
 	if unstored != nil {
-		return a.finishUnmoved(ctx, f, lease, unstored)
+		return a.finishFailedTransfer(ctx, f, lease, unstored)
 	}
 	return a.finishWith(f, lease, done, nil, nil)
 }
 
-// finishUnmoved ends an attempt whose files could not be fetched or stored.
-func (a *app) finishUnmoved(ctx context.Context, f *runFlags, lease *client.Lease, cause error) error {
+// finishFailedTransfer ends an attempt whose files could not be fetched or stored.
+func (a *app) finishFailedTransfer(ctx context.Context, f *runFlags, lease *client.Lease, cause error) error {
 	if ctx.Err() != nil {
 		return errors.Join(ctx.Err(), a.finish(f, lease, client.ErrStopWork))
 	}
 	return cmp.Or(a.finish(f, lease, cause), cli.Refused(cause))
 }
 
-// leaseLost explains the loss, and ends with the fate of the command.
+// leaseLost explains why a lease was lost. fate is the text of job.Fate, which says what became of the command.
 func (a *app) leaseLost(lease *client.Lease, fate string) error {
 	e := lease.Ended()
 	why := exitcode.EnumWord(e.Cause.String(), "ENDED_BY_")
@@ -289,15 +295,16 @@ func (a *app) finish(f *runFlags, lease *client.Lease, failure error) error {
 	return a.finishWith(f, lease, client.Done{}, failure, nil)
 }
 
-// finishWith ends the lease with the child's result or its failure, and says what became of the item.
+// finishWith ends the lease with the child's result or its failure, and says what became of the item. unread is the
+// error of reading the file of --result, if any.
 func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, failure, unread error) error {
-	step := nextstep.AfterLargeResult(a.g.Board, lease.Key())
+	advice := nextstep.AfterLargeResult(a.g.Board, lease.Key())
 	fate := job.Fate(failure)
 	if errors.Is(failure, client.ErrTimeLimit) {
 		failure = overdue(f.timeLimit, failure)
 	}
 	if tooLarge(unread) {
-		failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", step))
+		failure = client.Permanent(fmt.Errorf("the result is too large to be sent (%s)", advice))
 	} else if f.strict && refusedFor(unread, boardpb.Code_CODE_BAD_ENCODING) {
 		failure = client.Permanent(errors.New("the result is not UTF-8; write it to a file in $RAFTBOARD_OUT"))
 	} else if unread != nil {
@@ -329,12 +336,13 @@ func (a *app) finishWith(f *runFlags, lease *client.Lease, done client.Done, fai
 		a.console.Warn("%s %s%s  rev %d", cmp.Or(did, string(outcome)), lease.Key(), how, r.GetRev())
 	}
 	if outcome == client.AttemptParked && tooLarge(err) {
-		a.console.Warn("to get it done, %s", step)
+		a.console.Warn("to get it done, %s", advice)
 	}
 	return err
 }
 
-// overruled explains an attempt whose command's exit status did not count. For any other it returns nil.
+// overruled explains an attempt in which the command's exit status did not count, as after a cancellation or at the
+// time limit. For any other attempt it returns nil.
 func (a *app) overruled(ctx context.Context, f *runFlags, lease *client.Lease, outcome client.AttemptOutcome, fate string) error {
 	key, text := lease.Key(), ""
 	switch {

@@ -11,6 +11,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file has what the commands that claim items share about time limits and retries: the flag --time-limit, and the
+// lines that tell of both in a claim's output.
+
 func declareTimeLimit(flags *pflag.FlagSet, limit *time.Duration) {
 	flags.DurationVar(limit, "time-limit", 0, "fail an attempt that takes longer than this, even if it is renewed (default: no limit)")
 }

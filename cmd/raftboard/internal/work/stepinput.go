@@ -12,9 +12,13 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// usedInputMark ends the stored JSON of a step whose command has read its standard input to the end. Only such a step reads
-// its input when it is skipped: any other may share it with a "while read" loop, or have one that never ends.
-// The mark is white space, so the value stays a plain string for every other reader, and for older workers.
+// "raftboard step" may stand in a pipeline. When a later attempt skips the step, its standard input must be treated as
+// the step's command treated it. This file finds out how that was, and keeps a step from deadlocking with a wait in the
+// same pipeline.
+
+// usedInputMark ends the stored JSON of a step whose command has read its standard input to the end. Only such a step
+// reads its input when it is skipped: any other may share the input with a "while read" loop, or have an input that
+// never ends. The mark is white space, so the value stays a plain string for every other reader, and for older workers.
 const usedInputMark = "\t"
 
 // hasInputLeft tells whether standard input is a pipe or a file that has not come to its end. It reads nothing.
@@ -57,8 +61,9 @@ func (a *app) discardInput(ctx context.Context, name string) error {
 	}
 }
 
-// passGate makes a wait of the job let this step finish. But a step whose pipe is open and empty may stand behind that very
-// wait in a pipeline, and each would wait for the other. So such a step lets the wait go first.
+// passGate registers this step, so that a wait of the job (step --wait-for or --sleep) does not end the job before the
+// step has finished. But a step whose pipe is open and empty may stand behind that very wait in a pipeline, and each
+// would wait for the other. So such a step lets the wait go first.
 func (a *app) passGate(ctx context.Context) (leave func(), err error) {
 	dir := job.OwnStepDir()
 	if leave, err = dir.PassGate(ctx); err != nil || !a.lacksInput() {
@@ -82,7 +87,8 @@ func (a *app) lacksInput() bool {
 	return isFile && a.hasInputLeft() && platform.PipeWouldBlock(file)
 }
 
-// stillLacksInput is for the time when the command runs. On Windows, a look at a pipe has to wait for a read that is under way.
+// stillLacksInput is lacksInput for the time when the command runs. On Windows, a look at a pipe blocks while the
+// command is reading from it, so no answer within a second means that the pipe is empty.
 func (a *app) stillLacksInput() bool {
 	answer := make(chan bool, 1)
 	go func() { answer <- a.lacksInput() }()

@@ -13,8 +13,9 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// storePendingSteps hands in the finished steps of a job that was stopped because no node renewed its lease.
-// The lease usually outlasts an outage on the board, and otherwise the board refuses the steps.
+// storePendingSteps stores the finished steps of a job that was stopped because no node renewed its lease. The worker's
+// clock has ended the lease, but on the board it usually outlasts an outage. If it does not, the board refuses the
+// steps.
 func (w *workRun) storePendingSteps(in string, lease *client.Lease) {
 	if ended := lease.Ended(); !ended.OwnClock || ended.Cause != boardpb.EndedBy_ENDED_BY_EXPIRED {
 		return

@@ -92,7 +92,7 @@ func (a *app) explainingDelays(ctx context.Context, step string) context.Context
 	})
 }
 
-// dialForJob stands in for Connect, which would fail the job during an outage.
+// dialForJob connects without waiting for a node to answer. Connect would fail the job during an outage.
 func (a *app) dialForJob() error {
 	if a.remote.Conn != nil {
 		return nil
@@ -171,7 +171,8 @@ func filesOfJob() []job.File {
 	return slices.DeleteFunc(files, func(f job.File) bool { return inCache.MatchString(f.Name) })
 }
 
-// outputOfStep leaves stopping the command to the worker, which signals all processes of its job.
+// outputOfStep runs a step's command, and returns its output as the JSON to store. It leaves stopping the command to
+// the worker, which signals all processes of its job.
 func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]byte, error) {
 	if _, err := program.Find(argv...); err != nil {
 		return nil, &exitcode.Error{Status: exitcode.Other, Msg: err.Error(), Hint: a.g.Mask(program.Advise(argv, err).String())}
@@ -206,7 +207,7 @@ func (a *app) outputOfStep(ctx context.Context, name string, argv []string) ([]b
 	return value, nil
 }
 
-// stepOutput closes the pipe once it has more than any board takes.
+// stepOutput collects a step's output. Its Write fails, which closes the pipe, once it has more than any board takes.
 type stepOutput []byte
 
 func (o *stepOutput) Write(p []byte) (int, error) {
@@ -254,7 +255,7 @@ raftboard steps claims/half`,
 	return c
 }
 
-// asOneRow sums up the steps with a prefix, whose names are hashes.
+// asOneRow replaces the steps whose names have a prefix with one row that sums them up. Their names are only hashes.
 func asOneRow(rows []*wirepb.StepRow, prefix, label string) (shown []*wirepb.StepRow) {
 	sum := &wirepb.StepRow{}
 	for _, row := range rows {

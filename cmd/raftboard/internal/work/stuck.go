@@ -39,13 +39,13 @@ func (d *workDisplay) listCauses(e *client.StuckError, parkedShown bool) string 
 	return list.String()
 }
 
-// explainStuck names the items that keep a queue from finishing, and the next step for each kind of them.
+// explainStuck names the items that keep a queue from finishing, and what to do about each kind of them.
 func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	keys := map[boardpb.ItemStatus][]string{}
 	for _, item := range e.Causes {
 		keys[item.Status()] = append(keys[item.Status()], item.GetKey())
 	}
-	var steps []string
+	var hints []string
 	parked := keys[boardpb.ItemStatus_ITEM_STATUS_PARKED]
 	if len(parked) > 0 || e.Parked > 0 {
 		pattern := e.Pattern
@@ -59,17 +59,17 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 		if len(parked) == 1 && e.Parked <= 1 {
 			retry = parked[0]
 		}
-		steps = append(steps, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", retry, pattern))
+		hints = append(hints, a.console.Hint("fix the cause, run {retry $key}, and start work again; {claims-parked $pattern} lists the parked items", retry, pattern))
 	}
 	if cancelled := keys[boardpb.ItemStatus_ITEM_STATUS_CANCELLED]; len(cancelled) > 0 {
 		key := "KEY" // the worker's pattern would also reach items that were cancelled for good
 		if len(cancelled) == 1 {
 			key = cancelled[0]
 		}
-		steps = append(steps, a.console.Hint("to bring a cancelled item back: {retry-cancelled $key}; to give up those that need it: {cancel-dependents $key}", key))
+		hints = append(hints, a.console.Hint("to bring a cancelled item back: {retry-cancelled $key}; to give up those that need it: {cancel-dependents $key}", key))
 	}
 	if blocked := keys[boardpb.ItemStatus_ITEM_STATUS_BLOCKED]; len(blocked) > 0 {
-		steps = append(steps, a.console.Hint("{why $key} shows the pattern that has no item yet", blocked[0]))
+		hints = append(hints, a.console.Hint("{why $key} shows the pattern that has no item yet", blocked[0]))
 	}
 	stuck := "blocked by a parked item"
 	if len(parked) < len(e.Causes) {
@@ -81,7 +81,7 @@ func (a *app) explainStuck(e *client.StuckError, causes string) error {
 	}
 	if e.Stranded != nil {
 		lines = append(lines, diskname.StrandedText(e.Stranded))
-		steps = append(steps, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
+		hints = append(hints, a.console.Hint("start a worker on Linux, or attach the files under other names; {why $key} shows the names", cmp.Or(e.Stranded.Key, "KEY")))
 	}
-	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(steps, "; "), Msg: strings.Join(lines, "\n")}
+	return &exitcode.Error{Status: exitcode.State, Hint: strings.Join(hints, "; "), Msg: strings.Join(lines, "\n")}
 }

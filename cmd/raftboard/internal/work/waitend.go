@@ -25,14 +25,18 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A wait is "raftboard step --wait-for" or "--sleep" inside a job. If it has no results yet, or fails, the whole job
+// must end, but a shell script would just go on to its next line. So the wait asks the worker to end the job: through a
+// file in the job's directory, or through the board if it cannot write there. This file has both sides of that.
+
 const (
-	// endsJobVariable has the lease of a job whose worker ends it after a wait, even if only the board tells of that.
+	// endsJobVariable holds the job's lease if its worker also watches the board for a wait that has ended the attempt.
 	endsJobVariable = "RAFTBOARD_ENDS_AT_WAIT"
 	// endedAtWait begins the reason with which a wait fails the item of such a job, if it cannot leave a note for the worker.
 	endedAtWait = "a wait has ended the job: "
 	// lingerTime lets a program that a library has suspended run its finally blocks.
 	lingerTime = 3 * time.Second
-	// A short job costs no read of its item, and a long one few.
+	// The worker reads a running job's item at growing intervals, so a short job costs no read, and a long one few.
 	firstLookAtBoard, rarestLookAtBoard = 3 * time.Second, 15 * time.Second
 )
 
@@ -40,14 +44,15 @@ const (
 type waitError struct {
 	error
 	verdict    job.Verdict
-	onBoard    bool   // the attempt has ended there
+	onBoard    bool   // the attempt has already ended on the board
 	failedWait string // the name of the wait if it lacks results
 }
 
 func (e *waitError) Unwrap() error { return e.error }
 
-// TellWorker passes on how a command inside a job has ended, once its error has been printed. That includes a mistake in its
-// flags. After a wait that gave no results, it does not return: the shell would go on to its next line.
+// TellWorker tells the worker how a raftboard post or step inside its job has ended, even for a mistake in the flags.
+// Call it once the error has been printed. After a wait that gave no results, it does not return, because the shell
+// would go on to its next line.
 func TellWorker(ctx context.Context, console *cli.Console, cmd *cobra.Command, args []string, err error) {
 	switch cmd.CommandPath() {
 	case "raftboard post":
@@ -81,7 +86,8 @@ func reasonFor(err error) string {
 
 func inBatch() bool { return cli.Getenv("RAFTBOARD_BATCH_ITEM") != "" }
 
-// workerReadsNotes is false for a lease that was claimed by hand, and in a container that lacks the job's directory.
+// workerReadsNotes tells whether a worker reads the files that this process writes into the job's directory. None does
+// for a lease that was claimed by hand, or in a container that lacks that directory.
 func workerReadsNotes() bool {
 	held, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
 	if err != nil {
@@ -95,6 +101,7 @@ func workerReadsBoard() bool {
 	return handle != "" && handle == cli.Getenv("RAFTBOARD_LEASE")
 }
 
+// endJob asks the worker to end this job, and then blocks until it is killed. It returns if no worker would hear of it.
 func endJob(ctx context.Context, cause error) {
 	dir := job.OwnStepDir()
 	if ctx.Err() != nil && !dir.IsEnded() { // the worker is stopping the job for a reason of its own
@@ -134,8 +141,9 @@ func afterWait(ending error) error {
 	return wait
 }
 
-// afterRefusedChild parks the item of a command that has exited with the status of a post which every attempt would see refused,
-// as a shell does under set -e. in is its $RAFTBOARD_IN.
+// afterRefusedChild parks the item if the command has failed because the board refused a child item, and would do so in
+// every attempt. It takes that for the cause if the command has exited with the status of that post, as a shell does
+// under set -e. in is the command's $RAFTBOARD_IN.
 func afterRefusedChild(in string, ending error) error {
 	exit, exited := errors.AsType[*job.ExitError](ending)
 	if !exited {
@@ -147,8 +155,9 @@ func afterRefusedChild(in string, ending error) error {
 	return ending
 }
 
-// stopAfterWait stops a job that runs on after a wait has ended its attempt, and has left no note: a program that has caught
-// its suspension, or a shell in a container. No renewal tells of an attempt that its own job has ended, so this reads the item.
+// stopAfterWait stops a job that runs on although a wait has ended its attempt on the board, and has left no file for
+// the worker. That can be a program that has caught its suspension, or a shell in a container. No renewal tells of an
+// attempt that its own job has ended, so this polls the item.
 func stopAfterWait(ctx context.Context, held *client.Lease, stop context.CancelCauseFunc) {
 	q := &wirepb.LeasesQuery{Pattern: held.Key(), Limit: 1, States: []boardpb.LeaseState{boardpb.LeaseState_LEASE_STATE_FREE,
 		boardpb.LeaseState_LEASE_STATE_HELD, boardpb.LeaseState_LEASE_STATE_DONE, boardpb.LeaseState_LEASE_STATE_PARKED}}

@@ -40,7 +40,7 @@ type stepWait struct {
 
 	name     string
 	held     lease.Handle
-	openGate func() // is called only if the job may go on
+	openGate func() // lets the job's steps and posts start again; it is called only if the job may go on
 }
 
 func (w *stepWait) declare(c *cobra.Command) {
@@ -101,7 +101,7 @@ func (w *stepWait) readFlags(c *cobra.Command, args []string) error {
 		return exitcode.Usagef("write it as: step NAME --sleep 1h", "--sleep takes no keys, no --partial and no --timeout")
 	case slices.ContainsFunc(w.lists, func(list string) bool { return strings.HasPrefix(list, "--") }):
 		return exitcode.Usagef(`put a variable in quotes, as in --wait-for "$keys"`, "--wait-for is followed by another flag instead of its keys")
-	case hasTimeout: // whoever types it means the wait, so each call keeps its usual time
+	case hasTimeout: // a typed --timeout limits the wait, so each call to the board keeps its usual timeout
 		w.opts.Timeout = cmp.Or(w.g.Timeout, -1) // in the options, 0 is no limit
 		flag := c.Flag("timeout")
 		return flag.Value.Set(cmp.Or(cli.Getenv(cli.VariableOf(flag)), flag.DefValue))
@@ -113,7 +113,7 @@ func (w *stepWait) wait(ctx context.Context, loop *client.Loop, moreKeys []strin
 	if job.InStep() {
 		return steps.WaitInStep(w.name, cli.Getenv(posts.StepVariable))
 	}
-	keys, err := w.readKeys(moreKeys) // first, because the gate would hold back a post that writes them
+	keys, err := w.readKeys(moreKeys) // first, because closeGate would hold back a post that writes the keys to our stdin
 	if err != nil {
 		return err
 	}
@@ -158,6 +158,7 @@ func (w *stepWait) readKeys(more []string) (keys []string, _ error) {
 	return cli.AsPatterns(keys), nil
 }
 
+// closeGate lets the job's running steps and posts finish, and holds back new ones, because this wait may end the job.
 func (w *stepWait) closeGate(ctx context.Context) (err error) {
 	if w.openGate = func() {}; !workerReadsNotes() {
 		w.console.Warn("warning: this wait does not let running steps and posts finish, because it cannot write beside $RAFTBOARD_IN")
@@ -168,7 +169,7 @@ func (w *stepWait) closeGate(ctx context.Context) (err error) {
 	return err
 }
 
-// checkJob refuses a wait that would lose files, or miss an item.
+// checkJob refuses a wait that would lose the job's files or changes, or would miss an item whose post has failed.
 func (w *stepWait) checkJob(ctx context.Context) error {
 	if failure, found := job.OwnStepDir().FailedPost(); found && w.sleep == nil {
 		err := fmt.Errorf("the wait %q might miss an item, because a post of this job has failed: %s", w.name, failure)
@@ -206,7 +207,8 @@ func (w *stepWait) print(got *client.Waited) error {
 	return nil
 }
 
-// judge leaves only the words of a refusal. Under -o json it would go to standard output, where the job expects results.
+// judge decides what a failed wait means for the item. It reduces a refusal to its text, because under -o json a
+// refusal would go to standard output, where the job expects results.
 func (w *stepWait) judge(cause error) *waitError {
 	if errors.Is(cause, client.ErrSuspended) {
 		if !workerReadsNotes() { // a worker says it itself
@@ -230,7 +232,8 @@ func (w *stepWait) judge(cause error) *waitError {
 	return &waitError{error: words, verdict: verdict, failedWait: steps.FailedWait(cause)}
 }
 
-// failOnBoard tells whether the attempt has ended.
+// failOnBoard fails or parks the item, for a worker that only watches the board. It tells whether the attempt has
+// ended.
 func (w *stepWait) failOnBoard(ctx context.Context, loop *client.Loop, ending *waitError) bool {
 	const longestReason = 1000
 	reason := endedAtWait + reasonFor(ending)

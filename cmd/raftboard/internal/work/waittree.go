@@ -16,13 +16,17 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
-// treeCheckVariable is set under work --git. It names the program whose command tree-changes a library runs before it waits.
+// A job that waits runs again from the top, and under work --git in a new work tree. So a wait is refused if the job
+// has already changed its tree. This file records the tree's state before the job starts, and compares it at a wait.
+
+// treeCheckVariable is set under work --git, to the path of this program. Before a client library waits, it runs that
+// program's hidden command tree-changes.
 const treeCheckVariable = "RAFTBOARD_TREE_CHECK"
 
 func treeStateFile(dir job.StepDir) string { return filepath.Join(string(dir), "tree-state") }
 
 // noteTreeState records what a work tree holds before the command runs, and returns the variable for that command.
-// An error concerns only a job that waits, which finds no record and fails.
+// It ignores errors, because they concern only a job that waits: that job finds no record, and fails.
 func noteTreeState(ctx context.Context, tree string, dir job.StepDir) (variable string) {
 	if state, err := gitrepo.StateOf(ctx, tree); err == nil {
 		text, _ := json.Marshal(state) // it has only texts

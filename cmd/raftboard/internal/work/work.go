@@ -98,7 +98,8 @@ raftboard claim --next 'claims/*'`,
 	return c
 }
 
-// claim opens a loop where none is named, and closes it again unless it holds something.
+// claim opens a loop, which is a session on the board, unless --loop names one. If the claim fails, it closes that loop
+// again.
 func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {
@@ -143,7 +144,8 @@ func (a *app) claim(ctx context.Context, keys []string, f claimFlags) error {
 
 // mentionUnposted points out a claimed key without an item. It may be meant as a lock, or be a typing error.
 func (a *app) mentionUnposted(grant *boardpb.Result) {
-	if grant.GetVersion() == 0 && !grant.GetRenewed() && !grant.GetValueGone() && !a.console.Out.Machine() {
+	hasNoItem := grant.GetVersion() == 0 && !grant.GetValueGone()
+	if hasNoItem && !grant.GetRenewed() && !a.console.Out.Machine() {
 		a.console.Warn("note: %s was never posted, or was removed; the claim works as a lock", grant.GetKey())
 	}
 }

@@ -123,7 +123,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 			w.hasSucceeded.Store(true)
 		}
 	}
-	failure = w.blame(failure)
+	failure = w.stopIfWorkersFault(failure)
 	for _, item := range given {
 		w.storePendingSteps(dirs.In(), item.Lease)
 		answer, answered := answers[item.Lease.Key()]
@@ -140,7 +140,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 		case answer.RetryAfter > 0:
 			err = client.RetryAfter(answer.RetryAfter, answer.Err)
 		case answered:
-			err = w.blame(answer.Err)
+			err = w.stopIfWorkersFault(answer.Err)
 		}
 		if answer.PauseWorker > 0 && !answer.Park {
 			err = client.PauseWorker(answer.PauseWorker, err)

@@ -40,11 +40,11 @@ const eraseLine = "\r\x1b[K"
 type workDisplay struct {
 	a          *app
 	untilEmpty bool
-	retriesFor bool          // only then is the pause after a failure all that an item waits for
+	retriesFor bool          // --retry-for is set; only then is the pause after a failure all that an item waits for
 	endings    sync.Map      // the errors of commands by attemptID, until their attempts are shown
 	postponed  *rate.Limiter // of the lines about postponements and waits, which may go on all night
 
-	folder *repeats.Folder // nil if every attempt is shown; it prints, so it is called without mu
+	folder *repeats.Folder // folds repeated failures; nil if every attempt is shown. It prints, so call it without mu
 	jobs   sync.Map        // the folder's jobs by attemptID
 
 	mu        sync.Mutex
@@ -107,7 +107,8 @@ func (d *workDisplay) draw(lines, status string) {
 	_, _ = io.WriteString(d.a.console.Stderr, lines+status) // the work goes on without a reader
 }
 
-// attemptID has the number, because an item's next attempt can begin while the command of the last is being stopped.
+// attemptID includes the attempt's number, because an item's next attempt can begin while the command of the last is
+// being stopped.
 type attemptID struct {
 	key    string
 	number uint32
@@ -131,10 +132,7 @@ func (d *workDisplay) attempt(at client.Attempt) {
 		d.sayWaiting(at, job.Fate(ending))
 		return
 	}
-	_, unfitDisk := errors.AsType[*diskname.Error](at.Err)
-	ofFiles := unfitDisk || errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs)
-	warned := at.Outcome == client.AttemptPostponed && ofFiles
-	if (warned || errors.Is(at.Err, land.ErrCannotStart) || at.Outcome == client.AttemptPostponed && !d.postponed.Allow()) && !d.a.g.Verbose { // every item of the queue would get the same line
+	if d.isNoise(at) && !d.a.g.Verbose {
 		return
 	}
 	text := fmt.Sprintf("%s %s  attempt %d", at.Outcome, at.Key, at.Number)
@@ -149,11 +147,24 @@ func (d *workDisplay) attempt(at client.Attempt) {
 	}
 	stopped, wasStopped := errors.AsType[*job.StoppedError](ending)
 	// The summary shows neither a failure after a completion nor a process that runs on.
-	if wasStopped && !stopped.Complete() || at.Outcome == client.AttemptDone && at.Err != nil {
+	runsOn := wasStopped && !stopped.Complete()
+	failedAfterCompletion := at.Outcome == client.AttemptDone && at.Err != nil
+	if runsOn || failedAfterCompletion {
 		d.sayLost(text + job.Fate(ending))
 	} else if !repeated {
 		d.say(text + job.Fate(ending))
 	}
+}
+
+// isNoise tells whether to leave out an attempt's line, because every item of the queue would get the same one. Either
+// the worker has already warned of the cause, or too many items were postponed of late.
+func (d *workDisplay) isNoise(at client.Attempt) bool {
+	if errors.Is(at.Err, land.ErrCannotStart) {
+		return true
+	}
+	_, unfitDisk := errors.AsType[*diskname.Error](at.Err)
+	ofFiles := unfitDisk || errors.Is(at.Err, client.ErrStoreUnavailable) || errors.Is(at.Err, job.ErrNoDirs)
+	return at.Outcome == client.AttemptPostponed && (ofFiles || !d.postponed.Allow())
 }
 
 // sayWaiting leaves out most lines if a whole queue of jobs waits.
@@ -182,7 +193,8 @@ func (d *workDisplay) reasonOf(at client.Attempt, ending error) string {
 	return reason
 }
 
-// trouble warns of what the worker survives. In an outage every slot reports the same each second.
+// trouble warns of an error that the worker survives. It limits repeats, because in an outage each of the parallel jobs
+// reports the same every second.
 func (d *workDisplay) trouble(err error) {
 	if e, is := errors.AsType[*client.Error](err); is && isAboutOutages(e.Result) { // the summary does not show it
 		d.sayLost("warning: " + e.Result.Message)
@@ -264,8 +276,9 @@ func (d *workDisplay) explainWaiting(p client.WorkProgress) {
 	if p.Queue.GetOwed() > 0 && p.Running+p.Queue.GetCounts().GetReady() == 0 {
 		once("owed", "waiting: "+d.a.console.OwedText(p.Queue))
 	}
-	// A last step is blocked for as long as the queue is open, so it does not count as something to do.
-	if n := p.Queue.GetCounts(); d.untilEmpty && p.Queue.GetOpen() && p.Running == 0 && p.Left() <= n.GetBlocked() {
+	// An item that comes after the whole queue is blocked for as long as that is open, so it is nothing to do.
+	idle := p.Running == 0 && p.Left() <= p.Queue.GetCounts().GetBlocked()
+	if d.untilEmpty && p.Queue.GetOpen() && idle {
 		once("open", d.a.console.OpenText(p.Queue))
 	}
 }

@@ -222,8 +222,8 @@ type workRun struct {
 	timeLimit   time.Duration
 	loopPerItem bool
 	strict      bool
-	noDirs      sync.Once       // warns
-	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for that
+	noDirs      sync.Once       // warns that the directories for files cannot be made
+	lackedRoom  sync.Map        // with --until-empty, the keys of the items that were postponed for lack of room
 	claiming    context.Context // ends at the first signal
 	aborted     context.Context // ends at the second, or after --drain-timeout
 
@@ -293,7 +293,7 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 	}
 	if w.loopPerItem {
 		w.forgetLoopAfter(lease)
-		// If it has ended, the worker sends nothing that the board would refuse.
+		// If the command has ended the attempt itself, the worker sends nothing that the board would refuse.
 		if ended, itself := lease.EndedElsewhere(w.aborted); itself {
 			err = stillToLog(ended, err)
 			if ended.Outcome == client.AttemptDone {
@@ -301,10 +301,10 @@ func (w *workRun) workOnItem(ctx context.Context, lease *client.Lease) (done cli
 			}
 		}
 	}
-	return done, w.blame(w.stopWithoutRoom(lease, err))
+	return done, w.stopIfWorkersFault(w.stopWithoutRoom(lease, err))
 }
 
-// forgetLoopAfter takes a loop from the guard once its last lease has ended.
+// forgetLoopAfter unregisters a loop from the guard process once the loop's last lease has ended.
 func (w *workRun) forgetLoopAfter(leases ...*client.Lease) {
 	go func() {
 		for _, lease := range leases {
@@ -322,8 +322,9 @@ func (w *workRun) checkLogin() error {
 	return nil
 }
 
-// blame makes a failure that is not the item's fault stop the worker, which gives the item back.
-func (w *workRun) blame(err error) error {
+// stopIfWorkersFault wraps a failure that is not the item's fault in ErrStopWork, so that the worker stops and gives
+// the item back.
+func (w *workRun) stopIfWorkersFault(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -426,7 +427,8 @@ func (w *workRun) runnerFor(in string) *job.Runner {
 	return &runner
 }
 
-// explain words what a command's error means for an item.
+// explain turns a command's error into that of the work function, which decides whether the item fails, waits or is
+// parked.
 func (w *workRun) explain(lease *client.Lease, err error) error {
 	if err == nil {
 		w.hasSucceeded.Store(true)

@@ -18,7 +18,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// maxParallelChecks bounds the load on the board, which each of them asks several times a second.
+// maxParallelChecks bounds the load on the board, because each parallel check polls it several times a second.
 const maxParallelChecks = 64
 
 var placeholder = lazyregexp.New(`\{\w+\}`) // constant: in the template of a message
@@ -69,7 +69,7 @@ func (a *app) openBranch(ctx context.Context, b *client.Board, git land.Options)
 
 // workOnBranch is the worker of --git.
 func (w *workRun) workOnBranch(b *client.Board, opts client.WorkOptions, git land.Options) (err error) {
-	// The board must not time the attempt, because the wait in line is not the item's fault.
+	// The board must not time the attempt, because the wait for its turn to land is not the item's fault.
 	git.TimeLimit, opts.TimeLimit = opts.TimeLimit, 0
 	git.Pattern, git.MaxAttempts = opts.Pattern, opts.MaxAttempts
 	git.Guard, git.Say, git.Warn = w.runner.Guard, w.display.say, w.display.sayLost

@@ -13,6 +13,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file warns of a pattern that is probably a mistake: a single key where its queue was meant, or a pattern that
+// matches no item at all.
+
 func unfinishedIn(queue *wirepb.QueueAnswer) uint64 {
 	n := queue.GetCounts()
 	return n.GetReady() + n.GetHeld() + n.GetDelayed() + n.GetBlocked() + n.GetParked()
@@ -24,7 +27,8 @@ func itemsIn(queue *wirepb.QueueAnswer) uint64 {
 
 func isBareName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, "/*:") }
 
-// meantPattern is for a hint that is given before the board can be asked. A bare name is nearly always that of a queue.
+// meantPattern turns a bare name into the pattern of its queue, which is nearly always what was meant. It is for a hint
+// that is given before the board can be asked.
 func meantPattern(pattern string) string {
 	if isBareName(pattern) {
 		return pattern + "/**"

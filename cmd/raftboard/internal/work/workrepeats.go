@@ -14,7 +14,8 @@ func (d *workDisplay) foldRepeats() {
 	}
 }
 
-// begin notes an attempt's input, by which its failure may differ from the others.
+// begin notes an attempt's input. Failures count as the same if they differ only where each mentions its own key or
+// input.
 func (d *workDisplay) begin(lease *client.Lease, input []byte) {
 	if d.folder != nil {
 		d.jobs.Store(attemptID{lease.Key(), lease.Attempt()}, d.folder.Begin(lease.Key(), input))
@@ -47,7 +48,8 @@ func (d *workDisplay) isRepeat(at client.Attempt, reason string) bool {
 	return !j.Fail(reason, at.Outcome == client.AttemptParked)
 }
 
-// countWhenIdle gives the counts once a worker that stays has nothing left to do. The failures of later work are news again.
+// countWhenIdle prints the counts of repeated failures once a worker without --until-empty has nothing left to do. The
+// failures of later work are then shown in full again.
 func (d *workDisplay) countWhenIdle(p client.WorkProgress) {
 	idle := p.Queue != nil && p.Running+p.Left() == 0
 	if idle && d.folder != nil && !d.untilEmpty {
@@ -55,7 +57,7 @@ func (d *workDisplay) countWhenIdle(p client.WorkProgress) {
 	}
 }
 
-// countAtEnd gives the last counts, and tells whether they account for all parked items.
+// countAtEnd prints the last counts of repeated failures, and tells whether they account for all parked items.
 func (d *workDisplay) countAtEnd(ending error) (parkedShown bool) {
 	if d.folder == nil {
 		return false

@@ -39,10 +39,10 @@ type waitWatcher struct {
 	display *workDisplay
 	board   *client.Board
 	pattern string
-	counts  string          // at the last read; a queue that stands still is read only once
-	said    map[string]bool // the waits of that read which have had their line
+	counts  string          // the queue's counts at the last read, so that a queue that stands still is read only once
+	said    map[string]bool // the groups of waiting items in that read that have been explained
 
-	question, countsAtQuestion string // as above, for the people whom jobs have asked
+	question, countsAtQuestion string // the last line about a question to a person, and the counts when it was read
 }
 
 func (w *waitWatcher) look(ctx context.Context) {
@@ -84,7 +84,8 @@ func (w *waitWatcher) lookAtQuestions(ctx context.Context, counts string) {
 	w.question, w.countsAtQuestion = question, counts
 }
 
-// explain prints nothing, and returns false, if the items only stand in line.
+// explain says why a group of failed items waits. It prints nothing, and returns false, if they only wait for a free
+// worker.
 func (w *waitWatcher) explain(wait *wirepb.RetryWait) bool {
 	text := "waiting: " + attempttext.Waiting(wait) + "; " + w.display.a.console.Worded(attempttext.HowToEnd(wait))
 	switch {

@@ -13,6 +13,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file decides whether two failures are the same. Their texts may differ where each mentions its own item, as
+// "cannot open a.png" and "cannot open b.png" do.
+
 const (
 	maxNames     = 16
 	maxNameBytes = 1 << 10
@@ -50,7 +53,8 @@ type Text struct {
 
 var exitStatus = lazyregexp.New(`the command ended with \d+`) // constant: as job.ExitError words it
 
-// cut stands where a reason has lost the beginning of a stream. How much it has lost depends on the length of the names.
+// cut marks the place in a reason where the beginning of a command's output was cut off. How much was lost depends on
+// the length of the item's names, so texts are compared backwards from their ends.
 const cut = ": …"
 
 // SameReason tells whether two reasons differ only where each names its own item.
@@ -69,7 +73,7 @@ func SameReason(a, b Text) bool {
 	return true
 }
 
-// contain tells that a text is empty, or what a cut has left of a name.
+// contain tells whether a text is a part of one of the names, such as a cut leaves. An empty text counts.
 func (n Names) contain(text string) bool {
 	return slices.ContainsFunc(n, func(name string) bool { return strings.Contains(name, text) })
 }
@@ -79,27 +83,28 @@ func sameLine(a, b Text) bool {
 	return restA == "" && restB == ""
 }
 
-// trimCommonEnd compares two texts side by side. Blanking out the names in each would not do, because the item 3 would
-// then differ from all others in "line 3".
+// trimCommonEnd removes the end that two texts share, where a name of one item matches the same name of the other. It
+// walks both texts side by side. Blanking out the names in each would not do, because the item 3 would then differ from
+// all others in "line 3".
 func trimCommonEnd(a, b Text) (restA, restB string) {
 	i, j := len(a.Words), len(b.Words)
 	for i > 0 && j > 0 {
-		stepA, stepB := 0, 0
+		lengthA, lengthB := 0, 0
 		for n := range min(len(a.Names), len(b.Names)) {
-			isLonger := len(a.Names[n]) > stepA
+			isLonger := len(a.Names[n]) > lengthA
 			if isLonger && wordEndsAt(a.Words, i, a.Names[n]) && wordEndsAt(b.Words, j, b.Names[n]) {
-				stepA, stepB = len(a.Names[n]), len(b.Names[n])
+				lengthA, lengthB = len(a.Names[n]), len(b.Names[n])
 			}
 		}
-		if stepA == 0 && a.Words[i-1] != b.Words[j-1] {
+		if lengthA == 0 && a.Words[i-1] != b.Words[j-1] {
 			break
 		}
-		i, j = i-max(stepA, 1), j-max(stepB, 1)
+		i, j = i-max(lengthA, 1), j-max(lengthB, 1)
 	}
 	return a.Words[:i], b.Words[:j]
 }
 
-// wordEndsAt does not find the name 1 in "401".
+// wordEndsAt tells whether a whole word ends at an offset of a text. So it does not find the name 1 in "401".
 func wordEndsAt(text string, end int, word string) bool {
 	if word == "" || !strings.HasSuffix(text[:end], word) {
 		return false

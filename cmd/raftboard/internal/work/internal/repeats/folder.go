@@ -24,14 +24,15 @@ const (
 	countEvery = time.Minute
 )
 
-// Folder decides what is shown of jobs and their failures. It is safe for concurrent use.
+// Folder folds repeated failures into a count: it decides which output and which reasons of jobs are shown. It is safe
+// for concurrent use.
 type Folder struct {
 	Say func(message string)
 
 	mu       sync.Mutex
 	lines    []Text
 	reasons  []*reason // the one that came up last is at the end
-	failing  bool
+	failing  bool      // the last attempt that ended has failed
 	counting *time.Timer
 }
 
@@ -48,7 +49,7 @@ type Job struct {
 	show   func(lines []byte)
 
 	compared int
-	hadNews  bool
+	hadNews  bool // it has printed a line that was not shown before
 	ended    bool
 	held     []byte
 	holding  *time.Timer
@@ -60,7 +61,7 @@ func (f *Folder) Begin(key string, input []byte) *Job {
 }
 
 // Filter returns a function that passes whole lines on to show. It holds back those that were shown before.
-// A new line brings them along, so that a different traceback appears in full.
+// The first new line releases them, so that a different traceback appears in full.
 func (j *Job) Filter(show func(lines []byte)) func(lines []byte) {
 	return func(lines []byte) {
 		j.folder.mu.Lock()
@@ -114,7 +115,7 @@ func (j *Job) release() {
 	j.held, j.holding = j.held[:0], nil
 }
 
-// End shows the rest of what an attempt has printed that did not fail.
+// End is for an attempt that did not fail. It shows the lines that were held back.
 func (j *Job) End() {
 	j.folder.mu.Lock()
 	defer j.folder.mu.Unlock()
@@ -185,8 +186,8 @@ func (f *Folder) Reset() {
 	f.lines, f.reasons, f.failing = nil, nil, false
 }
 
-// CountParked is Count, and also repeats each reason that has parked an item, if those add up to the given number.
-// It tells whether they do.
+// CountParked is like Count. If the items that its reasons have parked add up to want, it also repeats each of those
+// reasons, and returns true.
 func (f *Folder) CountParked(want uint64) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
