@@ -58,8 +58,8 @@ func TakingAnyBytes(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// mayNameFile tells whether a flag takes a local path in some command. Where the same name takes text, as
-// in watch --to, the client refuses it.
+// mayNameFile tells whether a flag takes a local path in some command, and so may hold any bytes. Where a flag of that
+// name takes text, as in watch --to, the client refuses bad bytes later.
 func mayNameFile(flag string) bool {
 	return slices.Contains([]string{"acks", "attach", "ca", "cacert", "cert", "dir", "download", "exec", "file", "from", "hooks", "import", "key", "out",
 		"result", "schema", "to", "value"}, flag[strings.LastIndexByte(flag, '-')+1:]) && flag != "results-key"

@@ -11,7 +11,7 @@ import (
 // ProcessColumns are the heads of ProcessCells.
 func ProcessColumns() []render.Column { return render.Cols("HOST", "PID", "+SLOT", "QUIET") }
 
-// ProcessCells say where a process runs, and for how long its attempt has not printed. Either may be nil.
+// ProcessCells say where a process runs, and for how long its attempt has not printed. Either argument may be nil.
 func ProcessCells(p *boardpb.Process, running *wirepb.AttemptRow) []render.Cell {
 	var pid, slot, quiet string
 	if p.GetPid() > 0 {

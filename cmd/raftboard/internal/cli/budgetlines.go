@@ -38,7 +38,8 @@ func DiskBudgetSource(d *wirepb.DiskBudget) string {
 	return "large values count as memory, because no node has told its volume yet"
 }
 
-// BudgetLines shows the budgets that the cluster's level has, and which of several boards takes most of each.
+// BudgetLines shows the memory budget and the disk budget, as far as the cluster's feature level has them. If there are
+// several boards, it names the one that takes most of each.
 func BudgetLines(s *wirepb.StatusResponse) (lines []string) {
 	use := func(used, budget uint64) string {
 		return fmt.Sprintf("%s of %s used (%d %%)", render.Bytes(used), render.Bytes(budget), 100*used/max(budget, 1))

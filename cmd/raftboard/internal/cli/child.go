@@ -17,8 +17,12 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// impliedNameVariable repeats RAFTBOARD_AS if that only tells a command whose credential it has. Such a name is
-// not stated to the nodes, which would refuse it beside another credential.
+// This file starts the child processes of commands such as work, run and lock, and gives them the environment with
+// which their own raftboard calls reach the same board under the same name.
+
+// impliedNameVariable holds a copy of RAFTBOARD_AS if the user did not choose that name, but it was taken from the
+// credential to tell the child who it is. A child does not send such a name to the nodes, which would refuse it if the
+// child used another credential.
 const impliedNameVariable = "RAFTBOARD_AS_IMPLIED"
 
 // LearnName finds out whose credential this is, for ConnectionEnv. The caller has connected.
@@ -32,7 +36,7 @@ func (rem *Remote) LearnName(ctx context.Context) error {
 		return nil
 	}
 	name, err := rem.Me(ctx)
-	if state.CheckName(name) == "" { // that of a node's certificate is reserved, so curl could not state it
+	if state.CheckName(name) == "" { // the name in a node's certificate is reserved, so a script could not send it with curl
 		g.impliedName = name
 	}
 	return err
@@ -45,7 +49,8 @@ func (rem *Remote) ConnectionEnv(ctx context.Context) []string {
 	return rem.shared.Load().currentEnv(ctx, rem.g.identityEnv())
 }
 
-// QuickConnectionEnv waits for the nodes' URLs only if none is configured, because others may be waiting for the caller's lock.
+// QuickConnectionEnv is ConnectionEnv for a caller that holds a lock for which others may be waiting. It asks the nodes
+// for their URLs only if none is configured.
 func (rem *Remote) QuickConnectionEnv(ctx context.Context) []string {
 	if shared := rem.shared.Load(); len(shared.urls.configured) > 0 {
 		return shared.handOut(rem.g.identityEnv())

@@ -8,14 +8,16 @@ import (
 	"raftboard/internal/login/profile"
 )
 
-// addresses are the endpoints or the URLs that children get.
+// addresses are the gRPC endpoints or the HTTP URLs that child processes get. They begin as what the user has
+// configured. The nodes' own addresses are added only if the user reaches the nodes directly, because children must not
+// bypass a proxy or a tunnel.
 type addresses struct {
 	configured []string
-	found      []string
-	direct     bool // a configured one has been a node's own, so there is no proxy or tunnel to stay with
+	found      []string // as the nodes report them
+	direct     bool     // a configured address has been seen to be a node's own
 }
 
-// take keeps the old addresses if no node has answered.
+// take records the addresses that the nodes have reported. It keeps the old ones if no node has answered.
 func (a *addresses) take(found []string) {
 	if len(found) > 0 {
 		a.found = found
@@ -29,7 +31,8 @@ func (a *addresses) stillValid() []string {
 	})
 }
 
-// current puts the configured addresses that no node has any more at the end.
+// current lists the configured addresses that are still valid, then the other nodes, and last the configured ones that
+// no node has any more.
 func (a *addresses) current() []string {
 	if !a.direct {
 		return a.configured
@@ -37,7 +40,8 @@ func (a *addresses) current() []string {
 	return profile.Behind(profile.Behind(a.stillValid(), a.found), a.configured)
 }
 
-// sharePort is how the HTTP clients, too, tell another name of a node from a proxy.
+// sharePort tells whether two lists of URLs have a scheme and port in common. If so, the configured URL is taken for
+// another name of a node, and not for a proxy. The HTTP clients use the same rule.
 func sharePort(some, others []string) bool {
 	schemeAndPort := func(text string) string {
 		if u, err := url.Parse(text); err == nil {

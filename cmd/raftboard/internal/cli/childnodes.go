@@ -21,7 +21,8 @@ import (
 // urlsLast is how long a list of URLs is used before the nodes are asked again, because one of them may have gone down.
 const urlsLast = 30 * time.Second
 
-// sharedNodes tells children where the nodes are: new ones in their variables, and running ones in a file.
+// sharedNodes tells child processes where the nodes are, even as the cluster's members change. A child gets the
+// addresses in its variables when it starts, and can read later changes from a file.
 type sharedNodes struct {
 	rem     *Remote
 	cluster *client.Cluster
@@ -77,7 +78,8 @@ func (g *Globals) inheritsEndpoints() bool {
 	return slices.Equal(splitList(Getenv("RAFTBOARD_ENDPOINTS")), g.Endpoints)
 }
 
-// keepCurrent also brings back a file that a cleaner of the temporary directory has removed.
+// keepCurrent asks the nodes for their URLs from time to time. That also writes the file again if a cleaner of the
+// temporary directory has removed it.
 func (s *sharedNodes) keepCurrent(ctx context.Context) {
 	for ctx.Err() == nil {
 		s.findURLs(ctx)
@@ -89,7 +91,8 @@ func (s *sharedNodes) keepCurrent(ctx context.Context) {
 	}
 }
 
-// membersChanged and doubtURLs do nothing in a command without children.
+// membersChanged updates the file, and has the URLs looked up again. Like doubtURLs, it does nothing on a nil receiver,
+// which is what a command without children has.
 func (s *sharedNodes) membersChanged() {
 	if s == nil {
 		return

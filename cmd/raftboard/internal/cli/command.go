@@ -14,7 +14,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Verb is what a command is made of.
+// Verb describes a command: its texts for help, its arguments and what it does.
 type Verb struct {
 	Use, Short string
 	Long       string // help wraps its paragraphs, and leaves indented lines as they are

@@ -47,8 +47,8 @@ func NewRemote(g *Globals, console *Console, version string) *Remote {
 // connectWithin bounds the search for a node that accepts a connection.
 const connectWithin = 3 * time.Second
 
-// noLeader is how long a command waits for somebody to lead: longer than an election, and an answer
-// of the kind "nobody leads" is out within five seconds.
+// noLeader is how long a command waits for the cluster to have a leader. It outlasts an election, and still lets the
+// command report within five seconds that there is none.
 const noLeader = 4 * time.Second
 
 // Connect finds out who calls and whether any node can be reached at all: a command that can go
@@ -132,7 +132,7 @@ func (rem *Remote) ClientConfig() (client.Config, error) {
 	return cfg, nil
 }
 
-// Me is who the nodes take this command for.
+// Me returns the name under which the nodes know this command.
 func (rem *Remote) Me(ctx context.Context) (string, error) {
 	if rem.g.As != "" {
 		return rem.g.AsName(), nil
@@ -199,7 +199,7 @@ func (rem *Remote) unreachable(endpoints []string, causes []error) error {
 	return unreachable{&exitcode.Error{Status: exitcode.Unavailable, Msg: "no node can be reached: " + strings.Join(list, "; "), Hint: hint}}
 }
 
-// cause shortens what the network said to what differs.
+// cause shortens a network error to the part that does not repeat the address.
 func cause(err error) string {
 	if proxied, is := errors.AsType[*egress.Error](err); is {
 		return proxied.Cause()
@@ -275,7 +275,7 @@ func (rem *Remote) Apply(ctx context.Context, cmd *boardpb.Command) (*boardpb.Re
 func (rem *Remote) Reading() client.ReadOptions {
 	mode, _ := rem.g.readMode() // checked by Prepare
 	opts := client.ReadOptions{Consistency: mode, AtLeast: rem.g.atLeast, Execution: rem.g.Execution}
-	// An ending is told once, so a quiet read leaves it to a command that shows it.
+	// The board reports an ended lease to its loop only once, so a quiet read must not use up that report.
 	if rem.g.Loop != "" && rem.Conn != nil && !rem.g.Quiet {
 		opts.Loop = rem.Conn.Board(rem.g.Board).AttachLoop(rem.g.Loop)
 	}
@@ -289,7 +289,7 @@ func (rem *Remote) ReadingAt(rev uint64) client.ReadOptions {
 	return opts
 }
 
-// Cluster is the operators' face.
+// Cluster connects, and returns the API for operating the cluster.
 func (rem *Remote) Cluster(ctx context.Context) (*client.Cluster, error) {
 	c, err := rem.Connect(ctx)
 	if err != nil {

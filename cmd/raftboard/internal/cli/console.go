@@ -63,7 +63,7 @@ func (con *Console) Prepare(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return exitcode.Usagef("-o json", "%v", err)
 	}
-	limitsWait := g.typed["wait-for"] && g.typed["timeout"] // a job that computes it may be past its deadline when it runs again
+	limitsWait := g.typed["wait-for"] && g.typed["timeout"] // there it may be 0 or less, if a job computes it from a deadline that has passed
 	if g.Timeout <= 0 && !limitsWait {
 		return exitcode.Usagef("--timeout 10s", "--timeout %v must be above zero", g.Timeout)
 	}
@@ -139,7 +139,8 @@ func (con *Console) PrintWrite(did string, cmd *boardpb.Command, r *boardpb.Resu
 	return con.PrintResult(r, text)
 }
 
-// Raw writes a value as it is; a terminal gets it escaped and with a line break, a stream one a line.
+// Raw writes a value as it is, except that a terminal gets it escaped. It adds a line break on a terminal, and if the
+// value is one of a stream.
 func (con *Console) Raw(value []byte, stream bool) error {
 	if con.StdoutTerminal || stream {
 		value = append(value[:len(value):len(value)], '\n')
@@ -148,10 +149,12 @@ func (con *Console) Raw(value []byte, stream bool) error {
 	return err
 }
 
-// SayRev tells a reader the rev from which a wait misses nothing. Only a loop can wait, and the
-// commands that run, work and lock start would fill their logs with it.
+// SayRev prints the rev of a read, from which a later "raftboard wait --after" misses no change. That command needs
+// --loop, so SayRev prints nothing without one. Nor does it inside run, work and lock, where it would fill the logs.
 func (con *Console) SayRev(rev uint64) {
-	if rev > 0 && con.g.Loop != "" && !con.Out.Machine() && os.Getenv("RAFTBOARD_KEY")+os.Getenv("RAFTBOARD_LOCK_GENERATION") == "" {
+	canWait := rev > 0 && con.g.Loop != ""
+	isChild := os.Getenv("RAFTBOARD_KEY") != "" || os.Getenv("RAFTBOARD_LOCK_GENERATION") != ""
+	if canWait && !isChild && !con.Out.Machine() {
 		con.Warn("read at rev %d; give it to wait with --after %[1]d", rev)
 	}
 }
@@ -181,7 +184,8 @@ func (con *Console) PrintSaved(path string, o render.Object, text string) error 
 
 // ShowProgress rewrites the last line of a terminal. An empty text erases it.
 func (con *Console) ShowProgress(text string) {
-	if con.StderrTerminal && !con.g.Quiet && (text != "" || con.progressShown) {
+	changesLine := text != "" || con.progressShown
+	if con.StderrTerminal && !con.g.Quiet && changesLine {
 		_, _ = fmt.Fprint(con.Stderr, "\r\x1b[K"+text) // a broken stderr must not stop the command
 		con.progressShown = text != ""
 	}

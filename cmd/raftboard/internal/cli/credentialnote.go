@@ -54,11 +54,17 @@ func (g *Globals) sourceOf(flag string) string {
 // hidesLogin tells that a variable, which its user may have forgotten, takes the place of the profile's token.
 func (g *Globals) hidesLogin() bool {
 	p := g.login.profile
-	return p != nil && g.HasCredential() && g.TokenFile != p.TokenFile() && !g.Typed(g.credentialFlag())
+	if p == nil || !g.HasCredential() {
+		return false
+	}
+	return g.TokenFile != p.TokenFile() && !g.Typed(g.credentialFlag())
 }
 
 // loginRefused tells that the nodes' hint, which asks for a bare token, is wrong for this user of a profile.
 func (g *Globals) loginRefused(err error) bool {
 	e, is := errors.AsType[*exitcode.Refused](err)
-	return is && (g.login.tokenOwner != nil || g.hidesLogin()) && e.Result.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
+	if !is || e.Result.GetCode() != boardpb.Code_CODE_UNAUTHENTICATED {
+		return false
+	}
+	return g.login.tokenOwner != nil || g.hidesLogin()
 }

@@ -38,7 +38,8 @@ func (g *Globals) DeclareDataDir(root *cobra.Command, names ...string) {
 	}
 }
 
-// SignInAsLocalNode is for a command that has found no credential and tries a node's directory. Endpoints that were given stay.
+// SignInAsLocalNode signs in with the certificate in a node's directory, for a command that has found no other
+// credential. It keeps endpoints that the user has given.
 func (g *Globals) SignInAsLocalNode(dir string) error {
 	g.DataDir, g.typed["endpoints"], g.signedIn = dir, g.flags.Changed("endpoints"), true
 	return g.signInAsNode()
@@ -74,9 +75,10 @@ func (g *Globals) signInAsNode() error {
 	return nil
 }
 
-// nameOnlyOwnNode expects the server name of --data-dir from that node alone, because the certificates of the others have
-// other names. The client gets that name as the node's address, and a dialer that knows where it is. Nodes that manage
-// their own certificates all have the name localhost, and need none of this.
+// nameOnlyOwnNode makes the client expect the server name from --data-dir only of that one node, because the
+// certificates of the others have other names. To that end, it replaces the node's address with that name, and gives
+// the client a dialer that maps the name back. Nodes that manage their own certificates all have the name localhost,
+// and need none of this.
 func (g *Globals) nameOnlyOwnNode(cfg *client.Config) (err error) {
 	own := g.ownNode
 	if own.ServerName == "" || own.ServerName == "localhost" || g.Typed("server-name") {

@@ -74,8 +74,8 @@ func GivenMs(flags *pflag.FlagSet, name string) *int64 {
 	return new(d.Milliseconds())
 }
 
-// SameSignal is how long a signal that comes again is the same one: timeout sends it to the process and
-// to its group.
+// SameSignal is the time within which a second signal counts as the same one. The program timeout sends its signal
+// twice: to the process and to its group.
 const SameSignal = 200 * time.Millisecond
 
 const Day = 24 * time.Hour

@@ -122,7 +122,9 @@ func readEnv(fs *pflag.FlagSet) error {
 	fs.VisitAll(func(f *pflag.Flag) {
 		variable := VariableOf(f)
 		value := Getenv(variable)
-		if err != nil || f.Changed || variable == "" || value == "" || tokenGiven && f.Name == "token-file" {
+		isSet := variable != "" && value != ""
+		flagWins := f.Changed || tokenGiven && f.Name == "token-file"
+		if err != nil || !isSet || flagWins {
 			return
 		}
 		if f.Name == "as" && value == Getenv(impliedNameVariable) {
@@ -179,12 +181,12 @@ func (g *Globals) WhoAmI() (string, error) {
 	return profile.DefaultName(), nil
 }
 
-// ExecutionFlag is of the reads that can show one execution alone.
+// ExecutionFlag adds --execution to a command that reads.
 func (g *Globals) ExecutionFlag(c *cobra.Command) {
 	c.Flags().StringVar(&g.Execution, "execution", "", "read only what was written in this execution (see raftboard execution)")
 }
 
-// AtRevFlag is of the reads that can look back, at a rev or at an execution.
+// AtRevFlag adds --at-rev and --execution to a command that can read an earlier state.
 func (g *Globals) AtRevFlag(c *cobra.Command, rev *uint64) {
 	g.ExecutionFlag(c)
 	c.Flags().Uint64Var(rev, "at-rev", 0, "read the state right after this rev, a commit's number (default: now)")

@@ -32,8 +32,8 @@ func Waiting(wait time.Duration) string {
 	return "waiting up to " + wait.String()
 }
 
-// takeEventually joins the line again whenever the board's longest wait has run out. It also outlasts
-// an outage, because a standby is needed most after one.
+// takeEventually is Take for --wait forever. It asks again whenever the board's longest wait has run out. It also
+// outlasts an outage, because a process that waits as a standby is needed most after one.
 func (t *Taker) takeEventually(ctx context.Context, request Request) (*boardpb.Result, error) {
 	if err := t.open(ctx, client.MaxWait); err != nil { // a wrong address must not look like an outage
 		return nil, err

@@ -25,12 +25,13 @@ func CountOf[N int | uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// Plain takes off what gRPC wraps around the words of the network.
+// Plain removes gRPC's wrapping from the text of a network error.
 func Plain(text string) string {
 	return regexp.MustCompile(`connection error: desc = "transport: Error while dialing: (?:dial tcp \S+: connect(?:ex)?: )?([^"]*)"`).ReplaceAllString(text, "$1")
 }
 
-// StatusLine is what ends every answer about files, a refusal too.
+// StatusLine returns the last line of an answer about shared files, which gives their status, or "". A refusal has one
+// too.
 func StatusLine(r *boardpb.Result) string {
 	if r.GetFile().GetStatus() == nil {
 		return ""

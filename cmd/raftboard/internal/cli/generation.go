@@ -14,6 +14,10 @@ import (
 	"raftboard/fsm/state"
 )
 
+// Each grant of a lease has a number, its generation, and the board refuses a write that names an old one. Users seldom
+// type that number. This file finds it: in --gen, in the variables that work and run set, or by asking the board what
+// the session of --loop holds.
+
 // FillGenerations gives a command the generations of --loop where its flags name none. The board still
 // checks them, so a lease that ends in between fences the command as usual.
 func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) error {
@@ -78,7 +82,8 @@ func (rem *Remote) FillGenerations(ctx context.Context, cmd *boardpb.Command) er
 	return err
 }
 
-// attach makes a set or an append partial work on an item. The writer did not ask for that, so the key outlives the item.
+// attach makes a set or an append partial work on an item, or with nil undoes that. The writer did not ask for it, so
+// Keep makes the written key outlive the item.
 func attach(cmd *boardpb.Command, item *boardpb.LeaseRef) {
 	if set := cmd.GetSet(); set != nil {
 		set.ForClaim, set.Keep = item, item != nil
@@ -90,7 +95,8 @@ func attach(cmd *boardpb.Command, item *boardpb.LeaseRef) {
 // Detach undoes attach if the cluster's feature level refused it, and reports whether to send the write again.
 func Detach(cmd *boardpb.Command, err error) bool {
 	refused, is := errors.AsType[*exitcode.Refused](err)
-	if !is || refused.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE || !cmd.GetSet().GetKeep() && !cmd.GetAppend().GetKeep() {
+	wasAttached := cmd.GetSet().GetKeep() || cmd.GetAppend().GetKeep()
+	if !is || refused.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE || !wasAttached {
 		return false
 	}
 	attach(cmd, nil)

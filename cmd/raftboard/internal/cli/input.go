@@ -65,7 +65,8 @@ func (v *ValueFlags) Load(args []string, read func(name string) ([]byte, error))
 	case source == "":
 		return []byte(args[0]), true, nil
 	}
-	if _, err := os.Stat(source); v.Text && len(args) > 0 && source != userfile.Standard && err != nil {
+	mayBeText := v.Text && len(args) > 0 && source != userfile.Standard // such as "@ann please look"
+	if _, err := os.Stat(source); mayBeText && err != nil {
 		return nil, false, exitcode.Usagef("an argument that begins with @ names a file; to store such a text, give - and pipe it in", "%v", err)
 	}
 	raw, err = read(source)
@@ -92,8 +93,13 @@ func (v *ValueFlags) ReadBeside(files []string, in *userfile.Reader, args []stri
 		return []byte("null"), nil
 	}
 	raw, err := v.Read(in, args)
-	// The shell turns --attach *.pdf into one attachment and a value.
-	if info, missing := os.Stat(First(args)); len(files) > 0 && missing == nil && (err != nil || v.Text && !info.IsDir() && isLeftOut(args[0], files)) {
+	// The shell turns --attach *.pdf into one attachment and a value, so a value that names a file is suspect.
+	info, missing := os.Stat(First(args))
+	if len(files) == 0 || missing != nil {
+		return raw, err
+	}
+	textIsSibling := v.Text && !info.IsDir() && isLeftOut(args[0], files)
+	if err != nil || textIsSibling {
 		return nil, exitcode.Usagef("repeat --attach for each file, or attach their directory; to store the path itself, pipe it to --text -",
 			"%q is a file, and stands in the place of the value", args[0])
 	}
@@ -121,7 +127,7 @@ func ReadText(args []string, file string, read func(name string) ([]byte, error)
 	return string(raw), cmp.Or(err, userfile.CheckText(userfile.Label(file), string(raw)))
 }
 
-// CiteFlag is of the writes that store a record.
+// CiteFlag adds --cite to a command that stores a record.
 func CiteFlag(fs *pflag.FlagSet, cites *[]string) {
 	fs.StringArrayVar(cites, "cite", nil, "cite this source, such as facts/a, facts/a@3, lease:claims/a#2 or msg:17; repeatable")
 }

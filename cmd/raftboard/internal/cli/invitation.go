@@ -109,7 +109,9 @@ func readPaste(terminal io.Reader, prompts io.Writer) (string, error) {
 		default:
 			text += string(line)
 			waiting := keys.Buffered() == 0 // otherwise an empty line is part of the paste
-			if invite.Whole(text) || waiting && len(line) == 0 && (key == '\r' || previous != '\r') {
+			endsCRLF := key == '\n' && previous == '\r'
+			emptyLine := len(line) == 0 && !endsCRLF
+			if invite.Whole(text) || waiting && emptyLine {
 				return text, nil
 			}
 			if line = nil; waiting {

@@ -30,7 +30,12 @@ func (rem *Remote) tryLocalNode() error {
 	}
 	named := Getenv("RAFTBOARD_DATA_DIR")
 	dir := cmp.Or(named, DefaultDataDir)
-	if node, err := transport.ReadLocalAccess(dir); err == nil && (named != "" || node.Endpoint == g.Endpoints[0]) && isRunning(node, g.Timeout) {
+	node, err := transport.ReadLocalAccess(dir)
+	if err != nil {
+		return nil
+	}
+	isMeant := named != "" || node.Endpoint == g.Endpoints[0]
+	if isMeant && isRunning(node, g.Timeout) {
 		rem.console.WarnOfLoss("note: you have no login, so this command signs in as the node of %s", dir)
 		return g.SignInAsLocalNode(dir)
 	}

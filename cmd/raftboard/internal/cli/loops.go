@@ -9,6 +9,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A loop is a session on the board: it holds leases, and ends when nobody renews it within its TTL. This file opens and
+// closes loops for commands that make a call or two and then exit.
+
 // Bounds of the loop a one-shot command opens for itself.
 const (
 	ShortestLoop = 30 * time.Second
@@ -22,7 +25,7 @@ func LoopTTL(lease time.Duration) time.Duration {
 	return min(max(ShortestLoop, 2*lease), longestLoop)
 }
 
-// OpenLoop opens a loop that nobody renews but the verbs that name it.
+// OpenLoop opens a loop that this process does not renew. Only later commands that name it keep it alive.
 func (rem *Remote) OpenLoop(ctx context.Context, ttl time.Duration, label string) (string, error) {
 	b, err := rem.Board(ctx)
 	if err != nil {
@@ -44,8 +47,8 @@ func (rem *Remote) CloseLoop(ctx context.Context, id string) {
 	}
 }
 
-// ApplyInLoop is Apply for what needs a loop. Where none is named it opens one for this call, which
-// can hold nothing: the answer then says who does.
+// ApplyInLoop is Apply for a command that needs a loop. Without --loop it opens one for this call. That loop holds no
+// lease, so the board's refusal then says who does.
 func (rem *Remote) ApplyInLoop(ctx context.Context, cmd *boardpb.Command) (*boardpb.Result, error) {
 	if rem.g.Loop != "" {
 		return rem.Apply(ctx, cmd)
@@ -61,10 +64,10 @@ func (rem *Remote) ApplyInLoop(ctx context.Context, cmd *boardpb.Command) (*boar
 	return r, err
 }
 
-// LastWords bounds the calls made after the child ended, also when we are interrupted.
+// LastWords bounds the calls that clean up after a child has ended or the command was interrupted.
 const LastWords = 5 * time.Second
 
-// WaitNoMore ends the wait for news of somebody who was interrupted.
+// WaitNoMore cancels an interrupted command's wait on the board. key is the idempotency key of that wait.
 func (rem *Remote) WaitNoMore(ctx context.Context, l *client.Loop, key string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), LastWords)
 	defer cancel()

@@ -7,7 +7,7 @@ import (
 	"raftboard/internal/format/marktext"
 )
 
-// WarnOfMark says what is wrong with a value that a command prints, unless the mark is nil.
+// WarnOfMark warns that a value which a command prints was marked as wrong, or builds on one that was. m may be nil.
 func (con *Console) WarnOfMark(m *boardpb.Mark) {
 	if m != nil {
 		con.WarnOfLoss("warning: %s; %s", marktext.Sentence(m), con.Hint("see {trace $ref}", strings.TrimPrefix(m.Ref, "kv:")))

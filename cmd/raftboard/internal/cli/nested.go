@@ -11,7 +11,8 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// A note waits briefly for the leader, and then for what any node has. The command itself reports a cluster that does not answer.
+// The read for the note on nested items waits briefly for the leader, and then takes a stale answer from any node.
+// If that fails too, there is no note: the command itself reports a cluster that does not answer.
 const (
 	nestedNoteTimeout      = time.Second
 	nestedNoteStaleTimeout = 3 * time.Second

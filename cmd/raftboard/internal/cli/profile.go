@@ -18,7 +18,7 @@ type login struct {
 	token     bool             // and so is the credential
 	withheld  string           // why a profile, or its token, was not used
 
-	tokenOwner, caOwner *profile.Profile // see owner
+	tokenOwner, caOwner *profile.Profile // the profiles that own the token file and the CA file in use, if any
 }
 
 // ProfileInUse is nil until SignIn has found one.
@@ -55,7 +55,8 @@ func (rem *Remote) SignIn() error {
 		rem.console.Warn("warning: other users may be able to read your token; run: chmod 600 %s", hint.Quote(p.TokenFile()))
 	}
 	known := slices.ContainsFunc(g.Endpoints, func(addr string) bool { return slices.Contains(p.Endpoints, addr) })
-	if g.Profile != "" && !known && !g.login.token && g.HasCredential() { // two clusters may share an authority
+	hasOtherCredential := !g.login.token && g.HasCredential()
+	if g.Profile != "" && !known && hasOtherCredential { // two clusters may share an authority
 		rem.console.WarnOfLoss("warning: this command uses neither the endpoints nor the token of the profile %s, and goes to %s",
 			p.Name, strings.Join(g.Endpoints, ", "))
 	}
@@ -73,8 +74,8 @@ func (g *Globals) refuseOtherCluster(p *profile.Profile) error {
 		}
 		return nil
 	}
-	otherToken := g.login.tokenOwner != nil && g.login.tokenOwner.ClusterID != p.ClusterID
-	if otherToken && !g.Typed("token-file") || p.Foreign(g.TLS.CA) && !g.Typed("cacert") {
+	otherToken := g.login.tokenOwner != nil && g.login.tokenOwner.ClusterID != p.ClusterID && !g.Typed("token-file")
+	if otherToken || p.Foreign(g.TLS.CA) && !g.Typed("cacert") {
 		return exitcode.Usagef(Overruled(p.Name, g.WinningVariables()), "you named the profile %s, but variables lead to another cluster", p.Name)
 	}
 	return nil
@@ -83,7 +84,8 @@ func (g *Globals) refuseOtherCluster(p *profile.Profile) error {
 // useProfile fills in what flags and variables have left open.
 func (g *Globals) useProfile() error {
 	named, hasEndpoints := g.Profile != "", g.flags.Changed("endpoints")
-	if !named && hasEndpoints && g.TLS.CA != "" && g.HasCredential() {
+	fullyConfigured := hasEndpoints && g.TLS.CA != "" && g.HasCredential()
+	if !named && fullyConfigured {
 		return nil
 	}
 	store := profile.UserStore()

@@ -7,6 +7,10 @@ import (
 	"raftboard/internal/login/profile"
 )
 
+// A command reads its token and its CA from files that may belong to a profile, which is a saved login. A later login
+// can put another cluster's files there. This file ties a running command, and its children, to the cluster that it
+// began with.
+
 // owner is the profile that has this file, or nil. Flags and variables can name a profile's files too, as they do for a child.
 func (g *Globals) owner(file string) *profile.Profile {
 	if p := g.login.profile; p != nil && (file == p.TokenFile() || file == p.CAFile()) {
@@ -28,7 +32,8 @@ func (g *Globals) owners() (owners []*profile.Profile) {
 	return owners
 }
 
-// findOwners ties the command to the cluster whose login its files hold now. A child is tied to its parent's cluster.
+// findOwners notes which profiles own the command's files. In a child, it refuses if one of them now belongs to another
+// cluster than the parent has pinned.
 func (g *Globals) findOwners() error {
 	g.login.tokenOwner, g.login.caOwner = g.owner(g.TokenFile), g.owner(g.TLS.CA)
 	for _, p := range g.owners() {

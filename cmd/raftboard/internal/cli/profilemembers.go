@@ -7,8 +7,8 @@ import (
 	"raftboard/internal/login/profile"
 )
 
-// followMembers keeps the addresses in the profile current. It works beside the command, and no failure of it concerns the
-// command. Close waits for the first look.
+// followMembers keeps the nodes' addresses in the profile current. It runs in the background, and its failures do not
+// fail the command. Close waits for its first update.
 func (rem *Remote) followMembers(ctx context.Context) {
 	login := rem.g.login
 	if !login.endpoints || !login.token || !login.profile.FollowMembers {
@@ -32,7 +32,7 @@ func (rem *Remote) followMembers(ctx context.Context) {
 	}()
 }
 
-// FollowMembers does the same for a command that dials a client of its own.
+// FollowMembers is followMembers for a command that does not call Connect, but dials a client of its own.
 func (rem *Remote) FollowMembers(ctx context.Context, cfg client.Config) (err error) {
 	if p := rem.g.login.profile; p != nil && p.FollowMembers {
 		if rem.Conn, err = client.Dial(cfg); err == nil {

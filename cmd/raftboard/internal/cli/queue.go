@@ -21,7 +21,8 @@ func HeldBackText(cause, rule string) string {
 	return "the queue " + rule + " " + budgettext.HeldBack(cause)
 }
 
-// BudgetStopText says which budget has stopped a rule and how to go on, or is "". It follows the name of the queue.
+// BudgetStopText says which budget has stopped a queue and how to go on, or is "". The caller puts the queue's name
+// before it.
 func (c *Console) BudgetStopText(rule *boardpb.QueueRule) string {
 	s := rule.StoppingBudget()
 	if s == nil {
@@ -50,7 +51,7 @@ func RateText(rate float64) string {
 	}
 }
 
-// KeyOrOwnItem wants one key, which a command of work or run may leave out.
+// KeyOrOwnItem checks that the arguments are one key. Inside a job of work or run, that may be left out.
 func KeyOrOwnItem(c *cobra.Command, args []string) error {
 	if len(args) == 0 && KeyOf(args) == "" {
 		return exitcode.Usagef("name the item, such as claims/a", "%s takes a KEY outside a command of work or run, and in a batch", c.Name())
@@ -66,7 +67,7 @@ func KeyOf(args []string) string {
 	return args[0]
 }
 
-// OpenText says why a command that is to end with the queue does not.
+// OpenText explains that a command which would end once the queue is empty still waits, because the queue is open.
 func (con *Console) OpenText(queue *wirepb.QueueAnswer) string {
 	pattern := ""
 	for _, row := range queue.GetRules() {

@@ -15,7 +15,7 @@ import (
 // nodeRefusal marks a refusal whose hint is still the node's, which names fields instead of flags.
 type nodeRefusal struct {
 	*exitcode.Refused
-	fromClient error // which knows why a connection failed; may be nil
+	fromClient error // the client's error, which knows why a connection failed; may be nil
 }
 
 func (e nodeRefusal) Unwrap() error { return e.Refused }
@@ -24,7 +24,7 @@ func RefusedByNode(r *boardpb.Result) error {
 	return nodeRefusal{Refused: &exitcode.Refused{Result: r}}
 }
 
-// Settled makes an error of everything that is not ok.
+// Settled turns a call's error, and any outcome but ok, into an error with an exit status.
 func Settled(r *boardpb.Result, err error) (*boardpb.Result, error) {
 	if err != nil {
 		return nil, Refused(err)
@@ -35,7 +35,7 @@ func Settled(r *boardpb.Result, err error) (*boardpb.Result, error) {
 	return r, nil
 }
 
-// Refused gives an error of the client the form that has a status.
+// Refused converts an error of the client into one that has an exit status.
 func Refused(err error) error {
 	var e *client.Error
 	if errors.As(err, &e) && e.Result != nil && !errors.Is(err, context.Canceled) {
@@ -55,13 +55,13 @@ func Hinted(err error, hint string) error {
 	return &exitcode.Refused{Result: r}
 }
 
-// Refusal is one this program decides, in the form the board would give it.
+// Refusal makes a refusal of this program's own, in the form that one from the board has.
 func Refusal(code boardpb.Code, message, hint string) error {
 	return &exitcode.Refused{Result: &boardpb.Result{Code: code, Message: message, Hint: hint}}
 }
 
-// WithinKeys gives a command that was called without a pattern, so for all keys, and was refused because the
-// caller's credential reaches only some, the hint to name those. example is its template, with one argument.
+// WithinKeys improves the hint if a command without a pattern, which means all keys, was refused because the credential
+// reaches only some. The new hint names one of those patterns. example is a template of the command, with one argument.
 func (rem *Remote) WithinKeys(ctx context.Context, example string, args []string, err error) error {
 	if len(args) > 0 || exitcode.From(err) != exitcode.Forbidden {
 		return err
@@ -71,7 +71,10 @@ func (rem *Remote) WithinKeys(ctx context.Context, example string, args []string
 		return err
 	}
 	own, _, unknown := rem.Conn.OwnCredential(ctx, you)
-	if unknown != nil || len(own.GetKeys()) == 0 || len(own.Boards) > 0 && !slices.Contains(own.Boards, rem.g.Board) {
+	if unknown != nil || len(own.GetKeys()) == 0 {
+		return err
+	}
+	if reachesBoard := len(own.Boards) == 0 || slices.Contains(own.Boards, rem.g.Board); !reachesBoard {
 		return err
 	}
 	return Hinted(err, "name a pattern within its keys: "+rem.console.Hint(example, own.Keys[0]))

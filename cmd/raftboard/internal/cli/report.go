@@ -93,14 +93,15 @@ func (rep Reporter) gaveGeneration0() bool {
 	return gen != nil && gen.Changed && gen.Value.String() == "0"
 }
 
-// describeCall asks the board what makes a hint exact. If the caller is in its own way, it adds the
-// caller's loop to r. A read that fails here only leaves the hint more general.
+// describeCall reads from the board what makes the hint for a refusal exact. If the caller holds the lease in another
+// of its own loops, it adds that loop to r. A read that fails here only leaves the hint more general.
 func (rep Reporter) describeCall(ctx context.Context, r *boardpb.Result) nextstep.Call {
 	call := nextstep.Call{Verb: verbOf(rep.Console.Command)}
 	setTwice := call.Verb == "set" && r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.YourVersion == 0
-	fenced := r.Holder != "" && (r.Code == boardpb.Code_CODE_NOT_HOLDER || r.Code == boardpb.Code_CODE_NO_LEASE)
+	notHolder := r.Holder != "" && (r.Code == boardpb.Code_CODE_NOT_HOLDER || r.Code == boardpb.Code_CODE_NO_LEASE)
 	undeclared := r.Code == boardpb.Code_CODE_UNDECLARED_NAMESPACE
-	if !setTwice && !fenced && !undeclared && r.Outcome != boardpb.Outcome_OUTCOME_HELD {
+	needsCaller := setTwice || notHolder || r.Outcome == boardpb.Outcome_OUTCOME_HELD
+	if !needsCaller && !undeclared {
 		return call
 	}
 	defer rep.Remote.Close()
@@ -118,7 +119,7 @@ func (rep Reporter) describeCall(ctx context.Context, r *boardpb.Result) nextste
 	case setTwice && r.Author == call.Caller:
 		answer, _, _ := b.Get(ctx, r.Key, client.ReadOptions{})
 		call.Mode = answer.GetMode()
-	case fenced && r.Holder == call.Caller:
+	case notHolder && r.Holder == call.Caller:
 		answer, _, _ := b.Leases(ctx, &wirepb.LeasesQuery{Pattern: r.Key, Holder: call.Caller}, client.ReadOptions{})
 		if rows := answer.GetLeases(); len(rows) == 1 && rows[0].Lease.Loop != rep.Console.g.Loop {
 			r.HolderLoop = rows[0].Lease.Loop
@@ -130,7 +131,8 @@ func (rep Reporter) describeCall(ctx context.Context, r *boardpb.Result) nextste
 // conflictData is what a phase holds after a conflict. Only this answer shows it to a writer who is not the owner.
 func conflictData(err error) string {
 	e, is := errors.AsType[*exitcode.Refused](err)
-	if !is || e.Result.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || !strings.HasPrefix(e.Result.Key, "phase:") || len(e.Result.Value) == 0 {
+	isPhaseConflict := is && e.Result.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && strings.HasPrefix(e.Result.Key, "phase:")
+	if !isPhaseConflict || len(e.Result.Value) == 0 {
 		return ""
 	}
 	return OneLine(e.Result.Value)

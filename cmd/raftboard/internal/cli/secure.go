@@ -39,7 +39,8 @@ func (g *Globals) Secure() (func() (*tls.Config, error), error) {
 	return secure, nil
 }
 
-// certHint says where the name of a missing file comes from, and of another how to look into it.
+// certHint is the hint for a certificate's file that cannot be loaded. For a missing file it names the flag and the
+// variable, and for any other the command that shows its content.
 func (g *Globals) certHint(err error) string {
 	var missing *fs.PathError
 	if !errors.As(err, &missing) || !errors.Is(err, fs.ErrNotExist) {
@@ -65,13 +66,14 @@ func LongCertificateWarning(flag string, ttl, backdated time.Duration) string {
 		flag, longest.Hours())
 }
 
-// SecureEnv says the same to the commands of a child, wherever it goes.
+// SecureEnv passes the TLS settings and the credential on to a child. Its paths are absolute, because the child may
+// change its directory.
 func (g *Globals) SecureEnv() []string {
 	return []string{"RAFTBOARD_CACERT=" + FromRoot(g.TLS.CA), "RAFTBOARD_CERT=" + FromRoot(g.TLS.Cert), "RAFTBOARD_KEY_FILE=" + FromRoot(g.TLS.Key),
 		"RAFTBOARD_SERVER_NAME=" + g.serverName, "RAFTBOARD_TOKEN=" + g.Token, "RAFTBOARD_TOKEN_FILE=" + FromRoot(g.TokenFile)}
 }
 
-// FromRoot makes a path good in every directory; "" is none.
+// FromRoot makes a path absolute. It leaves "" as it is.
 func FromRoot(path string) string {
 	if path == "" {
 		return ""
@@ -82,8 +84,8 @@ func FromRoot(path string) string {
 	return path
 }
 
-// checkToken says before any node is asked that a token is none, and that its file is missing, or empty as a
-// failed "token create > FILE" leaves it.
+// checkToken refuses, before any node is asked, a text that is no token, and a token file that is missing or empty. A
+// failed "token create > FILE" leaves an empty one.
 func (g *Globals) checkToken(con *Console) error {
 	if g.TokenFile == "" {
 		if g.Token != "" && !isToken(g.Token) {
@@ -122,7 +124,8 @@ func isToken(text string) bool {
 func ValidCredentials(saved *boardpb.ClusterRecord) (valid []*boardpb.CredentialPut) {
 	now := saved.GetTMs() + max(0, time.Now().UnixMilli()-saved.GetWallMs())
 	for _, c := range saved.GetCredentials() {
-		if c.RevokedBy == "" && !c.AdmitsNodes && (c.ExpiresTMs == 0 || c.ExpiresTMs > now) {
+		expired := c.ExpiresTMs != 0 && c.ExpiresTMs <= now
+		if c.RevokedBy == "" && !c.AdmitsNodes && !expired {
 			valid = append(valid, &boardpb.CredentialPut{Credential: c, TtlMs: max(0, c.ExpiresTMs-now)})
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"raftboard/transport/certs"
 )
 
-// signInNote says where the addresses and the credential came from, after a failure that may be theirs. The hints
-// of nodes and of the client know nothing of profiles.
+// signInNote says where the addresses and the credential came from, after a failure that they may have caused. The
+// hints of nodes and of the client know nothing of profiles.
 func (rem *Remote) signInNote(err error) string {
 	g, verb := rem.g, verbOf(rem.console.Command)
 	var r *boardpb.Result
@@ -24,6 +24,7 @@ func (rem *Remote) signInNote(err error) string {
 	}
 	refusal, _ := errors.AsType[nodeRefusal](err)
 	unknown := r.GetCode() == boardpb.Code_CODE_UNAUTHENTICATED
+	clusterUnavailable := r != nil && !unknown && r.Field != client.FieldTLS // the switch first rules out other codes
 	p := g.login.profile
 	switch {
 	case g.CredentialNote(r.GetCode()) != "":
@@ -38,7 +39,7 @@ func (rem *Remote) signInNote(err error) string {
 	case p != nil && !g.login.endpoints && errors.Is(refusal.fromClient, certs.ErrNoTLS):
 		return fmt.Sprintf("the profile %s made this command use TLS; for a cluster without it, give --profile none or %s",
 			p.Name, hint.Local.Export("RAFTBOARD_PROFILE", "none"))
-	case p != nil && r != nil && !unknown && r.Field != client.FieldTLS && verb == "status":
+	case p != nil && clusterUnavailable && verb == "status":
 		return fmt.Sprintf("this command used the profile %s; on a node's machine, raftboard status --data-dir DIR needs none, and no leader", p.Name)
 	case p != nil && !unknown:
 		return fmt.Sprintf("this command used the profile %s; raftboard profile show prints it, and --profile none goes without it", p.Name)

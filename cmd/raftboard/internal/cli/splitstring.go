@@ -12,8 +12,10 @@ import (
 // constant: the beginning of a join or login string, and a word that may be a later piece of one.
 var stringStart, stringPiece = lazyregexp.New(`rb(join|login)_([\w-]|$)`), lazyregexp.New(`[\w-]{12,}`)
 
-// HideSplitString replaces an error that may repeat a piece of a string. Redact cannot recognize such a piece, because it has no
-// prefix. An error about the command line itself may quote any part of any argument.
+// HideSplitString keeps a secret out of an error. A join or login string that was pasted without quotes may arrive
+// split into several arguments, and invite.Redact cannot recognize the later pieces, which have no prefix. So this
+// replaces an error that repeats such a piece. It replaces every error about the command line itself, which may quote
+// any part of any argument.
 func (con *Console) HideSplitString(args []string, err error) error {
 	at := slices.IndexFunc(args, func(arg string) bool {
 		return stringStart.MatchString(arg) && !slices.ContainsFunc(strings.Fields(arg), invite.Whole)

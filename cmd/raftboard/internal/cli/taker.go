@@ -11,22 +11,24 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// WaiterTTL is how long a killed process stays in the line for a key or a path.
+// WaiterTTL is the TTL of a loop that waits for a key or a path, and so how long a killed process keeps its place among
+// the waiters.
 const WaiterTTL = 5 * time.Second
 
-// Taker looks after the loop in which a command asks for a lease or a lock. The client does the waiting.
+// Taker asks for a lease or a lock on behalf of a command. It opens, prolongs and closes the loop, which is the session
+// on the board that will hold the grant. The client does the waiting.
 type Taker struct {
 	Remote *Remote
 	Board  *client.Board
 	TTL    time.Duration // of the loop once it holds the lease; 0 if the user named the loop
 	Loop   *client.Loop
 
-	HandsOver bool // the client is not to renew and end the lease
+	HandsOver bool // later commands will renew and end the lease, so this process's client must not
 
 	short bool // Loop was opened before TTL was known
 }
 
-// farAway is the round trip from which it pays to send one more command in order to save one.
+// farAway is the round-trip time from which it pays to send an extra command in order to save a round trip.
 const farAway = 20 * time.Millisecond
 
 // SizeLoop sets TTL for a lease whose duration must be read from the board. Far from the nodes, it opens a short
@@ -62,8 +64,9 @@ func (t *Taker) Take(ctx context.Context, wait time.Duration, request Request) (
 			return nil, err
 		}
 		r, err := t.ask(ctx, wait, request)
-		ownWait := wait > 0 && t.TTL > 0
-		if !ownWait || ctx.Err() != nil || r.GetOutcome() != boardpb.Outcome_OUTCOME_CANCELLED && !errors.Is(err, client.ErrLoopEnded) {
+		ownWait := wait > 0 && t.TTL > 0 // it has waited in a loop that the Taker opened
+		loopEnded := r.GetOutcome() == boardpb.Outcome_OUTCOME_CANCELLED || errors.Is(err, client.ErrLoopEnded)
+		if !ownWait || ctx.Err() != nil || !loopEnded {
 			if r, err = Settled(r, err); err == nil && ownWait {
 				err = t.prolongLoop(ctx)
 			}

@@ -7,7 +7,8 @@ import (
 	"raftboard/internal/worker/workerlimit"
 )
 
-// ReleaseParksVariable is "false" in a command of work whose attempt limit is for failures only.
+// ReleaseParksVariable is "false" in a job of work if only failures count against the worker's limit on attempts.
+// Releasing the item must then not park it.
 const ReleaseParksVariable = "RAFTBOARD_RELEASE_PARKS"
 
 // ignoreWorkerLimit keeps the limit of the worker that started this process from parking an item that cmd releases.

@@ -11,12 +11,15 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file rearranges the arguments of a mistaken command line, mostly from the way that another tool takes them.
+
 // theirs tells whether the user typed one of these commands of other tools.
 func (l *Line) theirs(names string) bool {
 	return slices.Contains(strings.Fields(names), strings.ToLower(l.Unknown))
 }
 
-// absorb finds a place for the arguments that another tool's command has after its key.
+// absorb moves the arguments that another tool's command has after its key, such as the amount of Redis's INCRBY, to
+// where our command needs them. form is our counterpart from the table Words.
 func (l *Line) absorb(form *Line) {
 	if l.theirs("broadcast announce") {
 		l.args = slices.Insert(l.args, 0, form.args[0])

@@ -27,7 +27,8 @@ var verbs = map[string]mend.Verb{
 	"queue list": mend.Queue, "queue pause": mend.Queue, "queue resume": mend.Queue, "queue limit": mend.Queue,
 }
 
-// Mend clears what stands in the line's way on the board. The console must have been prepared for this line.
+// Mend asks the board why the line would still be refused, and corrects it where it can: its key, its pattern or its
+// command. If no correction works, it drops the line. The console must have been prepared for this line.
 func (l *Line) Mend(ctx context.Context, con *cli.Console, remote *cli.Remote, refused error) {
 	l.widenFlags(refused)
 	verb, known := verbs[strings.TrimSpace(l.verb()+" "+l.lead)]
@@ -89,7 +90,7 @@ func (l *Line) widenFlags(err error) {
 	}
 }
 
-// widen corrects a command that was given the name of many keys in the place of one.
+// widen corrects a command that takes one key, but was given a queue or a pattern.
 func (l *Line) widen(pattern string) {
 	lacksName := l.is("claim") && strings.HasSuffix(l.args[0], "/") // as after an empty variable
 	if lacksName || len(l.args) > 1 || !strings.Contains(pattern, "*") {

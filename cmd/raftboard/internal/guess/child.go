@@ -8,8 +8,8 @@ import (
 	"raftboard/cmd/raftboard/internal/itemarg"
 )
 
-// mendChild lets a worker's command get its input. Otherwise a line that was corrected for another reason
-// would complete each item with the result of "echo {}".
+// mendChild corrects the command after the -- of work or run, so that it gets its item's input. Otherwise a line that
+// was corrected for another reason would complete each item with the result of "echo {}".
 func (l *Line) mendChild() {
 	if l.has("batch") {
 		return
@@ -30,7 +30,7 @@ func (l *Line) mendChild() {
 		}
 		return
 	}
-	if m.Stdin && l.is("run") { // which has no input there, and words its own fix
+	if m.Stdin && l.is("run") { // run puts no input on stdin, and suggests its own fix
 		return
 	}
 	l.note(m.Cause)

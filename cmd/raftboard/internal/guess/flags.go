@@ -53,7 +53,7 @@ func (l *Line) scan(words []string) bool {
 type scanner struct {
 	*Line
 	rest   []string
-	prefix bool // the first argument is one
+	prefix bool // a flag such as --prefix has said that the first argument is a prefix of keys
 	inline bool // a child's command has begun without --
 }
 
@@ -135,7 +135,7 @@ func (s *scanner) flag(word string) bool {
 	return true
 }
 
-// FlagOf finds the row for a flag that a command lacks.
+// FlagOf finds the row of the table Flags for a flag that a command lacks.
 func FlagOf(cmd *cobra.Command, name string) (Flag, bool) {
 	for _, row := range Flags {
 		fits := cmd.Parent() == cmd.Root() && slices.Contains(strings.Fields(row.Commands), cmd.Name())
@@ -146,7 +146,7 @@ func FlagOf(cmd *cobra.Command, name string) (Flag, bool) {
 	return Flag{}, false
 }
 
-// commonFlag finds a row that holds for every command that has our flag.
+// commonFlag finds the row of commonFlags for a flag, if the command has our counterpart.
 func commonFlag(cmd *cobra.Command, name string) (Flag, bool) {
 	for _, row := range commonFlags {
 		ours, _, _ := splitFlag(row.Ours)

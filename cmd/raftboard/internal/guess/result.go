@@ -7,6 +7,9 @@ import (
 	"raftboard/internal/format/units"
 )
 
+// This file corrects attempts to post an item and wait for its result. That takes post --result, where many users try
+// --wait.
+
 // isBareWait recognizes a post's --wait that no duration follows.
 func (s *scanner) isBareWait(f *pflag.Flag) bool {
 	if !s.is("post") || f.Name != "wait" {

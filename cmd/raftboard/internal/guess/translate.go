@@ -139,7 +139,8 @@ func parseForm(root *cobra.Command, ours string) *Line {
 	return form
 }
 
-// fill puts the user's arguments into a form of the table. If they do not fit, the form keeps its placeholders.
+// fill completes the line from form, which is our command as the table Words gives it. The user's arguments replace the
+// form's placeholders. If they do not fit, the placeholders stay.
 func (l *Line) fill(form *Line, understood bool) {
 	takesMany := strings.HasSuffix(cli.First(form.args), "…")
 	tooMany := len(l.args) > len(form.args) && !takesMany

@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file finds commands that may run, but probably do not get the item's input, such as one with {} but without -I.
+// They get a warning, whereas those in refusals.go are refused.
+
 // Each pattern is a constant: what people write for the input, for one of its fields and for the key, and the programs that
 // have their own use for braces.
 var (
@@ -88,8 +91,8 @@ const argumentsOnly = "echo printf basename dirname realpath ls stat du file tou
 // namesStdin is a constant: the arguments with which those programs do, such as -, @-, png:- and -K-.
 var namesStdin = lazyregexp.New(`(^|[@:=<]|^-[A-Za-z])-($|;)|/dev/(stdin|fd/0)`)
 
-// UnreadInput is a doubt about the worker of a pattern: xargs appends the input to its command, and work does not.
-// A command for a single key has no need of an input.
+// UnreadInput returns a Mistake if a worker's command never reads standard input. Its user probably expects the input
+// as the last argument, as with xargs. A pattern that is a single key is exempt, because its command needs no input.
 func (c Command) UnreadInput(pattern string) *Mistake {
 	name := nameOf(c.Argv[programOf(c.Argv)])
 	takesStdin := func(word string) bool { return namesStdin.MatchString(word) || oneOf(nameOf(word), "xargs parallel") }

@@ -8,6 +8,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file knows the command lines of common wrappers, such as sudo and env, and of interpreters. With that it finds
+// the program that really runs, and the arguments that it would run as code.
+
 // nameOf gives /usr/bin/python3.12 and Python.exe the same name.
 func nameOf(program string) string {
 	name := strings.ToLower(program[strings.LastIndexAny(program, `/\`)+1:])
@@ -91,7 +94,7 @@ type language struct {
 	inline   string   // matches an option that announces code
 	attached string   // matches an option that contains the script
 	repeats  bool     // more code may follow the first
-	example  []string // arguments that hand the argument after them to Blank
+	example  []string // the arguments of a safe call, in which Blank stands for code that reads the next argument
 }
 
 func languageOf(program string) (language, bool) {
@@ -158,8 +161,8 @@ func (l language) scripts(argv []string, program int) (found []script) {
 	return found
 }
 
-// scriptsOf finds the scripts of a command. Behind an unknown program, as in "docker run IMAGE sh -c CODE", it takes
-// an option such as -c to tell an interpreter from the word in "grep python FILE".
+// scriptsOf finds the scripts of a command. Behind an unknown program, as in "docker run IMAGE sh -c CODE", an
+// interpreter's name counts only with an option such as -c. Otherwise "grep python FILE" would seem to run FILE.
 func scriptsOf(argv []string) (found []script) {
 	program := programOf(argv)
 	for i := program; i < len(argv); i++ {

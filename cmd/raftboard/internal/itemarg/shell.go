@@ -9,6 +9,8 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file reads and rewrites the script of "sh -c", so that an item's input reaches it as a variable and not as code.
+
 // Line writes words so that the user's shell reads them back.
 func Line(words ...string) string { return program.Line(words...) }
 

@@ -7,6 +7,8 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
+// Help is written for a POSIX shell. On Windows, this file rewrites its texts and examples for PowerShell.
+
 // windowsPhrases is a constant: the parts of help that need a Unix program, each with its counterpart.
 var windowsPhrases = []string{
 	`-- tr a-z A-Z`, `-- python -c "print(input().upper())"`,

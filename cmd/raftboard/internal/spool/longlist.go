@@ -7,8 +7,9 @@ import (
 	"raftboard/cmd/raftboard/render"
 )
 
-// Document is an object whose last members are lists: Begin, the rows and the End of each List, and End.
-// A list without a name is the whole document, and needs neither Begin nor End.
+// Document prints an object whose last members are long lists, without holding them in memory. Call Begin, then Add and
+// End on each List, and then End. A list without a name is the whole document, and needs neither the Document's Begin
+// nor its End.
 type Document struct{ Printer *render.Printer }
 
 func (d Document) isYAML() bool { return d.Printer.Form == render.FormYAML }
@@ -34,7 +35,8 @@ func (d Document) End() error {
 	return d.write(d.Printer.Out, []byte("}\n"))
 }
 
-// List returns a member, whose text goes to the printer's output or to a place where it waits for its turn.
+// List starts a list. Its text goes to the given writer: the printer's output, or a buffer that holds it until the
+// earlier lists have ended.
 func (d Document) List(name string, to io.Writer) *List {
 	return &List{document: d, name: name, to: to}
 }

@@ -20,7 +20,8 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// DownloadFlag declares --download. An empty variable must not turn it off.
+// DownloadFlag declares --download. It refuses an empty value, so that a script's unset variable does not silently skip
+// the download.
 func DownloadFlag(flags *pflag.FlagSet, dir *string, usage string) {
 	flags.Func("download", usage, func(text string) error {
 		if *dir = text; text == "" {
@@ -30,7 +31,7 @@ func DownloadFlag(flags *pflag.FlagSet, dir *string, usage string) {
 	})
 }
 
-// Version is a version whose files go below Key.
+// Version is one version of a record, whose files are saved in the folder Key.
 type Version struct {
 	Key, Ref string
 	Files    []*boardpb.Attachment
@@ -67,17 +68,17 @@ func (d *Downloader) Fetch(ctx context.Context, versions ...Version) error {
 	defer d.erase()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(AtOnce)
-	var steps []func() error
+	var downloads []func() error
 	for _, v := range versions {
 		for _, f := range renamedLast(v.Files) {
 			if place, wanted := d.place(v, f); wanted {
 				d.expect(f.Size)
-				steps = append(steps, func() error { return d.fetch(ctx, v, f, place) })
+				downloads = append(downloads, func() error { return d.fetch(ctx, v, f, place) })
 			}
 		}
 	}
-	for _, step := range steps {
-		group.Go(step)
+	for _, download := range downloads {
+		group.Go(download)
 	}
 	return cli.Refused(group.Wait())
 }
@@ -95,8 +96,9 @@ func renamedLast(files []*boardpb.Attachment) []*boardpb.Attachment {
 	return append(unchanged, renamed...)
 }
 
-// place chooses the path of a file, because another that this command fetches may have its usual place,
-// or the disk may take that for the place of another, or forbid it.
+// place chooses the path of a file below the directory. That is usually KEY/NAME. It is REF/NAME if another file of
+// this command has that path, or the disk cannot take it. A name that Windows forbids is changed. wanted is false if
+// the file was placed before, or if there is no path for it.
 func (d *Downloader) place(v Version, f *boardpb.Attachment) (place string, wanted bool) {
 	own := occupant{v.Key, f.Name, f.Sha256}
 	why, failure := "another file has its place", "other names differ from it only in letter case"
@@ -152,7 +154,7 @@ func (d *Downloader) fetch(ctx context.Context, v Version, f *boardpb.Attachment
 	return nil
 }
 
-// warnOfFailure does not wait for Finish, because a command that follows may never end.
+// warnOfFailure warns at once and not in Finish, because a command with --follow may never end.
 func (d *Downloader) warnOfFailure(ref string, f *boardpb.Attachment) {
 	d.console.ShowProgress("")
 	d.console.Warn("warning: %q of %s cannot be downloaded", f.Name, ref)

@@ -31,8 +31,9 @@ func AttachFlag(flags *pflag.FlagSet, paths *[]string) {
 	flags.StringArrayVar(paths, "attach", nil, "attach this `file`, or the files of a directory below its name; repeatable")
 }
 
-// Find returns the files of the paths, in addition to those found before. All of them can belong to one version.
-// A path goes by its last part. Where files would collide, as images/1.png and masks/1.png do, it keeps the directories that differ.
+// Find returns the files of the paths, in addition to those found before, and checks that all of them fit into one
+// version. A file is named after the last part of its path. Where names would collide, as with images/1.png and
+// masks/1.png, they keep the directories that differ.
 func Find(paths []string, before ...File) ([]File, error) {
 	files, pathOf := slices.Clone(before), map[string]string{}
 	for _, f := range before {
@@ -66,7 +67,8 @@ func Find(paths []string, before ...File) ([]File, error) {
 	return files, nil
 }
 
-// walkApart returns the files of each path, and stops at an error or once they are too many.
+// walkApart returns the files of each path, with directories added to the names that would collide. It stops at an
+// error, or once there are too many files.
 func walkApart(paths []string) ([][]File, error) {
 	var walked [][]File
 	var whole []string

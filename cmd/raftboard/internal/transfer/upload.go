@@ -33,7 +33,7 @@ type Uploader struct {
 	known    map[uploadID]*Upload
 	warned   sync.Once
 	refused  atomic.Bool // some file has had to wait
-	tight    bool        // even a copy takes room while it is sent, so the files go one by one
+	tight    bool        // room is short, so the files go one by one: even a duplicate takes room while it is sent
 }
 
 type uploadID struct {
@@ -54,7 +54,8 @@ func NewUploader(console *cli.Console, b *client.Board, settings *boardpb.BoardS
 	return &Uploader{meter: meter{console: console, verb: "uploading"}, board: b, settings: settings, known: map[uploadID]*Upload{}}
 }
 
-// CheckSizes refuses files that are too large for one version, beside those that it keeps.
+// CheckSizes refuses files that are too large for one version, together with the files that it carries over from the
+// version before.
 func (u *Uploader) CheckSizes(files []File, kept ...*boardpb.Attachment) error {
 	return u.asError(attachfile.CheckSizes(u.settings, files, kept...))
 }
@@ -66,8 +67,9 @@ func (u *Uploader) asError(refused *boardpb.Result) error {
 	return cli.Refusal(refused.Code, refused.Message, u.console.NodeHint(refused.Hint, refused.HintWording))
 }
 
-// CheckRoom refuses a queue of which the board would take only a part. The node refuses a single file in time.
-// Nobody may ask which content is stored, so it only warns if that decides, as when a broken post is repeated.
+// CheckRoom refuses the queued files if the board would take only some of them. A single file needs no check, because
+// the node refuses it in time. Content that is already stored takes no room, but nobody may ask which that is. So if
+// the files might fit for that reason, as when a broken post is repeated, CheckRoom only warns.
 func (u *Uploader) CheckRoom(ctx context.Context) error {
 	if u.files < 2 || u.Patience > 0 {
 		return nil
@@ -91,7 +93,8 @@ func (u *Uploader) CheckRoom(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// contentExceeds counts equal files once. It reads only those that have the size of another.
+// contentExceeds tells whether the queued files exceed a limit, if equal ones count once. It reads only those that have
+// the size of another.
 func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
 	ofSize, seen, total := map[uint64]int{}, map[string]bool{}, uint64(u.total)
 	for _, one := range u.queue {
@@ -114,7 +117,7 @@ func (u *Uploader) contentExceeds(ctx context.Context, limit uint64) bool {
 	return total > limit
 }
 
-// Add queues files, before Start. With onlyHash they are not sent, and so get no ticket.
+// Add queues files, before Start. With onlyHash they are only hashed and not sent, so a write cannot attach them.
 func (u *Uploader) Add(files []File, onlyHash bool) (uploads []*Upload) {
 	for _, f := range files {
 		id := uploadID{f, onlyHash}

@@ -18,7 +18,7 @@ import (
 type Write struct {
 	Key      string
 	Files    []File
-	Kept     []*boardpb.Attachment // of the version before
+	Kept     []*boardpb.Attachment // the files that it carries over from the version before
 	Lease    *boardpb.LeaseRef     // that the write needs, or nil
 	Patience time.Duration         // see Uploader
 	DryRun   bool                  // only check

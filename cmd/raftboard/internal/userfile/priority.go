@@ -27,5 +27,6 @@ func Priority(text string) (_ uint32, ok bool) {
 	}
 	// Data frames and spreadsheets write 3 as 3.0 or 3,0, and issue trackers as P3.
 	n, err := strconv.ParseFloat(strings.Replace(strings.TrimPrefix(text, "p"), ",", ".", 1), 64)
-	return uint32(n), err == nil && 0 <= n && n <= 9 && n == math.Trunc(n)
+	inRange := 0 <= n && n <= 9
+	return uint32(n), err == nil && inRange && n == math.Trunc(n)
 }

@@ -10,7 +10,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// A shell is the name of a program's file.
+// A shell is the file name of the program that has started this one.
 type shell string
 
 const (
@@ -69,7 +69,7 @@ var (
 // readsSingleQuotes is a constant: the programs that remove single quotes themselves, or pass them to a shell that does.
 var readsSingleQuotes = lazyregexp.New(`(?i)(^|[/\\])(ssh|plink|wsl|sh|bash|powershell|pwsh)(\.exe)?$`)
 
-// The errors name an argument by its number, because it may be a secret.
+// fromCmd checks the words of a line that cmd has passed on. Errors name an argument by its number, because it may be a secret.
 
 func fromCmd(words []word) ([]string, error) {
 	args := values(words)
