@@ -146,7 +146,7 @@ func (a *answers) warnOfUnknown(answer *Answer, fields map[string]json.RawMessag
 	for name := range fields {
 		switch name {
 		case "key", "result", "error", "park", "retry_after", "value", "attempt", "lease", "needs", "note", "earlier_result", "earlier_input",
-			"in_dir", "out_dir", "pause_worker", "counts":
+			"input_warnings", "input_gaps", "in_dir", "out_dir", "pause_worker", "counts":
 		default:
 			if !a.warned {
 				a.warned = true
