@@ -9,7 +9,7 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// docs/upgrade.md lists what a held level can cost in data or work. These differences cost only time or detail:
+// docs/feature-levels.md lists what a held level can cost in data or work. These differences cost only time or detail:
 //   - Up to level 3, all boards wait while one completion unblocks many items.
 //   - Up to level 2, timestamps stand still after a leader's clock was ahead, until the clocks have caught up. Removed items
 //     are not counted, and after the rise results says so with removed_incomplete.

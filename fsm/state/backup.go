@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// docs/upgrade.md lists the losses of a converted backup that need an operator. A backup for level 1 or 2 has these smaller ones too:
+// docs/feature-levels.md lists the losses of a converted backup that need an operator. A backup for level 1 or 2 has these smaller ones too:
 //   - It lacks the answers to the steps of a batch, so a retry of that batch is refused as expired_request, and runs nothing.
 //   - A cancelled item becomes a parked one, with its reason.
 //   - The next claim lacks the note of a retry, and whoever edited an item's value counts as its poster.
