@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -31,7 +32,7 @@ func Check(name string) error {
 	if !utf8.ValidString(name) {
 		return fmt.Errorf("the file name %q is not UTF-8", name)
 	}
-	if strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r >= 0x7f && r <= 0x9f || r == '\\' }) {
+	if strings.ContainsFunc(name, func(r rune) bool { return unicode.IsControl(r) || r == '\\' }) {
 		return fmt.Errorf("the file name %q has a control character or a backslash", name)
 	}
 	if first, _, _ := strings.Cut(name, "/"); first == NeedsDir {
@@ -73,7 +74,8 @@ func CheckAll(names []string) error {
 	return nil
 }
 
-// IsHex tells whether a text is so many hex digits in lower case. Hashes and ids become paths in a store.
+// IsHex tells whether a text consists of exactly that many lower-case hex digits. The check is strict because hashes and
+// ids become paths in the store of attachments.
 func IsHex(text string, digits int) bool {
 	return len(text) == digits && strings.Trim(text, "0123456789abcdef") == ""
 }

@@ -11,11 +11,11 @@ import (
 	"raftboard/internal/fsm/attempts"
 )
 
-// Attempt is one that an item lists.
+// Attempt is one run of an item's job, with its log and the counts (such as tokens) that it has reported.
 type Attempt struct {
 	Grant   *boardpb.Previous   // without EndedBy while it runs
 	Log     *boardpb.AttemptLog // never nil
-	LogGone bool                // if it had one, the board has dropped it
+	LogGone bool                // the attempt is so old that the board has dropped any log it had
 	Counts  []*boardpb.Count
 }
 
@@ -40,7 +40,8 @@ func AttemptsOf(b *state.Board, l *boardpb.Lease) (all []Attempt) {
 	return all
 }
 
-// Jobs may make up names without end, and a page of runs must fit into a message. No count can be named like omittedCounts.
+// Jobs may invent any number of count names, but a page of runs must fit into one message. So the counts beyond
+// maxSumNames names are only counted, under omittedCounts, which is not a valid name for a real count.
 const maxSumNames, omittedCounts = 64, "(omitted)"
 
 // SumsOf adds up the counts of all attempts at the items of a pattern, by name. The first 64 names that it meets get
@@ -71,7 +72,7 @@ func (s sums) add(item *boardpb.ItemCounts, counted ...*boardpb.AttemptCounts) s
 	return s
 }
 
-// list rounds to the digits that a float has, so that 0.1 and 0.2 make 0.3.
+// list returns the sums by name. It rounds them to 15 significant digits, so that 0.1 and 0.2 make 0.3.
 func (s sums) list() (out []*boardpb.Count) {
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		sum, _ := strconv.ParseFloat(strconv.FormatFloat(s[name][0]+s[name][1], 'g', 15, 64), 64)

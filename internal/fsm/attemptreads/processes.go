@@ -16,15 +16,15 @@ import (
 
 const processesPerName = 100
 
-// Process is one that has active loops.
+// Process is a client process that has at least one active loop (a session on the board), with its health.
 type Process struct {
 	Place *boardpb.Process // without a slot
 	attempts.Health
 	LastErrorKey, LastError string
 }
 
-// ProcessesOf lists the processes of each name, but for workers that take no item of a pattern. "" is all items.
-// Those that back off come first.
+// ProcessesOf lists the processes of each name. It leaves out the workers that take no item of the pattern, where ""
+// means all items. Processes that back off after failures come first.
 func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 	type identity struct {
 		name, host, worker string
@@ -34,7 +34,11 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 	byName, seen, crew := map[string][]Process{}, map[identity]bool{}, attempts.Crew{Board: b}
 	b.LatestLoops(func(l *boardpb.Loop) {
 		id := identity{l.Principal, l.Process.GetHost(), l.Process.GetWorkerId(), l.Process.GetPid()}
-		if l.Process == nil || l.State != boardpb.LoopState_LOOP_STATE_ACTIVE || seen[id] || id.worker != "" && !attempts.WorksOn(l, items) {
+		isActiveProcess := l.Process != nil && l.State == boardpb.LoopState_LOOP_STATE_ACTIVE
+		if !isActiveProcess || seen[id] {
+			return
+		}
+		if id.worker != "" && !attempts.WorksOn(l, items) {
 			return
 		}
 		seen[id] = true
@@ -61,7 +65,8 @@ func ProcessesOf(b *state.Board, pattern string) map[string][]Process {
 	return byName
 }
 
-// reachesGroup keeps the names of other teams from a reader whose token is limited to a pattern.
+// reachesGroup tells whether a pattern may match items of the group with this key prefix. A reader whose token is limited
+// to the pattern must not learn the names of other groups.
 func reachesGroup(items state.Pattern, prefix string) bool {
 	if !strings.HasSuffix(prefix, "/") { // a group of one key
 		return items.Match(prefix)

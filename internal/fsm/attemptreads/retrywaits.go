@@ -74,7 +74,8 @@ type waitFinder struct {
 	groups   map[waitID]*RetryWait
 }
 
-// examine also counts a retried item while it runs or stands in line, or its group would come and go every few seconds.
+// examine adds an item to its group if the item waits for a retry. An item that is being retried also counts while it
+// runs or is ready, or its group would come and go every few seconds.
 func (f *waitFinder) examine(l *boardpb.Lease) {
 	rideOutMs := f.rideOuts.leftMs(l)
 	if rideOutMs == 0 && !f.isBeingRetried(l) {

@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// rideOuts finds the items whose last attempts wait out a ride-out. The board stores no such wait, so this asks the rule that decides claims.
+// rideOuts finds the items whose last attempts are held back by a ride-out: the time for which failing workers wait for
+// an outage to end. The board stores no such wait, so this asks the rule that decides claims.
 type rideOuts struct {
 	crew    attempts.Crew
 	workers []servingWorker // the healthiest first

@@ -11,7 +11,7 @@ import (
 
 const runsDefault, runsMax = 50, 1000
 
-// Run is the items of a pattern that have more than two segments, and agree in the first two.
+// Run is the items whose keys begin with the same two segments and have at least one more, such as claims/monday/**.
 type Run struct {
 	Counts *boardpb.NamespaceCounts // its pattern matches exactly these items
 	Sums   []*boardpb.Count
@@ -48,7 +48,8 @@ func RunsOf(b *state.Board, pattern, after string, limit uint32) (runs []Run, ne
 	return runs, "", nil
 }
 
-// timesOf asks both the items and the history of the day, because retention removes items, and not every run has a series.
+// timesOf returns when a run began and ended, or 0. It asks both the items and the board's history of the last day,
+// because retention removes items, and not every run has a series in that history.
 func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended int64) {
 	b.DayHistory(run, func(series *boardpb.DaySeries, _ []byte, within bool) {
 		if within {
@@ -57,7 +58,8 @@ func timesOf(b *state.Board, run state.Pattern, hasAllItems bool) (began, ended 
 	})
 	known, hasSeries, pending := began > 0 || hasAllItems, began > 0, false
 	b.ItemsUnder(run, nil, func(l *boardpb.Lease) bool {
-		if known && l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began) {
+		isEarliestGrant := l.AcquiredWallMs > 0 && (began == 0 || l.AcquiredWallMs < began)
+		if known && isEarliestGrant {
 			began = l.AcquiredWallMs
 		}
 		ended, pending = max(ended, l.EndedWallMs), pending || l.Pending()

@@ -10,14 +10,15 @@ import (
 	"raftboard/fsm/state"
 )
 
-// Additions arrive in two ways. A worker sums them up itself, and reports that rising sum. A process that has no contact
-// with the worker sends each amount as AddCounts. One job may do both, so the board remembers what came the second way.
+// A job can add to a count, such as the tokens it has used, in two ways. Its worker sums the amounts up and reports that
+// rising sum. Or a process that has no contact with the worker sends each amount as AddCounts. One job may do both, so
+// the board remembers how much of each total came from AddCounts.
 
-// Add takes well-formed amounts. It returns a refusal, or nil.
+// Add adds the amounts of a well-formed AddCounts to an attempt's totals. It returns a refusal, or nil.
 func Add(x *state.Txn, o *boardpb.AddCounts) *boardpb.Result {
 	report := &boardpb.AttemptReport{Key: o.Key, Generation: o.Generation}
 	for _, c := range o.Counts {
-		total, _ := standing(x, o.Key, o.Generation, c.Name)
+		total, _ := storedTotal(x, o.Key, o.Generation, c.Name)
 		report.Counts = append(report.Counts, &boardpb.Count{Name: c.Name, Value: total + c.Value})
 	}
 	if refusal := checkTotals(report.Counts); refusal != nil {
@@ -49,11 +50,11 @@ func checkTotals(totals []*boardpb.Count) *boardpb.Result {
 	return nil
 }
 
-// plainTotals returns the totals that the counts of a report stand for. One that was added to never falls.
+// plainTotals returns the totals that the counts of a report stand for. A total that has had additions never falls.
 func plainTotals(x *state.Txn, o *boardpb.AttemptReport) []*boardpb.Count {
 	totals := slices.Clone(o.Counts)
 	for i, c := range o.Counts {
-		switch total, added := standing(x, o.Key, o.Generation, c.Name); {
+		switch total, added := storedTotal(x, o.Key, o.Generation, c.Name); {
 		case c.Rising:
 			totals[i] = &boardpb.Count{Name: c.Name, Value: max(total, c.Value+added)}
 		case added > 0:
@@ -63,8 +64,8 @@ func plainTotals(x *state.Txn, o *boardpb.AttemptReport) []*boardpb.Count {
 	return totals
 }
 
-// standing returns an attempt's total of a name, and the part of it that came from AddCounts.
-func standing(x *state.Txn, key string, generation uint64, name string) (total, added float64) {
+// storedTotal returns an attempt's total of a name, and the part of it that came from AddCounts.
+func storedTotal(x *state.Txn, key string, generation uint64, name string) (total, added float64) {
 	if a := ownUnlisted(x, key, generation).GetUnlisted(); a != nil {
 		return countNamed(a.Counts, name).GetValue(), countNamed(a.Added, name).GetValue()
 	}
@@ -102,7 +103,7 @@ func countNamed(counts []*boardpb.Count, name string) *boardpb.Count {
 	return nil
 }
 
-// plus changes sums in place.
+// plus adds each amount to the sum of the same name. It changes sums in place.
 func plus(sums, amounts []*boardpb.Count) []*boardpb.Count {
 	for _, c := range amounts {
 		if sum := countNamed(sums, c.Name); sum != nil {

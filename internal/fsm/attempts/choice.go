@@ -10,11 +10,16 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
+// This file picks the item for a worker's claim. That is usually the first ready one. But an item that has failed may
+// wait for a healthier worker or slot, and a worker that keeps failing only gets probes: single items, with growing
+// pauses between them, that test whether it works again.
+
 const (
-	// askAgainMs is the pause of a worker that passes over ready items. It does not wait in line, because no change of
-	// an item would tell the board that the time is up or that the better worker has left.
+	// askAgainMs is the pause of a worker that passes over ready items. It polls instead of joining the waiting claims,
+	// because no change of an item would tell the board that the time is up or that the better worker has left.
 	askAgainMs = 500
-	// An item that has arrived since the last failure may be of another kind, so it waits for no longer pause.
+	// arrivalPauseMs caps the pause before a probe with an item that has arrived since the last failure, because that
+	// item may be of another kind.
 	arrivalPauseMs = 2000
 
 	// A failed item waits so long for a better worker. Its last attempt waits longer, because the others may be
@@ -23,7 +28,8 @@ const (
 	lastAttemptWaitMs = 3_600_000
 )
 
-// Claim is a claim_next of a worker. Without Spaces, it can only get the First ready item.
+// Claim is a claim_next of a worker. First is the key of the first ready item. If Spaces is nil, the claim cannot search
+// the queues, and so can get no other item.
 type Claim struct {
 	Op       *boardpb.ClaimNext
 	First    string
@@ -39,25 +45,26 @@ func (claim Claim) firstExcept(x *state.Txn, skip func(key string) bool) string 
 	return x.FirstClaimableExcept(claim.Pattern, claim.Spaces, claim.Claimant, claim.Op.After, skip)
 }
 
+// isTried tells whether an item has used an attempt since it was posted or reopened.
 func isTried(l *boardpb.Lease) bool {
 	return used(l) > 0 && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED
 }
 
-// isLast tells whether an item has one of several attempts left.
+// isLast tells whether an item has been tried, and its next attempt is the last that the limits allow.
 func (claim Claim) isLast(x *state.Txn, key string) bool {
 	l := x.Lease(key)
 	reaches := func(limit uint32) bool { return limit > 0 && used(l)+1 >= limit }
 	return isTried(l) && (reaches(claim.Op.MaxAttempts) || reaches(x.Space(key).MaxAttempts))
 }
 
-// Choice is the item for a claim. Without a Key, it says why there is none and when to ask again.
+// Choice is the item for a claim. If Key is empty, Why says why there is none, and PauseMs when to ask again.
 type Choice struct {
 	Key, Why string
 	PauseMs  int64
 	probes   []*boardpb.FailureStreak // of the worker and the slot, if they back off
 }
 
-// Granted records a probe.
+// Granted notes the grant of the chosen item in the streaks for which it is a probe.
 func (c Choice) Granted(x *state.Txn, generation uint64) {
 	for _, s := range c.probes {
 		s = proto.CloneOf(s)
@@ -105,6 +112,7 @@ func Choose(x *state.Txn, claim Claim) Choice {
 	return c.Choice
 }
 
+// chooser makes the Choice for one claim.
 type chooser struct {
 	Crew
 	Choice
@@ -115,18 +123,26 @@ type chooser struct {
 	crashed []*boardpb.Lease // see runningAfterCrash
 }
 
+// skips tells whether the claim must pass over a ready item, and notes the reason for the answer.
 func (c *chooser) skips(key string) bool {
 	if c.keepsApart(c.x.Lease(key)) {
 		return true
 	}
 	why := c.WaitOf(c.loop, c.x.Lease(key), c.claim.isLast(c.x, key)).Why
-	if why != "" && c.Why != boardpb.FieldLeftToOtherSlots && (why != boardpb.FieldRidingOut || setsRideOut(c.loop)) {
+	if why == "" {
+		return false
+	}
+	// The answer gives one reason for all skipped items. "Left to other slots" wins, and only a worker that has
+	// set a ride-out is told of one.
+	isDefaultRideOut := why == boardpb.FieldRidingOut && !setsRideOut(c.loop)
+	if c.Why != boardpb.FieldLeftToOtherSlots && !isDefaultRideOut {
 		c.Why = why
 	}
-	return why != ""
+	return true
 }
 
-// chooseFirst looks behind a long line of waiting items too, because those may wait for the success of another.
+// chooseFirst takes the first item that skips allows, and prefers one that does not keep pausing its workers. If the
+// front of the queue has none, it samples the rest, because the skipped items may be waiting for another to succeed.
 func (c *chooser) chooseFirst(skips func(key string) bool) {
 	avoids := func(key string) bool { return skips(key) || c.keepsPausing(c.x.Lease(key)) }
 	if c.Key = c.claim.firstExcept(c.x, avoids); c.Key != "" || c.claim.Spaces == nil {
@@ -142,8 +158,9 @@ func (c *chooser) chooseFirst(skips func(key string) bool) {
 	}
 }
 
-// keepsPausing tells that other items go first, because the item itself may cause the pauses that its jobs ask for, as a
-// request above the provider's limit does. That lasts ten times as long as its pauses have gone on.
+// keepsPausing tells whether the latest jobs of an item, at least two, have all asked their workers to pause. The item
+// itself may be the cause, as a request above the provider's limit is, so other items go first. That lasts ten times as
+// long as those pauses have gone on.
 func (c *chooser) keepsPausing(l *boardpb.Lease) bool {
 	n := 0
 	for n < len(l.Previous) && c.x.AttemptLog(l.Key, l.Previous[n].Generation).GetPausedWorker() {
@@ -152,14 +169,18 @@ func (c *chooser) keepsPausing(l *boardpb.Lease) bool {
 	return n > 1 && !c.isFromAnotherClock(l) && c.x.T()-l.Previous[0].EndedTMs < 10*(l.Previous[0].EndedTMs-l.Previous[n-1].EndedTMs)
 }
 
-// chooseProbe takes the item that has most attempts left and is least like the failed ones, and among equals the last in line.
+// chooseProbe picks the item for a worker or slot that backs off, unless that must still pause. It takes the item that
+// has most attempts left and is least like the failed ones, and among equals the last in the queue.
 func (c *chooser) chooseProbe() {
 	s := c.probes[len(c.probes)-1]
+	// An item that has arrived since the last failure is worth an early try, unless the worker backs off by itself
+	// or fails while others succeed.
 	arrived := func(l *boardpb.Lease) bool {
-		return !isTried(l) && l.Rev > s.Rev && !s.FailsAlone && !c.loop.Process.BacksOffAlone
+		isNew := !isTried(l) && l.Rev > s.Rev
+		return isNew && !s.FailsAlone && !c.loop.Process.BacksOffAlone
 	}
 	var best *boardpb.Lease
-	var bestRank [3]int
+	var bestRank [3]int // lower is better: new, ordinary or pausing; then attempts used; then likeness
 	consider := func(key string) {
 		l, rank := c.x.Lease(key), [3]int{1, 0, likeness(key, s.Keys)}
 		if c.keepsPausing(l) {
@@ -169,8 +190,14 @@ func (c *chooser) chooseProbe() {
 		} else if arrived(l) {
 			rank[0] = 0
 		}
-		// A broken slot would otherwise bring every item of a long run to its last attempt.
-		if (best == nil || slices.Compare(rank[:], bestRank[:]) <= 0) && (!s.FailsAlone || !isTried(l) || !c.spares(c.loop, s, key)) && !c.skips(key) {
+		if best != nil && slices.Compare(rank[:], bestRank[:]) > 0 {
+			return
+		}
+		// A broken slot gets no tried items, or it would bring every item of a long run to its last attempt.
+		if s.FailsAlone && isTried(l) && c.spares(c.loop, s, key) {
+			return
+		}
+		if !c.skips(key) {
 			best, bestRank = l, rank
 		}
 	}
@@ -181,7 +208,7 @@ func (c *chooser) chooseProbe() {
 		longestMs = arrivalPauseMs
 	}
 	for _, s := range c.probes {
-		if s.History == nil {
+		if isOfSlot := s.History == nil; isOfSlot {
 			c.Why = boardpb.FieldLeftToOtherSlots
 		} else if best != nil || c.Why == boardpb.FieldLeftToOthers {
 			c.Why = boardpb.FieldBackingOff
@@ -208,15 +235,15 @@ func likeness(key string, others []string) (most int) {
 	return most
 }
 
-// Wait is why a slot leaves a ready item alone, and for how much longer at most, where 0 is unknown. It is empty if the slot takes the item.
+// Wait says why a slot leaves a ready item alone. It is the zero value if the slot takes the item.
 type Wait struct {
 	Why         string        // a value of Result.Field
 	For         *boardpb.Loop // a better worker, or nil
 	KeepsOutput bool          // that worker's host has the job's output
-	Ms          int64
+	Ms          int64         // how much longer at most; 0 is unknown
 }
 
-// WaitOf judges one item for the slot of a loop. last says that a failure would park it.
+// WaitOf tells whether the slot of a loop must leave an item alone. last says that a failure would park the item.
 func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if len(l.Previous) == 0 {
 		return Wait{}
@@ -241,18 +268,24 @@ func (c *Crew) WaitOf(loop *boardpb.Loop, l *boardpb.Lease, last bool) Wait {
 	if ms := c.outageWaitMs(loop, l, last); ms > 0 {
 		return Wait{Why: boardpb.FieldRidingOut, Ms: ms}
 	}
-	doubtful := slot.GetFailures() > 1 || slices.Contains(slot.GetKeys(), l.Key) // after an outage, each slot has failed once
+	// A last attempt waits for a slot without failures if this slot is in doubt. One failure of another item raises
+	// no doubt, because after an outage each slot has failed once.
+	slotInDoubt := slot.GetFailures() > 1 || slices.Contains(slot.GetKeys(), l.Key)
+	if !last || !slotInDoubt {
+		return Wait{}
+	}
 	longestMs := int64(lastAttemptWaitMs)
 	if isHurried(loop, l) {
 		longestMs = retryWaitMs
 	}
-	if ms := l.Previous[0].EndedTMs + longestMs - now; last && ms > 0 && doubtful && hasSlotBelow(c.Board, loop, 1) {
+	if ms := l.Previous[0].EndedTMs + longestMs - now; ms > 0 && hasSlotBelow(c.Board, loop, 1) {
 		return Wait{Why: boardpb.FieldLeftToOtherSlots, Ms: ms}
 	}
 	return Wait{}
 }
 
-// waitForKeeper sends an item to the host that has kept its job's output, if a worker runs there. On that host, the wait is empty.
+// waitForKeeper makes an item wait for its keeper: a worker on the host that has kept the output of the item's last job.
+// For a loop on that host, hasKeeper is true and the wait is empty.
 func (c *Crew) waitForKeeper(loop *boardpb.Loop, l *boardpb.Lease) (_ Wait, hasKeeper bool) {
 	if len(l.Previous) == 0 {
 		return Wait{}, false

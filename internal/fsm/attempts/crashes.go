@@ -6,13 +6,14 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// One item that kills its worker takes all others of that process with it, and they come back together. So from feature
-// level 6 on, a worker does not run two items that have crashed if either is on its last attempt.
+// An item that kills its worker also ends all other jobs of that process, and their items come back together. To keep it
+// from using up their attempts, from feature level 6 on a worker does not run two items that have crashed at the same
+// time if either is on its last attempt.
 
 // childApartMs limits that wait for an item that a job has posted, because the running item may be waiting for it.
 const childApartMs = 10 * 60_000
 
-// keepsApart tells whether an item waits until the worker has ended another that has crashed.
+// keepsApart tells whether an item that has crashed must wait, because the worker is running another such item.
 func (c *chooser) keepsApart(l *boardpb.Lease) bool {
 	if !l.Retries.GetCrashed() {
 		return false
@@ -34,6 +35,7 @@ func (c *chooser) nextReachesLimit(l *boardpb.Lease) bool {
 	return leaseinfo.AttemptsLeft(l, ClaimLimit(c.loop, c.claim.Op.MaxAttempts), c.x.Space(l.Key).MaxAttempts) <= 1
 }
 
+// runningAfterCrash lists the items that this worker holds and that have crashed before. It looks once for each claim.
 func (c *chooser) runningAfterCrash() []*boardpb.Lease {
 	if c.crashed == nil {
 		c.crashed = []*boardpb.Lease{}

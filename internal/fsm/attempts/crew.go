@@ -7,13 +7,18 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
+// This file judges workers and their slots by their streaks of failures: who backs off, for how long, and whether a
+// healthier one could take an item. A ride-out is the time for which a failing worker holds back the last attempts of
+// items, in the hope that an outage ends. docs/internals/ride-out.md states the policy.
+
 const (
 	firstPauseMs     = 1000
 	longestPauseMs   = 60_000
 	defaultRideOutMs = 1_800_000 // at most
 )
 
-// Crew is the workers of a board. It lists them only when it has to, and holds for one decision or one read.
+// Crew is the workers of a board. It lists them on first use and caches the list, so it is valid only for one decision or
+// one read.
 type Crew struct {
 	Board   Board
 	members []member
@@ -26,7 +31,7 @@ type member struct {
 	unfit   bool // nobody should wait for it: it fails or rests
 }
 
-// list leaves out the workers that drain.
+// list returns the workers, without those that are shutting down.
 func (c *Crew) list() []member {
 	if c.members == nil {
 		c.Board.Workers(func(l *boardpb.Loop) {
@@ -38,10 +43,12 @@ func (c *Crew) list() []member {
 	return c.members
 }
 
+// restsMs is what is left of a pause that a job has asked its worker to take.
 func restsMs(b Board, s *boardpb.FailureStreak) int64 {
 	return max(0, s.GetHistory().GetRestEndTMs()-b.T())
 }
 
+// failsEverywhere tells whether a worker is failing as a whole, or on each of its slots.
 func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 	if !b.AtLevel(state.Level5) {
 		return isSuspect(b.FailureStreak(worker))
@@ -54,7 +61,7 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 	return isFailing(b.FailureStreak(worker)) || slotsOf(worker) > 0 && !hasSlotBelow(b, worker, backOffAfter)
 }
 
-// hasSlotBelow tells whether a slot of a worker has failed fewer items in a row.
+// hasSlotBelow tells whether any slot of a worker has failed fewer than that many items in a row.
 func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 	for slot := range slotsOf(worker) {
 		if b.StreakNamed(state.SlotName(worker, slot)).GetStrikes() < strikes {
@@ -103,8 +110,9 @@ func (c *Crew) Condition(items state.Pattern) (serving, failing, resting int) {
 // an outage. It then waits only if its user has asked for that, and a run that is to end waits only briefly.
 func (c *Crew) rideOutMs(worker *boardpb.Loop, manyFailed bool) int64 {
 	policy, h := worker.Process.Policy, c.Board.FailureStreak(worker).GetHistory()
+	// A worker earns patience by working: the time from its first success to its last, without the outages.
 	earned := h.GetLastSuccessTMs() - h.GetFirstSuccessTMs() - h.GetWaitedMs()
-	if policy == nil || policy.UntilEmpty { // a script may be waiting for the end of an older worker too
+	if policy == nil || policy.UntilEmpty { // a script may be waiting for it to exit; older workers send no policy
 		earned = earned/10 - h.GetWaitedMs()
 	}
 	switch {
@@ -120,7 +128,8 @@ func setsRideOut(worker *boardpb.Loop) bool {
 	return worker.Process.Policy != nil && worker.Process.Policy.RideOutMs != nil
 }
 
-// rideOutLeftMs is for a failing slot or worker. One that has seen others do better is patient even if it has never succeeded.
+// rideOutLeftMs is what is left of the ride-out of a failing slot or worker, whose streak is s. If it has seen others do
+// better, it gets the whole default time even if it has never succeeded itself.
 func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int64 {
 	ms := c.rideOutMs(worker, true)
 	if s.OthersTMs > 0 && !setsRideOut(worker) {
@@ -133,7 +142,8 @@ func (c *Crew) rideOutLeftMs(worker *boardpb.Loop, s *boardpb.FailureStreak) int
 	return max(0, max(began, s.OthersTMs)+ms-c.Board.T())
 }
 
-// spares tells whether a slot or a worker is failing while there is hope for an item: in the end of an outage, or in somebody else.
+// spares tells whether a failing slot or worker, whose streak is s, should save the attempts of an item. It should while
+// the item may still succeed: because the outage may end, or because a healthier slot or worker can take the item.
 func (c *Crew) spares(worker *boardpb.Loop, s *boardpb.FailureStreak, key string) bool {
 	switch {
 	case !isFailing(s):
@@ -143,10 +153,14 @@ func (c *Crew) spares(worker *boardpb.Loop, s *boardpb.FailureStreak, key string
 	case isHurried(worker, c.Board.Lease(key)) && c.Board.T() >= max(s.BackOffTMs, s.OthersTMs)+retryWaitMs:
 		return false
 	}
-	return s.History == nil && hasSlotBelow(c.Board, worker, backOffAfter) || c.find(key, func(m member) bool { return !m.unfit }) != nil
+	if isOfSlot := s.History == nil; isOfSlot && hasSlotBelow(c.Board, worker, backOffAfter) {
+		return true
+	}
+	return c.find(key, func(m member) bool { return !m.unfit }) != nil
 }
 
-// isHurried tells that an item waits only briefly for a better slot. The job that has posted it may be waiting for it in that slot.
+// isHurried tells whether an item waits only briefly for a better slot. That is so with a ride-out of 0, and for an item
+// that a job has posted, because that job may be waiting for the item in the better slot.
 func isHurried(worker *boardpb.Loop, l *boardpb.Lease) bool {
 	return l.GetLineage().GetParentPoster() != "" || setsRideOut(worker) && worker.Process.Policy.GetRideOutMs() == 0
 }
@@ -174,7 +188,11 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 		}
 	}
 	first, many := firstFailure(l, succeededTMs), len(failed) >= backOffAfter
-	if first == nil || !many && (!last || first != firstFailure(l, 0)) { // it has also failed while others succeeded
+	if first == nil {
+		return 0
+	}
+	// With few failed items, only a last attempt waits, and only if the item has not also failed while others succeeded.
+	if !many && (!last || first != firstFailure(l, 0)) {
 		return 0
 	}
 	ms := c.rideOutMs(worker, many)
@@ -187,13 +205,16 @@ func (c *Crew) outageWaitMs(worker *boardpb.Loop, l *boardpb.Lease, last bool) i
 // firstFailure returns the oldest attempt whose job failed after a time, or nil. It ignores the times of a restored clock that was ahead.
 func firstFailure(l *boardpb.Lease, afterTMs int64) (first *boardpb.Previous) {
 	for _, p := range sinceRetry(l) {
-		if p.EndedTMs > afterTMs && p.EndedTMs <= l.Previous[0].EndedTMs && (p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT) {
+		inPeriod := p.EndedTMs > afterTMs && p.EndedTMs <= l.Previous[0].EndedTMs
+		jobFailed := p.EndedBy == boardpb.EndedBy_ENDED_BY_FAILED || p.EndedBy == boardpb.EndedBy_ENDED_BY_TIME_LIMIT
+		if inPeriod && jobFailed {
 			first = p
 		}
 	}
 	return first
 }
 
+// runningProbe returns the item that a slot or worker was last given while it backed off, if that job still runs.
 func (c *Crew) runningProbe(s *boardpb.FailureStreak) *boardpb.Lease {
 	if l := c.Board.Lease(s.ProbeKey); l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Generation == s.ProbeGeneration {
 		return l
@@ -201,7 +222,8 @@ func (c *Crew) runningProbe(s *boardpb.FailureStreak) *boardpb.Lease {
 	return nil
 }
 
-// pauseMs is the time until the next probe. One that outlasts the failures is likely to succeed, so the next need not wait for its end.
+// pauseMs is the time until the next probe. A probe that runs twice as long as the last failure took is likely to
+// succeed, so the next one need not wait for its end.
 func (c *Crew) pauseMs(s *boardpb.FailureStreak, longestMs int64) int64 {
 	from := s.TMs
 	if l := c.runningProbe(s); l != nil {
@@ -222,7 +244,7 @@ type Health struct {
 	PauseMs, RidesOutMs, RestsMs int64
 }
 
-// HealthOf takes any loop of a worker.
+// HealthOf reports on the worker to which a loop belongs.
 func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 	s := c.Board.FailureStreak(worker)
 	h := Health{Streak: s, Draining: s.GetHistory().GetDraining(), RestsMs: restsMs(c.Board, s)}

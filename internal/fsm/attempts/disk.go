@@ -5,7 +5,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// NoteDiskLimit records a limit of the disk of a loop's worker. It returns false if the loop belongs to no worker.
+// NoteDiskLimit records that the disk of a loop's worker cannot hold some file names, so that the worker is not offered
+// items with such files. It returns false if the loop belongs to no worker.
 func NoteDiskLimit(x *state.Txn, loop *boardpb.Loop, limit boardpb.DiskLimit) bool {
 	if !isLivingWorker(x, loop) {
 		return false
@@ -16,7 +17,7 @@ func NoteDiskLimit(x *state.Txn, loop *boardpb.Loop, limit boardpb.DiskLimit) bo
 	return true
 }
 
-// ServesWithout is Serves without some workers, which are named as by state.WorkerOf.
+// ServesWithout tells whether any worker but the given ones takes an item. They are named as by state.WorkerOf.
 func (c *Crew) ServesWithout(key string, workers map[string]bool) bool {
 	return c.find(key, func(m member) bool { return len(workers) == 0 || !workers[state.WorkerOf(m.loop)] }) != nil
 }

@@ -3,8 +3,16 @@
 // It stores reports, and decides when a worker must leave an item to others or back off. The board makes these
 // decisions, and not each client, because only the board knows who else serves a queue and how they fare.
 // docs/internals/ride-out.md states that policy, and client/outage_test.go has the scenarios that it is tuned against.
+//
+// The files use these words:
+//   - A slot runs one job of a worker at a time. It talks to the board through a loop, which is a session.
+//   - A streak is the record of the failures of a slot or a worker since its last success.
+//   - A probe is an item that a slot or a worker gets while it backs off, to find out whether it works again.
+//   - A ride-out is the time for which failing workers hold back last attempts, in the hope that an outage ends.
+//   - A worker rests when a job has asked it to pause, and drains when it is shutting down.
+//
 // streak.go keeps the records, crew.go judges workers by them, and choice.go picks the item of a claim.
 // A worker with retry_for_ms follows package retryfor instead, through retry_for.go.
 //
-// A worker sends at most one bounded report a second for all its slots, and a short job's log rides on its completion.
+// A worker sends at most one bounded report a second for all its slots, and a short job's log comes with its completion.
 package attempts

@@ -15,10 +15,12 @@ type Ending struct {
 	RetryAfterMs int64
 }
 
-// End notes the end of an attempt. A completion that has reported nothing leaves no record.
+// End records the end of an attempt in its log and in the failure streaks of its worker. A completed attempt that has
+// reported nothing gets no log.
 func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	completed := e.Cause == boardpb.EndedBy_ENDED_BY_COMPLETED
-	if completed && !x.HasAttemptRecords() && !x.AtLevel(state.Level5) || state.IsLock(l.Key) {
+	nothingToUpdate := completed && !x.HasAttemptRecords() && !x.AtLevel(state.Level5)
+	if nothingToUpdate || state.IsLock(l.Key) {
 		return
 	}
 	loop := x.Loop(l.Loop)
@@ -44,7 +46,7 @@ func End(x *state.Txn, l *boardpb.Lease, e Ending) {
 	case completed && isLivingWorker(x, loop):
 		recordSuccess(x, l, loop)
 	case completed && x.HasAttemptRecords():
-		encourage(x, x.T(), func(s *boardpb.FailureStreak) bool { return couldTake(s, l) })
+		noteOthersDidBetter(x, x.T(), func(s *boardpb.FailureStreak) bool { return couldTake(s, l) })
 	case e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED, e.Cause == boardpb.EndedBy_ENDED_BY_LOOP_CLOSED: // the worker was killed or cut off
 	case e.Failed && isLivingWorker(x, loop):
 		recordFailure(x, l, loop)
@@ -68,7 +70,7 @@ func sinceRetry(l *boardpb.Lease) []*boardpb.Previous {
 	return l.Previous[:n]
 }
 
-// failuresOf lists the records of those that failed.
+// failuresOf lists the logs of the attempts that workers have failed since the item was last retried, the newest first.
 func failuresOf(b Board, l *boardpb.Lease) (failed []*boardpb.AttemptLog) {
 	for _, p := range sinceRetry(l) {
 		if log := b.AttemptLog(l.Key, p.Generation); log.GetRetryTMs() > 0 && log.Process != nil {

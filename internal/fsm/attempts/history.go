@@ -35,8 +35,9 @@ func Derived(b Board, l *boardpb.Lease, p *boardpb.Previous) *boardpb.AttemptLog
 // used is how many attempts count against the item's limit.
 func used(l *boardpb.Lease) uint32 { return leaseinfo.UsedAttempts(l) }
 
-// numberOf counts back from the newest attempt. It returns 0 for an attempt that was refunded, and from any other release on,
-// because below feature level 6 that may or may not have counted.
+// numberOf returns the number of an attempt, which it finds by counting back from the newest. It returns 0 for an attempt
+// that was refunded. It also does so for any other release and all attempts before it, because below feature level 6 the
+// record does not say whether a release counted.
 func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	n := used(l)
 	for _, p := range Listed(l) {
@@ -54,8 +55,9 @@ func numberOf(l *boardpb.Lease, generation uint64) uint32 {
 	return 0
 }
 
-// Outdates tells whether a done or held item, which needs l or comes after it, began with a result that does not stand.
-// goesBack says that the present result of l is about to be sent back.
+// Outdates tells whether user, a done or held item that needs l or comes after it, began with a result of l that is no
+// longer current. goesBack says that a retry is about to discard the present result of l. isAfter says that user comes
+// after l, and does not need it.
 func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_DONE && !goesBack && !leaseinfo.SinceGrant(user, l.EndedWallMs, l.EndedTMs) {
 		return false
@@ -63,7 +65,7 @@ func Outdates(l, user *boardpb.Lease, goesBack, isAfter bool) bool {
 	if !isAfter {
 		return state.IsPrerequisite(l, user)
 	}
-	// It may have begun before l was posted, or while that was parked.
+	// user may have begun without any result of l: before l was posted, or while l was parked.
 	for _, p := range l.Previous {
 		if !leaseinfo.SinceGrant(user, p.EndedWallMs, p.EndedTMs) {
 			return p.EndedBy == boardpb.EndedBy_ENDED_BY_COMPLETED

@@ -14,9 +14,11 @@ import (
 // These rules serve old logs and clusters at feature level 4. There, a worker backs off only while another worker of the queue
 // is not failing too, while agents or scripts complete items, or if it asks to.
 
-// While nobody else has completed an item, the others may hang and the items may be bad.
+// pauseBeforeSuccessMs caps the pause of a failing worker while nobody else has completed an item. It is short, because
+// the other workers may hang, and the items may be what is bad.
 const pauseBeforeSuccessMs = 4000
 
+// isSuspect tells whether a worker has failed enough different items in a row to back off.
 func isSuspect(s *boardpb.FailureStreak) bool { return len(s.GetKeys()) >= backOffAfter }
 
 func (c *Crew) backOffAtLevel4(worker *boardpb.Loop) (backsOff bool, pauseMs int64) {
@@ -61,12 +63,13 @@ func endAtLevel4(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop, e Ending) {
 	}
 }
 
-// noteSuccess tells the failing workers that an item of their queue can be done. They keep the time only for agents,
-// scripts and older workers, which the board does not know to serve a queue.
+// noteSuccess tells the failing workers that an item of their queue can be done. It stores the time of the success only
+// for agents, scripts and older workers, because the board has no other sign that those serve the queue.
 func noteSuccess(x *state.Txn, key string, byWorker bool) {
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
 		timeIsOld := !byWorker && (s.OthersTMs == 0 || x.T()-s.OthersTMs >= firstPauseMs)
-		if (timeIsOld || isSuspect(s) && !s.OthersSucceeded) && patternOf(s.Pattern).Match(key) {
+		isFirstSuccess := isSuspect(s) && !s.OthersSucceeded
+		if (timeIsOld || isFirstSuccess) && patternOf(s.Pattern).Match(key) {
 			s = proto.CloneOf(s)
 			if s.OthersSucceeded = isSuspect(s); timeIsOld {
 				s.OthersTMs = x.T()

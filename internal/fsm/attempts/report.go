@@ -13,7 +13,11 @@ import (
 	"raftboard/internal/fsm/logtail"
 )
 
-// Store takes a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
+// A worker reports on each attempt: the end of its output, its progress, and counts such as tokens or cost. An item lists
+// only its latest attempts. One that has left that list is "unlisted", and its late counts still go to the budgets and
+// the item's sums.
+
+// Store records a well-formed report. It returns a refusal, or nil. If only the counts are refused, it stores the rest.
 func Store(x *state.Txn, o *boardpb.AttemptReport) *boardpb.Result {
 	refusal := store(x, o)
 	if refusal == nil {
@@ -112,7 +116,8 @@ func storeCounts(x *state.Txn, l *boardpb.Lease, p *boardpb.Previous, o *boardpb
 	values := valuesOf(item, o.Generation)
 	for _, c := range totals {
 		i := slices.Index(item.Names, c.Name)
-		values[i] = x.Spend(o.Key, p, c, values[i], (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0)
+		isFirstReport := (i >= len(old.GetNames()) || len(item.Attempts) > others) && values[i] == 0
+		values[i] = x.Spend(o.Key, p, c, values[i], isFirstReport)
 	}
 	if x.AtLevel(state.Level6) {
 		noteZeros(item, o)
@@ -212,8 +217,8 @@ func valuesOf(item *boardpb.ItemCounts, generation uint64) []float64 {
 	return item.Attempts[at].Values
 }
 
-// RiderOf is the report that came with a command. Its sender took the command for the end of the attempt, but the
-// log of one that is still under review goes on.
+// RiderOf returns the report that is attached to a command. The sender marks it as the last because it expects the
+// command to end the attempt. RiderOf clears that mark for an attempt that is still under review, whose log goes on.
 func RiderOf(s *state.State, c *boardpb.Command) *boardpb.Report {
 	rider := c.WithReport
 	for i, a := range rider.Attempts {

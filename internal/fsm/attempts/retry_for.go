@@ -9,7 +9,9 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
-// This file applies the rules of package retryfor to claims and endings. It uses none of the ride-out's guesses.
+// This file applies the rules of package retryfor to the claims and the ended attempts of a worker with --retry-for. A
+// slot that keeps failing is "slow": it pauses between items. Unlike a ride-out, nothing here guesses whether the item or
+// the worker is at fault.
 
 // askAtOnceMs is the pause after a claim that could look at only one item.
 const askAtOnceMs = 10
@@ -65,7 +67,7 @@ func (c *chooser) leavesRetry(fleet *retryfor.Fleet, l *boardpb.Lease) bool {
 }
 
 // likeliestToSucceed replaces the chosen item of a slow slot by one of the same group that has failed least often and is
-// least like the failed ones, and among equals the last in line. A block of bad items then costs no pauses.
+// least like the failed ones, and among equals the last in the queue. A block of bad items then costs no pauses.
 func (c *chooser) likeliestToSucceed(slot retryfor.Slot, skips func(key string) bool) string {
 	rank := func(key string) []int {
 		return []int{int(c.x.Lease(key).Retries.GetFailures()), likeness(key, slot.Streak.Keys)}

@@ -12,16 +12,20 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// A streak (boardpb.FailureStreak) records what a worker, or one of its slots, has failed since its last success. Each
+// different item is a strike, and backOffAfter strikes make it back off. This file updates the streaks when attempts and
+// loops end. Only the streak of a whole worker has a History, which outlasts its successes.
+
 const (
 	backOffAfter = 5       // different items that a slot or a worker has failed in a row
-	noteEveryMs  = 1000    // most completions must not cost a record
+	noteEveryMs  = 1000    // successes are stored at most this often, so most completions write no record
 	newRunMs     = 600_000 // an untried item after so long a silence gets a new ride-out
 )
 
 // isFailing tells that a slot or a worker has failed enough items to back off.
 func isFailing(s *boardpb.FailureStreak) bool { return s.GetBackOffRev() > 0 }
 
-// slotsOf is 0 for a worker that the board judges only as a whole.
+// slotsOf is the number of a worker's slots. It is 0 for a worker with a single one, which the board judges as a whole.
 func slotsOf(worker *boardpb.Loop) uint32 {
 	if n := worker.GetProcess().GetPolicy().GetSlots(); n > 1 {
 		return n
@@ -50,6 +54,7 @@ func changedWorker(x *state.Txn, loop *boardpb.Loop) *boardpb.FailureStreak {
 	return &boardpb.FailureStreak{Worker: state.WorkerOf(loop), Pattern: loop.Process.Pattern, History: &boardpb.WorkerHistory{}}
 }
 
+// forget removes a streak, which may be nil.
 func forget(x *state.Txn, s *boardpb.FailureStreak) {
 	if s != nil {
 		x.PutFailureStreak(&boardpb.FailureStreak{Worker: s.Worker})
@@ -64,7 +69,8 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 		return
 	}
 	// A slot that probes for its whole worker is not at fault, and must resume with it.
-	if slotsOf(loop) > 0 && (slot == nil || isFailing(slot) || !isProbe(worker, l)) {
+	probesForWorker := slot != nil && !isFailing(slot) && isProbe(worker, l)
+	if slotsOf(loop) > 0 && !probesForWorker {
 		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: state.SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
 		extend(x, slot, l)
 	}
@@ -90,7 +96,8 @@ func extend(x *state.Txn, s *boardpb.FailureStreak, l *boardpb.Lease) {
 	if isProbe(s, l) {
 		s.Probes++
 	}
-	if s.Strikes >= backOffAfter && (!isFailing(s) || used(l) == 1 && l.AcquiredTMs-s.TMs >= newRunMs) {
+	beginsNewRun := used(l) == 1 && l.AcquiredTMs-s.TMs >= newRunMs
+	if s.Strikes >= backOffAfter && (!isFailing(s) || beginsNewRun) {
 		s.BackOffRev, s.BackOffTMs = x.Rev(), x.T()
 	}
 	s.FailsAlone = s.FailsAlone || s.OthersTMs > 0 && s.OthersTMs <= l.AcquiredTMs
@@ -127,14 +134,19 @@ func recordSuccess(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	}
 	h.LastSuccessTMs, h.LastBeganTMs = x.T(), max(h.LastBeganTMs, l.AcquiredTMs)
 	x.PutFailureStreak(s)
-	encourage(x, x.T(), func(other *boardpb.FailureStreak) bool { return l.Rev > other.BackOffRev && couldTake(other, l) })
+	noteOthersDidBetter(x, x.T(), func(other *boardpb.FailureStreak) bool { return l.Rev > other.BackOffRev && couldTake(other, l) })
 }
 
-// blame marks the items that a slot failed just before it succeeded. The mark is in the lease, because logs are dropped in a long run.
-// With retrySoon they keep their place. At the end of the line they would gather, and nothing could tell an outage from their failures.
+// blame marks the items that a slot failed just before it succeeded, because the success shows that the items were at
+// fault. The mark is in the lease, since a long run drops logs. With retrySoon the items keep their place in the queue.
+// Otherwise they would gather at its end, where their failures would look like an outage.
 func blame(x *state.Txn, keys []string, completed string, retrySoon bool) {
 	for _, key := range keys {
-		if l := x.Lease(key); key != completed && l.Pending() && used(l) > 0 && len(l.Previous) > 0 && !isBlamed(l) {
+		l := x.Lease(key)
+		if key == completed || !l.Pending() {
+			continue
+		}
+		if hasEndedAttempt := used(l) > 0 && len(l.Previous) > 0; hasEndedAttempt && !isBlamed(l) {
 			l = x.CloneLease(l)
 			l.Previous = slices.Clone(l.Previous)
 			l.Previous[0] = state.ClonePrevious(l.Previous[0])
@@ -148,18 +160,25 @@ func blame(x *state.Txn, keys []string, completed string, retrySoon bool) {
 	}
 }
 
+// isBlamed tells whether blame has found an item at fault since it was last retried.
 func isBlamed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(sinceRetry(l), (*boardpb.Previous).GetBlamesItem)
 }
 
+// couldTake tells whether the worker of a streak may claim an item.
 func couldTake(s *boardpb.FailureStreak, l *boardpb.Lease) bool {
 	return patternOf(s.Pattern).Match(l.Key) && (l.Assignee == "" || strings.HasPrefix(s.Worker, l.Assignee+"/"))
 }
 
-// encourage tells failing slots and workers that somebody else did better at a time, so their ride-out counts from then.
-func encourage(x *state.Txn, atMs int64, concerns func(*boardpb.FailureStreak) bool) {
+// noteOthersDidBetter tells the failing slots and workers that concerns selects that somebody else was healthy at a time.
+// Their ride-out counts from then.
+func noteOthersDidBetter(x *state.Txn, atMs int64, concerns func(*boardpb.FailureStreak) bool) {
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
-		if isFailing(s) && atMs >= s.BackOffTMs && (s.OthersTMs == 0 || atMs-s.OthersTMs >= noteEveryMs) && concerns(s) {
+		if !isFailing(s) || atMs < s.BackOffTMs {
+			return
+		}
+		notedLately := s.OthersTMs != 0 && atMs-s.OthersTMs < noteEveryMs
+		if !notedLately && concerns(s) {
 			s = proto.CloneOf(s)
 			s.OthersTMs = atMs
 			x.PutFailureStreak(s)
@@ -167,10 +186,11 @@ func encourage(x *state.Txn, atMs int64, concerns func(*boardpb.FailureStreak) b
 	})
 }
 
-// withdraw is for a worker that is about to stop claiming. If it is healthy, the failing ones wait for its return.
-func withdraw(x *state.Txn, loop *boardpb.Loop, healthyAtMs int64) {
+// noteStopsClaiming is for a worker that is about to rest, drain or leave. If it is healthy, the failing workers of the
+// same items begin their ride-out again, and so wait for its return.
+func noteStopsClaiming(x *state.Txn, loop *boardpb.Loop, healthyAtMs int64) {
 	if !failsEverywhere(x, loop) {
-		encourage(x, healthyAtMs, func(s *boardpb.FailureStreak) bool {
+		noteOthersDidBetter(x, healthyAtMs, func(s *boardpb.FailureStreak) bool {
 			return slices.ContainsFunc(s.Keys, func(key string) bool {
 				return patternOf(loop.Process.Pattern).Match(key) && leaseinfo.IsWorkFor(x.Lease(key), loop.Principal)
 			})
@@ -186,17 +206,17 @@ func Rest(x *state.Txn, loop *boardpb.Loop, ms int64) bool {
 	s := changedWorker(x, loop)
 	s.History.RestEndTMs = max(s.History.RestEndTMs, x.T()+ms)
 	x.PutFailureStreak(s)
-	withdraw(x, loop, s.History.LastSuccessTMs)
+	noteStopsClaiming(x, loop, s.History.LastSuccessTMs)
 	return true
 }
 
-// LoopOpened notes if the loop says that its worker drains.
+// LoopOpened records that a worker is shutting down, if its new loop says so.
 func LoopOpened(x *state.Txn, loop *boardpb.Loop) {
 	if loop.Process.GetPolicy().GetDraining() && !x.FailureStreak(loop).GetHistory().GetDraining() {
 		s := changedWorker(x, loop)
 		s.History.Draining = true
 		x.PutFailureStreak(s)
-		withdraw(x, loop, x.T())
+		noteStopsClaiming(x, loop, x.T())
 	}
 }
 
@@ -206,7 +226,7 @@ func LoopEnded(x *state.Txn, loop *boardpb.Loop) {
 	if name == "" || x.ActiveLoopOf(name) != nil {
 		return
 	}
-	withdraw(x, loop, x.T())
+	noteStopsClaiming(x, loop, x.T())
 	forget(x, x.FailureStreak(loop))
 	x.FailureStreaks(func(s *boardpb.FailureStreak) {
 		if isOfSlot := s.Strikes > 0 || len(s.Groups) > 0; isOfSlot && strings.HasPrefix(s.Worker, name+"#") {

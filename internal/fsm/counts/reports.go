@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Only is a report without all but its counts, or nil if it has none.
+// Only returns a report with nothing but the counts of the given one, or nil if that has no counts.
 func Only(report *boardpb.Report) *boardpb.Report {
 	var attempts []*boardpb.AttemptReport
 	for _, a := range report.GetAttempts() {

@@ -17,7 +17,7 @@ const (
 
 // The columns of a Row.
 const (
-	Minute = iota // since 1970, by its end
+	Minute = iota // the end of the minute, in minutes since 1970
 	Posted
 	Done
 	Failed
@@ -51,7 +51,8 @@ func ColumnOf(kind boardpb.Kind) int {
 	return 0
 }
 
-// Rows yields the earlier rows of a series, and then the newest.
+// Rows yields the rows of a series, the oldest first. A series stores its newest row as numbers, and the earlier ones as
+// varints.
 func Rows(earlier []byte, newest []int64) iter.Seq[Row] {
 	return func(yield func(Row) bool) {
 		for rest := earlier; len(rest) > 0; {
@@ -71,7 +72,7 @@ func Rows(earlier []byte, newest []int64) iter.Seq[Row] {
 	}
 }
 
-// DayBefore encodes the rows of the day before a minute.
+// DayBefore encodes, in the form that Rows reads, those rows that lie within the 24 hours before a minute.
 func DayBefore(minute int64, rows iter.Seq[Row]) (earlier []byte) {
 	next := minute - Minutes
 	for row := range rows {

@@ -31,20 +31,21 @@ type Query struct {
 // A Reader is an inbox as one session or job sees it. It joins the messages to several addresses.
 type Reader struct {
 	Job      *boardpb.AttemptRef   // nil unless it reads as a job
-	Held     []*boardpb.AttemptRef // the other attempts whose positions it reads from
-	Position uint64                // as the board has stored it
-	After    uint64                // where it begins
-	Ahead    []uint64              // what it leaves out behind that
+	Held     []*boardpb.AttemptRef // the attempts at a session's held items that have unread messages
+	Position uint64                // the read position that the board has stored
+	After    uint64                // it begins behind the message with this sequence number
+	Ahead    []uint64              // later messages that it leaves out, because they were read out of order
 
 	b       *state.Board
 	sources []source
 }
 
+// source is the messages to one address: a name, all, or an item.
 type source struct {
 	address state.Address
 	after   uint64
 	ahead   []uint64
-	recent  func(*boardpb.Message) bool // if set, it begins behind the newest message that is not
+	recent  func(*boardpb.Message) bool // if set, the source begins behind the newest message that fails this test
 	takes   func(*boardpb.Posted) bool
 }
 
@@ -114,8 +115,14 @@ func (r *Reader) addJob(q Query, l *boardpb.Lease, batch []*boardpb.Lease) {
 		{state.AddressOfName(q.Name), r.After, r.Ahead, recent, func(p *boardpb.Posted) bool {
 			// A reply is for whoever asked. If the board knows the asker's item, it comes by that address.
 			asked := r.b.Message(p.Message.Parent).GetMessage()
-			return fromOthers(p) && (asked.GetAuthor().GetId() != q.Name ||
-				asked.FromItem == nil && recent(asked) && (asked.Loop == "" || asked.Loop == l.Loop))
+			if !fromOthers(p) {
+				return false
+			}
+			if asked.GetAuthor().GetId() != q.Name {
+				return true
+			}
+			loopMayHaveAsked := asked.Loop == "" || asked.Loop == l.Loop
+			return asked.FromItem == nil && recent(asked) && loopMayHaveAsked
 		}}}
 	for _, item := range append(batch, l) {
 		r.sources = append(r.sources, source{state.AddressOfItem(leaseinfo.RefOfItem(item)), r.After, r.Ahead, nil, fromOthers})
@@ -193,7 +200,8 @@ func (r *Reader) Each(each func(*boardpb.Posted) bool) {
 func (r *Reader) AnyAfterRev(rev uint64) bool {
 	return slices.ContainsFunc(r.sources, func(s source) (found bool) {
 		r.b.NewestMessagesTo(s.address, func(p *boardpb.Posted) bool {
-			isNew := p.Message.Rev > rev && p.Message.Sequence > s.after && (s.recent == nil || s.recent(p.Message))
+			inRange := p.Message.Rev > rev && p.Message.Sequence > s.after
+			isNew := inRange && (s.recent == nil || s.recent(p.Message))
 			found = isNew && s.has(p)
 			return isNew && !found
 		})
@@ -201,7 +209,8 @@ func (r *Reader) AnyAfterRev(rev uint64) bool {
 	})
 }
 
-// IsForSession leaves out what a loop has sent, and the replies that another living loop of its name will read.
+// IsForSession tells whether a message to a name concerns one loop (session) of that name. What the loop has sent does
+// not, nor does a reply that another active loop of the name will read. Without a loop, every message does.
 func IsForSession(b *state.Board, p *boardpb.Posted, name, loop string) bool {
 	if loop == "" || p.Message.Loop == loop {
 		return loop == ""

@@ -7,7 +7,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// MaxMarkedAttempts is how many attempts one command marks messages for. A new value needs a new feature level.
+// MaxMarkedAttempts is for how many attempts one command may mark messages as read. A new value needs a new feature
+// level.
 const MaxMarkedAttempts = 200
 
 // RefOfItem names an item in a way that a later one under its key does not match.
@@ -29,8 +30,8 @@ func OwnerOfAttempt(l *boardpb.Lease, generation uint64) string {
 	return ""
 }
 
-// SinceGrant tells whether a moment came after the latest grant of an item. Wall time decides, because a restore keeps
-// its order, and board time while wall time stands still.
+// SinceGrant tells whether a moment came after the latest grant of an item. It compares wall times, because a restore
+// keeps their order. If they are equal, as while the wall clock stands still, it compares board times.
 func SinceGrant(l *boardpb.Lease, wallMs, tMs int64) bool {
 	return wallMs > l.AcquiredWallMs || wallMs == l.AcquiredWallMs && tMs > l.AcquiredTMs
 }
@@ -48,7 +49,8 @@ func ReplacedInput(l *boardpb.Lease) string {
 	return l.Previous[0].InputRef
 }
 
-// WithReplacedInput keeps the reason of a failure from being read as that of an input which was edited in since.
+// WithReplacedInput adds to the reason of a failure that it concerns an earlier input, if an edit has replaced that
+// since.
 func WithReplacedInput(l *boardpb.Lease, reason string) string {
 	if ref := ReplacedInput(l); ref != "" && reason != "" && !l.Cancelled {
 		return reason + " (with the earlier input " + ref + ")"

@@ -6,10 +6,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// WithFiles ends an audience or a claimant. No name has it.
+// The queues index ready items by audience: a string that says who may claim an item. It is the item's assignee, or ""
+// for anybody, with marks for what a worker must be able to do. A claimant is the name of a caller with the marks for
+// what that caller can do. The marks are control characters, which no name contains.
+
+// WithFiles ends the audience of an item that has files, and a claimant that can take files.
 const WithFiles = "\x01"
 
-// NoWorker is the audience of questions. No name equals it.
+// NoWorker is the audience of questions, which no claimant matches.
 const NoWorker = "\x03"
 
 // IsWorkFor tells whether a worker of this name may take an item, which may be nil.
@@ -17,7 +21,8 @@ func IsWorkFor(l *boardpb.Lease, principal string) bool {
 	return l.MayGoTo(principal) && !l.GetQuestion()
 }
 
-// Audience says who may claim an item by a pattern. It stands wherever the queues take an assignee. The item may be nil.
+// Audience says who may get an item, which may be nil, through a claim with a pattern. The queues use it in place of the
+// assignee.
 func Audience(l *boardpb.Lease) string {
 	if l.GetQuestion() {
 		return NoWorker
@@ -37,5 +42,6 @@ func InAudience(audience, claimant string) bool {
 	}
 	assignee, hasFiles := strings.CutSuffix(audience, WithFiles)
 	principal, takesFiles := strings.CutSuffix(claimant, WithFiles)
-	return (assignee == "" || assignee == principal) && (takesFiles || !hasFiles)
+	nameFits := assignee == "" || assignee == principal
+	return nameFits && (takesFiles || !hasFiles)
 }

@@ -10,7 +10,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// OwnCheckpoint stands for the step of a child's post if the job has its own way to skip that post in later runs.
+// A child is an item that a job has posted, and for which the job can wait. The job runs again after each wait, so it
+// records each post as a step (a saved part of the job), and skips that post in later runs.
+
+// OwnCheckpoint takes the place of the step's name if the job has its own way to skip the post in later runs.
 const OwnCheckpoint = "*"
 
 // PostStepPrefix begins the names of the steps with which clients record a job's posts.
@@ -19,8 +22,9 @@ const PostStepPrefix = "__post__/"
 // MaxRepeatedChildren is the limit of one RepeatChildren.
 const MaxRepeatedChildren = 256
 
-// MaxUnreadWaits is how many waits of a job may be over although no run has come back to them. Waits that overlap may
-// be read in any order, but a job whose names of waits vary would add one in each run, without end.
+// MaxUnreadWaits is how many waits of a job may have ended without a later run reading their answers. There may be
+// several, because waits that overlap are read in any order. The limit stops a job that names its waits differently in
+// each run, which would add one every time.
 const MaxUnreadWaits = 32
 
 // Adopted is Lease.ChildOf of an item that a job has taken over. It equals no ParentSum, so no job may redo the item.
@@ -33,7 +37,8 @@ func ParentSum(key string) uint64 {
 	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
-// IsAssignedChild tells a child, which may be nil, that is for one name without being a question. A worker or a person may finish it.
+// IsAssignedChild tells whether an item, which may be nil, is a child that is assigned to one name and is not a question.
+// A worker or a person may finish it.
 func IsAssignedChild(l *boardpb.Lease) bool {
 	return l.GetChildOf() != 0 && l.Assignee != "" && !l.Question
 }
@@ -46,7 +51,8 @@ const (
 	FieldMixedPattern = "mixed_pattern" // wrong_state: a child would come after a pattern of children
 )
 
-// RefusesChildForGood tells those cases. Every further attempt would meet them, so the job's item is to be parked.
+// RefusesChildForGood tells whether an answer is one of those refusals. Every further attempt would get it too, so the
+// job's item should be parked.
 func RefusesChildForGood(r *boardpb.Result) bool {
 	switch r.GetField() {
 	case FieldNotOwnChild, FieldChangedChild, FieldUsedChild, FieldMixedPattern:

@@ -6,6 +6,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A disk limit is a kind of file names that a worker's disk cannot hold, such as two that differ only in case. A worker
+// gives back an item with such files. The item and the worker then both carry the limit as a bit, and the worker is no
+// longer offered items that share a bit with it. audience.go explains audiences and claimants.
+
 // AllDiskLimits has the bit of every boardpb.DiskLimit.
 const AllDiskLimits = 7
 

@@ -14,7 +14,8 @@ func IsFailure(cause boardpb.EndedBy) bool {
 	return cause == boardpb.EndedBy_ENDED_BY_FAILED || cause == boardpb.EndedBy_ENDED_BY_EXPIRED || cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT
 }
 
-// WasRefunded tells an attempt that did not count. Records from below feature level 6 have only the reason of a postponement.
+// WasRefunded tells whether an attempt did not count against the item's limit. Records from below feature level 6 have no
+// flag for that, so a postponement is recognized by its reason.
 func WasRefunded(p *boardpb.Previous) bool {
 	postponed := strings.HasPrefix(p.Reason, RetryAfter) || strings.HasPrefix(p.Reason, WorkerRests)
 	return p.Refunded || postponed && p.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED

@@ -2,7 +2,8 @@ package leaseinfo
 
 import boardpb "raftboard/fsm/pb"
 
-// manyRounds is more than a review usually takes. A new value needs a new feature level.
+// A round is one time that a reviewing job sends an item's result back to be redone. manyRounds is more than a review
+// usually takes. A new value needs a new feature level.
 const manyRounds = 5
 
 // HasManyRounds tells whether jobs have sent an item, which may be nil, back so often that a person should look at it.

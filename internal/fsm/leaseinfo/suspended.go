@@ -6,13 +6,17 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A job that waits for other items or for a time sends WaitFor. Unless the wait is over already, the board ends the
+// attempt without counting it, and the job runs again later. The job is "suspended" in between.
+
 // The two answers to a WaitFor, in Result.Field.
 const (
 	FieldOver      = "over"
 	FieldSuspended = "suspended"
 )
 
-// FieldHasWaits in the answer to a cancel says that children may be left. Without it, the caller need not look.
+// FieldHasWaits in the answer to a cancel says that the board has waiting jobs, so a cancelled job may have left children
+// behind. Without it, the caller need not look for any.
 const FieldHasWaits = "has_waits"
 
 // The limits of one WaitFor.

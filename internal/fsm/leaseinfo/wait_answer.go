@@ -2,19 +2,23 @@ package leaseinfo
 
 import boardpb "raftboard/fsm/pb"
 
-// WhyKeeps is the kind of the rows of why that say what a retried job keeps of its failed waits.
+// A job can wait for other items. When the wait is over, the board stores its answer, so that every later run of the job
+// sees the same results. These functions tell what a retry does to that answer.
+
+// WhyKeeps is the kind of those rows in the answer of `raftboard why` that say which failed waits a retried job keeps.
 const WhyKeeps = "keeps"
 
 // LacksResults tells whether a wait that is over has failed.
 func LacksResults(w *boardpb.JobWait) bool { return w.Pending+w.Failed > 0 || len(w.Circle) > 0 }
 
-// KeepsAnswer tells whether a wait has an answer that outlasts a retry of its job alone.
+// KeepsAnswer tells whether a wait keeps its answer if only its job is retried, and not the items that it waited for.
 func KeepsAnswer(w *boardpb.JobWait) bool {
 	hasGoneOn := w.Partial || w.GoneOnAt > 0
 	return w.State == boardpb.JobWait_STATE_OVER && (hasGoneOn || !LacksResults(w))
 }
 
-// MayBeginAnew tells whether retries can make a wait that is over begin anew. None can once steps may rest on partial results.
+// MayBeginAnew tells whether retries can make a wait that is over begin again. They cannot once the job has gone on with
+// partial results, because its saved steps may depend on those.
 func MayBeginAnew(w *boardpb.JobWait) bool {
 	isFinal := w.Partial && w.GoneOnAt > 0
 	return LacksResults(w) && !isFinal

@@ -10,7 +10,9 @@
 //	invalidation   flags the result       flags the result                   flags the input and the result
 //	depth          none                   none                               adds one
 //
-// Only a post or a retry makes an item run, so those two carry the depth of the item under which they happen.
+// To send a result back is to retry a done item. Retention is the automatic removal of done items. The depth of an item
+// is how many triggers in a row have led to it. Only a post or a retry makes an item run, so those two carry the depth
+// of the item under which they happen.
 //
 // The rules that need the state are in the files lineage*.go of fsm/state.
 package lineage

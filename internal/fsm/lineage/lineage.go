@@ -46,7 +46,8 @@ func Sources(l *boardpb.Lease) iter.Seq[Source] {
 // IsPattern tells whether the source can stand for many items.
 func (s Source) IsPattern() bool { return strings.Contains(s.Name, "*") }
 
-// Includes tells whether a source of user stands for an item whose key it matches. The item may be nil.
+// Includes tells whether item, which may be nil, is really what this source of user refers to. The caller has checked
+// that the key matches.
 func (s Source) Includes(user, item *boardpb.Lease) bool {
 	switch s.Link {
 	case Needs: // an item that was posted later under that key is another one
@@ -72,12 +73,14 @@ func Change(l *boardpb.Lease, edit func(*boardpb.Lineage)) {
 // OutdatedBy is the source whose result the latest attempt at an item has used, and which no longer stands, or "".
 func OutdatedBy(l *boardpb.Lease) string { return l.GetLineage().GetGaps().GetOutdatedBy() }
 
-// CauseIsOutdated tells whether that source is the cause of a triggered item. No retry mends that, since its input is a copy.
+// CauseIsOutdated tells whether a trigger posted an item for a result that has since been sent back. No retry mends that,
+// because the item's input is a copy of the old result.
 func CauseIsOutdated(v *boardpb.Lineage) bool {
 	return v.GetCauseItem() != "" && v.CauseItem == v.Gaps.GetOutdatedBy()
 }
 
-// Gaps is what a reader must know about the input of an item, or nil. An item that waits for its next attempt will begin afresh.
+// Gaps says what was missing or outdated in the input of an item's latest attempt, or returns nil. An item that waits for
+// its next attempt will read its sources again, so only an outdated cause still counts for it.
 func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
 	switch {
 	case l.GetState() != boardpb.LeaseState_LEASE_STATE_FREE:
@@ -94,5 +97,6 @@ func RootPos(l *boardpb.Lease) uint64 { return cmp.Or(l.GetLineage().GetRootPos(
 // StatusRev is the rev at which a done, parked or cancelled item ended, or a held one with needs or after was granted.
 func StatusRev(l *boardpb.Lease) uint64 { return cmp.Or(l.Lineage.GetStatusRev(), l.Rev) }
 
-// FeederCounts sorts the unfinished items that feed a pattern through triggers by whether a wait includes them.
+// FeederCounts counts the feeders of a pattern: unfinished items whose completion would make triggers post items into
+// that pattern. A wait for the pattern includes the Awaited ones. The other fields say why it leaves a feeder out.
 type FeederCounts struct{ Awaited, Later, Paused, Parked, Stuck uint64 }

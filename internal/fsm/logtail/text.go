@@ -24,8 +24,9 @@ func Clean(data []byte) string {
 		shown := bytes.TrimRight(line, "\r\n")
 		for rest := shown[bytes.LastIndexByte(shown, '\r')+1:]; len(rest) > 0; {
 			r, size := utf8.DecodeRune(rest)
+			isByteToEscape := r != '\t' && (r == utf8.RuneError || unicode.IsControl(r))
 			switch {
-			case size == 1 && r != '\t' && (r == utf8.RuneError || unicode.IsControl(r)):
+			case size == 1 && isByteToEscape:
 				fmt.Fprintf(&text, `\x%02x`, rest[0])
 			case size > 1 && unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp):
 				fmt.Fprintf(&text, `\u%04x`, r)
@@ -41,8 +42,8 @@ func Clean(data []byte) string {
 	return text.String()
 }
 
-// Settled is how many bytes Clean can take if more may follow. The rest is a carriage return, or the start of a
-// character or of an escape sequence.
+// Settled is how many bytes of data can be given to Clean while more output may follow. The rest is a carriage return, or
+// an incomplete character or escape sequence.
 func Settled(data []byte) int {
 	const longestEscape = 256
 	n := len(data)

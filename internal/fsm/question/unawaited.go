@@ -47,7 +47,7 @@ func whyWithoutJob(l *boardpb.Lease) *boardpb.Result {
 	return &boardpb.Result{Field: fieldNoJob, Message: "no job waits for " + l.Key + " any more, because the one that asked has ended or started afresh"}
 }
 
-// askingJob is a job that has a question as a child or in a wait, and does not wait for it now.
+// askingJob is a job that has posted a question or has had a wait for it, and is not waiting for it now.
 type askingJob struct {
 	key         string
 	hasWaited   bool // a wait for it is over
@@ -75,7 +75,7 @@ func jobsOfQuestion(b *state.Board, key string) (jobs []askingJob, isAwaited boo
 	return jobs, isAwaited
 }
 
-// whyUnawaited is nil if the job is on its way to the wait.
+// whyUnawaited says why this job will not use the answer. It returns nil if the job has yet to reach its wait.
 func (j askingJob) whyUnawaited(b *state.Board) *boardpb.Result {
 	l, name := b.Lease(j.key), "the job that asked"
 	isVisible := b.Scope().Reaches(j.key)

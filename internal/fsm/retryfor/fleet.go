@@ -8,6 +8,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// A failed item should be tried next somewhere else, in case its worker or slot is broken. This file ranks the slots of
+// all workers for a retry, and decides whether the slot that asks must leave the item to a better one.
+
 // preferenceMs is how long a retry waits for a better slot. That is enough for an idle one to ask.
 const preferenceMs = 2000
 
@@ -22,7 +25,8 @@ type Board interface {
 	Workers(each func(*boardpb.Loop))
 }
 
-// Fleet compares the slot of one loop with all others. It holds for one decision or one read.
+// Fleet compares the slot of one loop with all others. It caches the workers, so it is valid only for one decision or one
+// read.
 type Fleet struct {
 	board   Board
 	loop    *boardpb.Loop
@@ -35,10 +39,11 @@ type worker struct {
 	pattern state.Pattern
 }
 
-// NewFleet takes the loop of the slot that asks.
+// NewFleet returns the Fleet for the slot that claims through a loop.
 func NewFleet(b Board, loop *boardpb.Loop) *Fleet { return &Fleet{board: b, loop: loop} }
 
-// hashOf stands for the name of a loop's worker, which every state of a failed item would otherwise have to store.
+// hashOf identifies the worker of a loop. A failed item stores this hash, because each of its versions would otherwise
+// hold the worker's whole name.
 func hashOf(loop *boardpb.Loop) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(state.WorkerOf(loop)))

@@ -43,8 +43,8 @@ func AfterFailure(b Board, l *boardpb.Lease, askedMs int64) (r *boardpb.Retries,
 	return r, false
 }
 
-// handsOver tells that a second slot tries an item before a pause. A slot that has never succeeded may be dead, and the
-// item would then sleep through two long pauses, which may be all the time between two outages.
+// handsOver tells whether a second slot should try an item at once, before a long pause. A slot that has never succeeded
+// may be dead. The item would then sleep through two long pauses, which may be all the time between two outages.
 func handsOver(b Board, l *boardpb.Lease, pauseMs int64) bool {
 	if isLong := 2*pauseMs > longestPauseMs; !isLong || l.Retries.GetHandedOver() {
 		return false
@@ -53,7 +53,8 @@ func handsOver(b Board, l *boardpb.Lease, pauseMs int64) bool {
 	return !IsProven(b, loop) && NewFleet(b, loop).hasSecondSlot(l)
 }
 
-// AfterCrashOrCheck is for a failure that gets no extra tries. Waiting mends neither, so only the limit on attempts applies.
+// AfterCrashOrCheck returns the record of an item whose worker crashed or whose result failed a check. Waiting mends
+// neither, so the item gets no extra tries, and only the limit on attempts applies.
 func AfterCrashOrCheck(b Board, l *boardpb.Lease, askedMs int64) *boardpb.Retries {
 	r := failedOn(b.Loop(l.Loop), l)
 	r.PauseMs = max(firstPauseMs, askedMs)

@@ -2,6 +2,9 @@ package retryfor
 
 import boardpb "raftboard/fsm/pb"
 
+// A slot (which runs one job of a worker at a time) is proven once it has completed an item. Until then it may be broken,
+// so its failures are checked on a second slot. The worker's history has one bit for each slot.
+
 // IsProven tells whether the slot of a loop has ever completed an item.
 func IsProven(b Board, loop *boardpb.Loop) bool {
 	bits := b.FailureStreak(loop).GetHistory().GetProvenSlots()
@@ -9,7 +12,7 @@ func IsProven(b Board, loop *boardpb.Loop) bool {
 	return index < len(bits) && bits[index]&mask != 0
 }
 
-// MarkProven notes that in a copy of the history of the loop's worker.
+// MarkProven sets the bit of a loop's slot in h, which must be a copy of its worker's history.
 func MarkProven(h *boardpb.WorkerHistory, loop *boardpb.Loop) {
 	index, mask := bitOf(loop)
 	for len(h.ProvenSlots) <= index {

@@ -11,11 +11,15 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A strike is the failure of an untried item. Failed retries are none, or the bad items at the end of a run would
+// A slot runs one job of a worker at a time. After too many failures in a row it becomes slow: it pauses before each
+// further item. Under a rule with fair turns, failures count for each group of keys, so that the bad items of one team do
+// not slow down the others.
+
+// A strike is the failure of an untried item. A failed retry is no strike, or the bad items at the end of a run would
 // hold each other up, and nobody could say when the run ends.
 const (
-	strikesForGroup = 5  // in a row in one group slow the slot down for that group
-	strikesForAll   = 12 // in a row in any groups slow it down for all, or an outage would cost calls for each group
+	strikesForGroup = 5  // so many in a row in one group slow the slot down for that group
+	strikesForAll   = 12 // so many in a row in any groups slow it down for all, or an outage would cost calls for each group
 
 	longestSlotPauseMs = 2 * 60_000
 	rememberedGroups   = 64
@@ -29,7 +33,7 @@ type Slot struct {
 	worker *boardpb.Loop
 }
 
-// SlotOf takes any loop of the worker.
+// SlotOf returns the slot with a number. worker may be any loop of its worker.
 func SlotOf(b Board, worker *boardpb.Loop, number uint32) Slot {
 	return Slot{Streak: b.StreakNamed(state.SlotName(worker, number)), board: b, worker: worker}
 }

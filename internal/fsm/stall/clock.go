@@ -7,13 +7,17 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// A trigger on stalls posts a notice if the items of its pattern have work to do and none is completed for a set time.
+// Its clock (boardpb.Stall) says when that time is up. Next updates the clock after each commit.
+
 const (
 	// GrainMs is the precision of the clock. However many items complete, it is stored once in that time.
 	GrainMs = 1000
 	// MaxTextBytes is more than the cause and the reason of any stall take.
 	MaxTextBytes = 2048
 
-	// A healthy run ends by parking its bad items, but nearly all of those first failed before its last completion.
+	// toleratedFailures is how many items may fail their first attempt after the last completion before parking counts as
+	// a stall. A healthy run also ends by parking its bad items, but nearly all of those first failed earlier.
 	toleratedFailures = 5
 )
 
@@ -99,12 +103,16 @@ type News struct {
 // Next returns the clock of a trigger after a commit. That is t.Stall itself if nothing needs storing.
 func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boardpb.Stall {
 	s, now := t.Stall, (nowMs+GrainMs-1)/GrainMs*GrainMs
+	dueTMs := now + t.StalledForMs
+	// Without unfinished items, a running clock matters only for a notice that the run has ended by parking items.
+	mayReportParking := s != nil && !news.Completed && items.Parked != 0
 	switch {
-	case !items.unfinished() && (s == nil || news.Completed || items.Parked == 0):
+	case !items.unfinished() && !mayReportParking:
 		return nil
-	case news.Completed && (s.GetCheckTMs() != now+t.StalledForMs || s.Tolerated != toleratedFailures || s.Cause != ""):
-		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs, Tolerated: toleratedFailures}
+	case news.Completed && !isJustRestarted(s, dueTMs):
+		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs, Tolerated: toleratedFailures}
 	case s == nil, items.Due() > 0 && hadEnded(s) && now-s.EndedTMs >= t.StalledForMs: // a new run deserves its own notice
+		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs}
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs}
 	}
 	tolerated := s.Tolerated - min(s.Tolerated, news.FirstFailures)
@@ -112,11 +120,18 @@ func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boa
 	if !items.unfinished() && !parked {
 		return nil
 	}
-	if news.Ended && s.EndedTMs != now || tolerated != s.Tolerated || parked != s.Parked {
+	hasNewEndTime := news.Ended && s.EndedTMs != now
+	if hasNewEndTime || tolerated != s.Tolerated || parked != s.Parked {
 		s = proto.CloneOf(s)
 		s.EndedTMs, s.Tolerated, s.Parked = now, tolerated, parked
 	}
 	return s
 }
 
+// hadEnded tells whether a stall was last found with a cause that ends a run.
 func hadEnded(s *boardpb.Stall) bool { return s.Cause == "parked" || s.Cause == "blocked" }
+
+// isJustRestarted tells whether an earlier completion in the same GrainMs has left the clock as a new one would.
+func isJustRestarted(s *boardpb.Stall, dueTMs int64) bool {
+	return s.GetCheckTMs() == dueTMs && s.Tolerated == toleratedFailures && s.Cause == ""
+}

@@ -8,8 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// From feature level 6 on, a stall that has had its notice gets another for news that has lasted for the trigger's time.
-// A cause is news only once, so causes may flap. Notices about new work come ever more rarely, so work may trickle in.
+// From feature level 6 on, a stall that has had its notice gets another if it has a new cause or new work, and that has
+// lasted for the trigger's time. Each cause is reported only once, so causes that alternate post nothing more. Notices
+// about new work come at growing intervals, so a trickle of work does not flood the reader.
 
 // longestGapMs is less than a day, so that each night's work gets its notice.
 const longestGapMs = 12 * 3_600_000
@@ -68,8 +69,9 @@ func WithNotices(before, s *boardpb.Stall, moreIsDue bool, nowMs int64) *boardpb
 	return s
 }
 
-// ReportsRounds tells whether an item that has just been sent back once more deserves a notice. Its completions keep
-// starting the clock again, so the age of its rounds decides. One notice stands for all loops that had begun by then.
+// ReportsRounds tells whether an item whose result a reviewer has just sent back once more deserves a notice. The item's
+// completions keep restarting the stall's clock, so the time since its first round decides instead. One notice stands for
+// all items that were going round by then.
 func ReportsRounds(t *boardpb.Trigger, rounds *boardpb.Rounds, wallMs int64) bool {
 	if wallMs-rounds.SinceWallMs < t.StalledForMs {
 		return false

@@ -5,13 +5,14 @@ import (
 	"raftboard/fsm/state"
 )
 
-// WasDeleted tells whether a delete has withdrawn a version of k that a trigger has copied. k and space may be nil.
+// WasDeleted tells whether somebody has deleted the version of k that a trigger has copied into an item. The reader of
+// that item is then warned that its input was withdrawn. k and space may be nil.
 func WasDeleted(k *state.Key, space *state.Space, version uint64) bool {
 	switch {
 	case space == nil || space.Mode == boardpb.Mode_MODE_APPEND:
 		items := k.Items(space)
 		return items.Find(version) == items.Find(version+1)
-	case k == nil: // a purge takes items and results away, but does not withdraw what they say
+	case k == nil: // in those two modes a purge may have removed the key, which withdraws nothing
 		return space.Mode != boardpb.Mode_MODE_LEASED && space.Mode != boardpb.Mode_MODE_OWNED
 	}
 	return k.Find(version) < k.History().Len()-k.SinceDelete().Len()

@@ -5,9 +5,11 @@ import (
 	"hash/maphash"
 )
 
-// Sharing returns a Store for one goroutine that writes equal values once, or nil for nil. A fork shares values with its
-// source, but a snapshot spells out each copy, and a node must not need more space after a restart than before it.
-// All its values stay for as long as it is reachable.
+// Sharing wraps a Store so that equal values are written only once. It returns nil for nil. Only one goroutine may use
+// the wrapper, and all its values stay for as long as it is reachable.
+//
+// Loading a snapshot needs it: a fork shares values with its source, but a snapshot spells out each copy, and a node must
+// not need more space after a restart than before it.
 func Sharing(store Store) Store {
 	if store == nil {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 )
 
-// LargeBytes is the length above which a value is large. From feature level 6 on, the budgets price a value by it.
+// LargeBytes is the length above which a value is large. From feature level 6 on, the memory and disk budgets depend on it.
 const LargeBytes = 1024
 
 // Store holds values for as long as their Refs are reachable. Any goroutine may use it.
