@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/fsm/triggerinput"
 )
 
+// This file finds the triggers that an event matches, and describes the event as a firing (boardpb.Firing): all that is
+// needed to post the triggers' items, now or in a later commit.
+
 const (
 	onWrite       = boardpb.TriggerEvent_TRIGGER_EVENT_WRITE
 	onDone        = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
@@ -84,7 +87,8 @@ func newFirings(x *state.Txn) (firings []*boardpb.Firing) {
 	return firings
 }
 
-// lineageOf is what the items of an event begin with. They have a source if the event is a completion or its result.
+// lineageOf is the lineage for the items of a firing. It names an item as their cause if the event is that item's
+// completion, or the write of its result.
 func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boardpb.Lineage {
 	if !x.AtLevel(state.Level5) {
 		return nil
@@ -94,7 +98,11 @@ func lineageOf(x *state.Txn, f *boardpb.Firing, event boardpb.TriggerEvent) *boa
 		source = x.Lease(x.HeaderAt(ref.Key, ref.Number).GetForClaim().GetKey())
 	}
 	sentBack := event == onWrite && f.Ref == "kv:"+source.GetRetried().GetResultRef()
-	if source != nil && (event == onDone || event == onWrite && f.Ref == "kv:"+source.ResultRef || sentBack) {
+	if source == nil {
+		return v
+	}
+	writesResult := event == onWrite && f.Ref == "kv:"+source.ResultRef
+	if event == onDone || writesResult || sentBack {
 		v.CauseItem, v.CauseGeneration, v.RootPos = strings.Clone(source.Key), source.Generation, lineage.RootPos(source)
 		if sentBack || lineage.OutdatedBy(source) != "" {
 			v.Gaps = &boardpb.InputGaps{OutdatedBy: v.CauseItem}
@@ -123,11 +131,11 @@ func describe(x *state.Txn, ev *boardpb.Event, event boardpb.TriggerEvent) (f *b
 	return f
 }
 
-// ofVersion has no value if the board has given that version up.
+// ofVersion returns the firing for a version of a key. It has no value if the board no longer has that version.
 func ofVersion(x *state.Txn, ref state.Ref) *boardpb.Firing {
 	e := x.EntryAt(ref.Key, ref.Number)
 	f := &boardpb.Firing{Ref: ref.String(), Key: ref.Key, Author: e.GetAuthor(), Value: e.GetValue(), Source: e.GetSource(), Attachments: e.GetAttachments()}
-	if e.GetTriggered() { // a reader of this version need not be one of its cause
+	if e.GetTriggered() { // whoever may read this version may have no right to read what it copied
 		f.Value, f.Attachments = triggerinput.Withheld(e.Value), nil
 	}
 	return f

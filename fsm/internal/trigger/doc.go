@@ -1,7 +1,7 @@
 // Package trigger posts one item for each event that a trigger matches.
 //
 // It reads the events that a commit has staged, so no operation needs to know of triggers, and a refused command,
-// which stages nothing, fires nothing. An item that its commit has no budget or room for is stored as a firing, and
+// which stages nothing, fires nothing. An item that its commit has no work budget or room for is stored as a firing, and
 // Advance posts it later. The events of these posts fire nothing themselves.
 //
 // manage.go adds and removes triggers, cause.go describes an event, fire.go decides when its items are posted,

@@ -9,8 +9,9 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// catchUp is one step through what was there before a trigger. Every later event fires by itself, so a step takes only
-// records that are older than the trigger. That leaves neither a gap nor a double, whatever is written meanwhile.
+// catchUp posts items for the records that existed before a trigger was added with Existing, as many as fit into one
+// commit. Every later event fires by itself, so it takes only records that are older than the trigger. No record is then
+// missed or posted twice, whatever is written meanwhile.
 type catchUp struct {
 	*poster
 	trigger *boardpb.Trigger
@@ -45,8 +46,8 @@ func (p *poster) catchUp(t *boardpb.Trigger) {
 	}
 }
 
-// visit posts the item of one record; f is nil if it gets none. If the step must end first, visit stores where the
-// next one begins, and returns false.
+// visit posts the item of one record; f is nil if it gets none. If the commit must end first, visit stores where the next
+// one goes on, and returns false.
 func (c *catchUp) visit(key string, number uint64, f *boardpb.Firing) bool {
 	if f != nil {
 		f.Lineage = lineageOf(c.x, f, c.trigger.Event)

@@ -12,8 +12,11 @@ import (
 	"raftboard/fsm/state"
 )
 
-// itemsPerStep bounds a commit that posts owed items, because a watcher gets all its events in one message.
-const itemsPerStep = 128
+// A trigger's item is normally posted in the commit of its event. If the log entry's work budget is spent or the board is
+// full, the event is stored as a firing instead. The trigger then "owes" the item, and Advance posts it later.
+
+// itemsPerCommit bounds a commit that posts owed items, because a watcher gets all its events in one message.
+const itemsPerCommit = 128
 
 // Fire posts the items of the events that the Txn has staged, and stores those that must wait. If the board has no
 // room for the item of a plain write, it returns the refusal, and the caller must discard the Txn.
@@ -70,7 +73,8 @@ func PutOff(x *state.Txn) *boardpb.Result {
 	return nil
 }
 
-// isPlainWrite tells a write that ends no attempt. An ending must not be refused, because only endings lead to room.
+// isPlainWrite tells whether a command writes without ending an attempt. Only such a write may be refused for lack of
+// room, because a full board gets room back only when attempts end.
 func isPlainWrite(c *boardpb.Command) bool {
 	if o := c.GetTxn(); o != nil {
 		return !slices.ContainsFunc(o.Ops, func(op *boardpb.TxnOp) bool {
@@ -97,7 +101,7 @@ func store(x *state.Txn, f *boardpb.Firing) {
 }
 
 // Advance posts some of the items that triggers owe: first those of firings, then those of what was there before a
-// trigger. It makes progress even if the budget is spent, and ends the follow-up when it finds no more, or no room.
+// trigger. It makes progress even if the work budget is spent, and ends the follow-up when it finds no more, or no room.
 // The Txn must be new.
 func Advance(x *state.Txn) {
 	defer x.TakeNewEvents()
@@ -136,6 +140,7 @@ func (p *poster) postOwed(f *boardpb.Firing) bool {
 	return len(left) == 0
 }
 
+// mayGoOn tells whether the commit may take another record. It always may take its first, so that it makes progress.
 func (p *poster) mayGoOn() bool {
-	return p.posted+p.passed == 0 || p.posted < itemsPerStep && !p.x.Budget().Spent()
+	return p.posted+p.passed == 0 || p.posted < itemsPerCommit && !p.x.Budget().Spent()
 }

@@ -14,7 +14,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// bytesPerUnit is how much of a value one unit of the budget copies and hashes.
+// bytesPerUnit is how much of a value can be copied and hashed for one unit of a log entry's work budget.
 const bytesPerUnit = 32
 
 const chainLink = " -> "
@@ -26,11 +26,11 @@ type poster struct {
 	mayDiscard bool           // the Txn holds nothing but these posts
 	numbered   map[string]int // how many keys each prefix has used
 	posted     int
-	passed     int  // records that were looked at for what exists
+	passed     int  // records that catchUp has looked at
 	full       bool // an item did not fit
 }
 
-// post tells whether the board had room for the item.
+// post posts the item of one trigger for a firing. It returns false if the board has no room for it.
 func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 	x := p.x
 	space := board.SpaceOfItems(x.Schema(), t)
@@ -51,7 +51,7 @@ func (p *poster) post(f *boardpb.Firing, t *boardpb.Trigger) bool {
 		parkReason = fmt.Sprintf("%d triggers in a row led to this item, and the limit is %d: %s", e.Depth, t.MaxDepth, e.Chain)
 	}
 	x.As(&boardpb.Command{Board: x.BoardName(), Actor: &boardpb.Actor{Principal: t.Author}}, func() { board.PostTriggered(x, e, parkReason) })
-	if f.Lineage.GetCauseItem() != "" || f.Lineage.GetEvent() == onInvalidated { // no rule asks for that of other items
+	if f.Lineage.GetCauseItem() != "" || f.Lineage.GetEvent() == onInvalidated { // no rule reads the lineage of other items
 		l := x.CloneLease(x.Lease(e.Key))
 		l.Lineage = f.Lineage
 		x.PutLease(l)
@@ -68,7 +68,8 @@ func inputLimit(settings *boardpb.BoardSettings, space *state.Space) uint64 {
 	return min(cmp.Or(space.MaxValueBytes, settings.GetMaxValueBytes(), state.DefaultValueBytes), cmp.Or(settings.GetMaxBoardBytes(), state.DefaultBoardBytes)/4)
 }
 
-// makeRoom gives history up only where a failure takes that back.
+// makeRoom tells whether an item fits. It drops old history to make room only if the caller will discard the Txn when
+// that is not enough, so that no history is lost in vain.
 func (p *poster) makeRoom(key string, need uint64) bool {
 	switch {
 	case p.mayRefuse:

@@ -48,7 +48,7 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 		return addSchedule(x, t, o)
 	case old == nil:
 		x.PutTrigger(t)
-	case old.On != t.On || old.Post != t.Post || old.Event != t.Event || old.MaxDepth != t.MaxDepth && !x.AtLevel(state.Level5):
+	case conflicts(x, old, t):
 		return refuse(boardpb.Code_CODE_EXISTS, t.Name)
 	case o.StalledForMs > 0 && o.StalledForMs != old.StalledForMs:
 		t = x.EditTrigger(t.Name)
@@ -69,6 +69,14 @@ func add(x *state.Txn, o *boardpb.TriggerAdd) *boardpb.Result {
 	emit(x, boardpb.Kind_KIND_TRIGGER_ADD, t)
 	added.Tally.Changed = 1
 	return added
+}
+
+// conflicts tells whether a new trigger differs from the one of its name in a way that adding it again cannot change.
+func conflicts(x *state.Txn, old, t *boardpb.Trigger) bool {
+	if old.On != t.On || old.Post != t.Post || old.Event != t.Event {
+		return true
+	}
+	return old.MaxDepth != t.MaxDepth && !x.AtLevel(state.Level5)
 }
 
 func remove(x *state.Txn, name string) *boardpb.Result {

@@ -13,6 +13,9 @@ import (
 	"raftboard/internal/format/duetime"
 )
 
+// A schedule is a trigger that posts an item at set times. This file adds, changes, pauses and resumes schedules. Their
+// progress has a mark (MarkMs): all due times up to the mark are dealt with.
+
 const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
 
 // addSchedule adds a schedule, or changes the one of that name. What the command leaves out stays, so new times do not
@@ -77,8 +80,8 @@ func putSchedule(x *state.Txn, t *boardpb.Trigger, paused *bool) *boardpb.Result
 	return r
 }
 
-// beginNow makes the next time in the future the first that is due. It leaves a span, so that earlier times stay dealt
-// with after a leader whose clock was behind has rewound the mark.
+// beginNow moves the mark to the present, so that only future times are due. It also records the present among the posted
+// times, so that earlier times stay dealt with after a leader whose clock was behind has rewound the mark.
 func beginNow(x *state.Txn, p *boardpb.ScheduleProgress) {
 	if markNow(x, p); p.MarkMs > 0 && !wasPosted(p, p.MarkMs) {
 		remember(p, p.MarkMs, false)

@@ -14,18 +14,22 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// applyDue checks again all that the leader has checked, which may have seen an older state. The answer has a key if
-// an item was posted.
+// The leader works out when a schedule is due, and proposes that time as ScheduleDue. The schedule's mark (MarkMs) says
+// up to when its times are dealt with. A wrong clock can move the mark too far, so the leader may rewind it. The schedule
+// therefore also keeps the spans of time that it has posted, and never posts a time within them again.
+
+// applyDue posts the item of a due time. It repeats the leader's checks, because the leader may have seen an older state.
+// The answer has a key if an item was posted.
 func applyDue(x *state.Txn, o *boardpb.ScheduleDue) *boardpb.Result {
 	r, t := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}, x.Trigger(o.Name)
 	switch p := t.GetProgress(); {
 	case p == nil, p.PausedBy != "":
-	case p.ChangedRev != o.ChangedRev, p.MarkMs != o.MarkMs:
+	case p.ChangedRev != o.ChangedRev, p.MarkMs != o.MarkMs: // the schedule has changed since
 	case o.Rewind:
 		if x.Wall() < p.MarkMs {
 			markNow(x, x.EditTrigger(t.Name).Progress)
 		}
-	case o.DueMs > x.Wall(), x.Lease(p.LastItem).Pending():
+	case o.DueMs > x.Wall(), x.Lease(p.LastItem).Pending(): // too early, or the last item is unfinished
 	case o.DueMs > p.MarkMs && !wasPosted(p, o.DueMs), planted.Bug("M71"): // the bug: the leader is trusted
 		r.Key = postDue(x, t, o)
 	}

@@ -16,12 +16,23 @@ import (
 	"raftboard/internal/fsm/stall"
 )
 
+// A trigger on stalls posts a notice when the items of its pattern have made no progress for a set time. Package
+// internal/fsm/stall keeps that clock. This file finds the cause of a stall, and posts the notice.
+
 const (
 	defaultStalledForMs = 15 * 60_000
 	recheckMs           = 60_000 // how often the cause of a stall is brought up to date
 )
 
-// constant: what a notice says of each cause. These bytes are replicated, so they cannot come from the table of hints.
+// These constants and stallAdvice are all the sentences that a stall stores. They go into triggers and their notices,
+// so they are digested, and therefore frozen: an old log must replay to the same bytes. For the same reason they cannot
+// come from the table of hints. A new rule should store a cause and its arguments, and be worded on reading.
+const (
+	stalledAfterName = " is stalled: " // between a pattern or key and the rest of a reason
+	roundsFormat     = "its result was sent back %d times, last by the job of %s"
+)
+
+// constant: what a notice says of each cause. Like the texts above, these are digested and frozen.
 var stallAdvice = map[string]string{
 	"no_worker":  "no worker takes its items. Start one: raftboard work $on -- COMMAND",
 	"unanswered": "a job waits for an answer from a person, or from a worker that is not running. See from whom: raftboard answer$board",
@@ -55,7 +66,7 @@ func NoticeStalls(x *state.Txn) {
 		if x.AtLevel(state.Level6) {
 			s.Notices = stall.NoticesOf(s, x.T())
 		}
-		s.Cause, s.Reason, s.CheckTMs = cause, t.On+" is stalled: "+words.Replace(stallAdvice[cause]), x.T()+min(t.StalledForMs, recheckMs)
+		s.Cause, s.Reason, s.CheckTMs = cause, t.On+stalledAfterName+words.Replace(stallAdvice[cause]), x.T()+min(t.StalledForMs, recheckMs)
 		post := func() bool { return postNotice(x, t, s.Cause, s.Reason) }
 		if x.AtLevel(state.Level6) {
 			stall.Notify(t, x.T(), post)
@@ -66,17 +77,25 @@ func NoticeStalls(x *state.Txn) {
 	})
 }
 
-// causeOfStall also returns the hold that is the cause, if one is.
+// causeOfStall returns the first cause that applies, as a key of stallAdvice. If that is a pause, a budget or a rate
+// limit, it also returns the hold, which names the rule.
 func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stall.Items) (cause string, by state.Hold) {
 	crew := attempts.Crew{Board: x}
 	serving, failing, resting := crew.Condition(on)
 	next, hold := nextItem(x, on)
 	// Attempts that ended early in a stall do not explain the rest of it.
-	tried := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2) || items.Delayed > 0 && items.Held+items.Ready == 0
-	othersRun := items.Held > 0 || items.Delayed > 0 && tried // so the rule of one team is not all that is wrong
+	endedLately := t.Stall.EndedTMs > max(0, x.T()-t.StalledForMs/2)
+	allAreDelayed := items.Delayed > 0 && items.Held+items.Ready == 0
+	tried := endedLately || allAreDelayed
+	// If other items run, the rule that stops one team's items is not all that is wrong.
+	othersRun := items.Held > 0 || items.Delayed > 0 && tried
+	ruleStops := hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget
+	readyButIdle := items.Held == 0 && items.Ready > 0
 	// A pause under retry_for_ms may be longer than the trigger's time.
 	fails := failing > 0 || tried || items.Retrying > 0
 	fails = fails || items.Held == 0 && hasPausingSlot(x, &crew, next)
+	// This searches the workers, so it runs only if no earlier case applies.
+	nobodyTakesNext := func() bool { return hold.Why == "" && (next == "" || !crew.Serves(next)) }
 	workersRest := resting > failing && items.Held == 0
 	// A worker that succeeds in another queue does not count as failing, although it fails these items.
 	if othersFail := resting < serving && items.Failed > items.Postponed; othersFail && x.AtLevel(state.Level6) {
@@ -89,9 +108,9 @@ func causeOfStall(x *state.Txn, t *boardpb.Trigger, on state.Pattern, items stal
 		return "unanswered", state.Hold{}
 	case items.Due() == 0:
 		return "blocked", state.Hold{}
-	case (hold.Why == boardpb.FieldPaused || hold.Why == boardpb.FieldBudget) && !othersRun, hold.Why == boardpb.FieldRateLimit && !tried:
+	case ruleStops && !othersRun, hold.Why == boardpb.FieldRateLimit && !tried:
 		return hold.Why, hold
-	case items.Held == 0 && items.Ready > 0 && (serving == 0 || hold.Why == "" && (next == "" || !crew.Serves(next))):
+	case readyButIdle && (serving == 0 || nobodyTakesNext()):
 		if next == "" && items.AskingWaits > 0 {
 			return "unanswered", state.Hold{}
 		}
@@ -153,14 +172,15 @@ func noticeRounds(x *state.Txn, l *boardpb.Lease) {
 		}
 		x.Budget().Spend(4 * budget.Change)
 		t := x.EditTrigger(committed.Name)
-		reason := fmt.Sprintf("%s is stalled: its result was sent back %d times, last by the job of %s", l.Key, l.Rounds.Count, l.Rounds.Reviewer)
+		reason := l.Key + stalledAfterName + fmt.Sprintf(roundsFormat, l.Rounds.Count, l.Rounds.Reviewer)
 		if postNotice(x, t, "looping", reason, [2]string{"item", l.Key}, [2]string{"reviewer", l.Rounds.Reviewer}) {
 			t.RoundsNoticeWallMs = x.Wall()
 		}
 	}
 }
 
-// postNotice passes the board's cap, because a full board may be the cause. It fails only if the cluster has used up its reserve of memory.
+// postNotice posts a notice even beyond the board's limit on its size, because a full board may be the cause. It fails if
+// the cluster has used up its reserve of memory, or if the board lacks the namespace for the notice.
 func postNotice(x *state.Txn, t *boardpb.Trigger, cause, reason string, more ...[2]string) bool {
 	value := appendFields([]byte{'{'}, [][2]string{{"key", t.On}, {"board", x.BoardName()}, {"trigger", t.Name}, {"event", t.Event.Word()},
 		{"cause", cause}, {"reason", reason}})
