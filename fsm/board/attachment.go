@@ -13,6 +13,10 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// A version of a key can have files attached. The bytes are uploaded first, and the upload answers with a ticket: a
+// secret which proves that the writer has the content, and does not just know its hash. This file checks the tickets and
+// the limits when a write attaches files.
+
 // The cases of refusals about files, in Result.Field. A limit goes by the name of its setting.
 const (
 	fieldTicket     = "ticket"
@@ -25,6 +29,7 @@ const (
 // newerWorkers is whom an item with files is assigned to, for a caller that does not know attachments.
 const newerWorkers = "workers that know attachments"
 
+// claimant is the caller's name, with marks for the items that it can take (see leaseinfo.Audience).
 func claimant(x *state.Txn) string {
 	return leaseinfo.OnDiskOf(x, x.Command().Loop, x.Claimant(Caller(x), x.Command().TakesAttachments))
 }

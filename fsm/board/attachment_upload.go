@@ -85,7 +85,7 @@ func MayUpload(v *state.View, actor *boardpb.Actor, boardName, incarnation strin
 			Message: "attachments need feature level 4, which the cluster has not reached"},
 			hint.New("upgrade all nodes; {status} shows which ones hold the level back"))
 	}
-	// A work batch is the write that names no key by itself.
+	// An empty work batch stands for any write here, because it names no key.
 	write := &boardpb.Command{Board: boardName, Actor: actor, Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{}}}
 	r := cmp.Or(checkNamed("board", clip(boardName)), MayAct(v.Cluster(), write), Permit(write))
 	switch b := v.Board(boardName); {

@@ -6,15 +6,15 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// allKnown tells that no message of a frequent command has an unknown field, and is false for other commands.
-// It is many times faster than unknownIn.
+// allKnown is a fast path for the most frequent commands. If it returns true, the command has no protobuf field that this
+// binary does not know. If it returns false, the caller must ask unknownIn, which is many times slower.
 func allKnown(c *boardpb.Command) bool {
 	var ok bool
 	switch op := c.Op.(type) {
 	case *boardpb.Command_Set:
-		ok = known(op.Set) && known(op.Set.GetForClaim()) && known(op.Set.GetFence()) && !attaches(op.Set)
+		ok = known(op.Set) && writeKnown(op.Set)
 	case *boardpb.Command_Append:
-		ok = known(op.Append) && known(op.Append.GetForClaim()) && known(op.Append.GetFence()) && !attaches(op.Append)
+		ok = known(op.Append) && writeKnown(op.Append)
 	case *boardpb.Command_Complete:
 		ok = known(op.Complete) && known(op.Complete.GetNext()) && !attaches(op.Complete)
 	case *boardpb.Command_StoreSteps:
@@ -25,7 +25,19 @@ func allKnown(c *boardpb.Command) bool {
 	case *boardpb.Command_WorkBatch:
 		ok = known(op.WorkBatch) && stepsKnown(op.WorkBatch.GetSteps())
 	}
-	return ok && known(c) && known(c.Actor) && known(c.Hooked) && c.WithReport == nil
+	if !ok || c.WithReport != nil {
+		return false
+	}
+	return known(c) && known(c.Actor) && known(c.Hooked)
+}
+
+// writeKnown is allKnown for the messages within a set or an append.
+func writeKnown[O interface {
+	GetForClaim() *boardpb.LeaseRef
+	GetFence() *boardpb.LeaseRef
+	GetAttachments() []*boardpb.Attachment
+}](o O) bool {
+	return known(o.GetForClaim()) && known(o.GetFence()) && !attaches(o)
 }
 
 func stepsKnown(steps []*boardpb.WorkStep) bool {

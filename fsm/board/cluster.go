@@ -75,7 +75,7 @@ func setCluster(s *state.State, _ *boardpb.Command, o *boardpb.ClusterSet) *boar
 }
 
 // putNode records a node, or its new addresses. A name belongs to one id, and a removed
-// id never returns (RAFT P27).
+// id never returns.
 func putNode(s *state.State, _ *boardpb.Command, o *boardpb.NodePut) *boardpb.Result {
 	n := o.Node
 	if n.GetId() == "" || n.GetName() == "" {
@@ -115,8 +115,8 @@ func putNode(s *state.State, _ *boardpb.Command, o *boardpb.NodePut) *boardpb.Re
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK}
 }
 
-// dropNode marks a node as removed: its name and id are refused from now on. Dropping it
-// once more forgets it, which re-admits the name.
+// dropNode marks a node as removed: its name and id are refused from now on. Dropping it once more forgets it, so that
+// its name can be used again.
 func dropNode(s *state.State, _ *boardpb.Command, o *boardpb.NodeDrop) *boardpb.Result {
 	nodes := s.Cluster().Nodes
 	at := slices.IndexFunc(nodes, func(n *boardpb.Node) bool { return n.Id == o.Id })

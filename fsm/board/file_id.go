@@ -8,6 +8,8 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A write can name a shared file by its id in place of its path. These functions find such writes, and put a path in.
+
 // WrittenFileID is the number of the file that a write names by id, or 0.
 func WrittenFileID(c *boardpb.Command) uint64 { return writtenID(FileOp(c)) }
 

@@ -7,11 +7,13 @@ import (
 	"raftboard/fsm/state"
 )
 
-// PutOff answers a command that must come again in a later log entry, or returns nil. Its answer would depend on
-// statuses that are out of date, or its work can be large and this entry has none left. The node that took it in
-// sends it again.
+// PutOff answers a command that must come again in a later log entry, or returns nil. Either the board is still changing
+// many items, so the statuses that the command reads are out of date. Or the command's work can be large, and this
+// entry's work budget is spent. The node that received the command sends it again.
 func PutOff(x *state.Txn) *boardpb.Result {
-	if c := x.Command(); (x.Unsettled() || x.Budget().Spent() && (changesManyItems(c) || c.GetDelete() != nil)) && ReadsStatuses(x) {
+	c := x.Command()
+	lacksWorkBudget := x.Budget().Spent() && (changesManyItems(c) || c.GetDelete() != nil)
+	if (x.Unsettled() || lacksWorkBudget) && ReadsStatuses(x) {
 		return BusyWithItems(x.BoardName())
 	}
 	return nil
@@ -49,7 +51,8 @@ func ReadsStatuses(x *state.Txn) (reads bool) {
 		case *boardpb.Claim:
 			reads = reads || slices.ContainsFunc(state.ClaimedKeys(o), func(key string) bool {
 				l := x.Lease(key)
-				return (l.GetPosted() || x.AwaitedByName(key)) && (l == nil || !callerOf(x).holds(l))
+				isItemOrAwaited := l.GetPosted() || x.AwaitedByName(key)
+				return isItemOrAwaited && (l == nil || !callerOf(x).holds(l))
 			})
 		case *boardpb.Delete:
 			reads = reads || x.Lease(o.GetKey()).GetPosted() || x.Key(o.GetKey()).NewestHeader().GetForClaim() != nil

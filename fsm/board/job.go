@@ -12,7 +12,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// These commands run as jobs:
+// A job in this file is a long command on a whole board, which runs over many log entries so that other writes need not
+// wait. The cluster runs one at a time. (It is not the job that a worker runs for an item.) These commands run as jobs:
 //   - board import, snapshot restore, if the records exceed 128 KiB.
 //   - board fork, if the source exceeds 128 KiB.
 //   - board compact, if more than 512 versions or 16,384 events go.
@@ -82,7 +83,8 @@ func DisturbsJob(s *state.State, c *boardpb.Command) *boardpb.Result {
 	}
 	needsParts := c.GetRestorePart() != nil || c.GetBoardRestore() != nil
 	sameBoard := slices.ContainsFunc(managedBoards(c), func(name string) bool { return name != "" && slices.Contains(managedBoards(job), name) })
-	if sameBoard || needsParts && job.GetBoardRestore() != nil || s.Paused(cmp.Or(c.Board, c.GetForgetLanes().GetBoard())) {
+	sharesParts := needsParts && job.GetBoardRestore() != nil
+	if sameBoard || sharesParts || s.Paused(cmp.Or(c.Board, c.GetForgetLanes().GetBoard())) {
 		return behindJob(job)
 	}
 	return nil

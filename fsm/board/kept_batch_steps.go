@@ -7,9 +7,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Kept.steps holds one summary for each step of a work batch. A summary is a mask of the fields that are not zero,
-// and then those fields: numbers as varints, texts and the list behind their lengths. It is part of the digest,
-// so its layout is a rule of feature level 3.
+// The board remembers each command's result (boardpb.Kept), so that a repeated command gets the same answer. For a work
+// batch, Kept.steps holds one summary for each step. A summary is a mask of the fields that are not zero, and then those
+// fields: numbers as varints, texts and the list behind their lengths. These bytes are part of the digest, so their
+// layout is a rule of feature level 3.
 const (
 	stepScalars = 9
 	stepTexts   = 3

@@ -37,6 +37,7 @@ func addAttempt(x *state.Txn, l, next *boardpb.Lease, cause boardpb.EndedBy, rea
 	}
 }
 
+// attemptToDrop returns the place in l.Previous of the attempt that is worth least.
 func attemptToDrop(x *state.Txn, l *boardpb.Lease) (index int) {
 	essential, said := essentialAttempts(x, l), x.Command().GetRelease().GetReason()
 	written := map[string]bool{}
@@ -92,7 +93,8 @@ func essentialAttempts(x *state.Txn, l *boardpb.Lease) []uint64 {
 	}
 }
 
-// withoutAttempt returns a copy of a list in which the older attempts keep their numbers.
+// withoutAttempt returns a copy of a list without its attempt i. The next older attempt counts the dropped one in
+// DroppedAfter, so that all keep their numbers.
 func withoutAttempt(list []*boardpb.Previous, i int) []*boardpb.Previous {
 	dropped := list[i].DroppedAfter
 	if !leaseinfo.WasRefunded(list[i]) {

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// An attempt is one grant of an item to a worker. This file applies the limits that a claim sets on attempts (how many,
+// and how long each may take), and postpones or refunds an attempt, so that it does not count.
+
 // startAttempt notes in a new grant what the claim's limits need. l has counted the grant,
 // and reopened says that it is the first since the item was reopened or unparked.
 func startAttempt(x *state.Txn, l *boardpb.Lease, reopened bool) {
@@ -61,7 +64,10 @@ func describeAttempt(x *state.Txn, r *boardpb.Result, l *boardpb.Lease) {
 
 // endIfOverdue fails an attempt that has reached its time limit before its lease ran out, and tells whether it did.
 func endIfOverdue(x *state.Txn, l *boardpb.Lease) bool {
-	if l.GetState() != held || l.TimeLimitMs == 0 || !x.Passed(state.TimeLimitEnd(l)) || EffectiveExpiry(l, x.Loop(l.Loop)) < state.TimeLimitEnd(l) {
+	if l.GetState() != held || l.TimeLimitMs == 0 {
+		return false
+	}
+	if end := state.TimeLimitEnd(l); !x.Passed(end) || EffectiveExpiry(l, x.Loop(l.Loop)) < end {
 		return false
 	}
 	reason := timeLimitReason(l)
@@ -73,7 +79,8 @@ func endIfOverdue(x *state.Txn, l *boardpb.Lease) bool {
 }
 
 func releaseUsesLevel5(o *boardpb.Release) bool {
-	return o.GetIgnoreClaimLimit() || o.GetReason() != "" || o.GetPauseWorkerMs() != 0 || o.GetKeepsOutput()
+	concernsWorker := o.GetPauseWorkerMs() != 0 || o.GetKeepsOutput()
+	return concernsWorker || o.GetIgnoreClaimLimit() || o.GetReason() != ""
 }
 
 func releaseUsesLevel6(o *boardpb.Release) bool { return o.GetNeedsJob() || namesDiskLimit(o) }

@@ -9,10 +9,14 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A lease can end without its holder's knowledge, as when it expires. The board then stores an "ending" in the holder's
+// loop (its session), and reports it in the next answers to that loop. This file decides which answers do, counts the
+// holders that turn out to be alive, and explains a lost lease in a refusal.
+
 // toldWithoutIdentity stands in for the idempotency key of a command that has none.
 const toldWithoutIdentity = "-"
 
-// countedNotTold is in ToldKey when the holder was counted as alive, and has yet to be told.
+// countedNotTold is the ToldKey of an expiry that is in the statistics already, but that no answer has reported yet.
 const countedNotTold = "(counted)"
 
 // tellEndings returns the lost leases that the answer to this command reports, and notes that in the
@@ -22,7 +26,8 @@ const countedNotTold = "(counted)"
 func tellEndings(x *state.Txn, loop *boardpb.Loop) (told []*boardpb.Ended) {
 	c := x.Command()
 	renews := c.GetLoopKeepalive() != nil && !c.GetLoopKeepalive().Acknowledge
-	if len(loop.Untold) == 0 || c.Seq > 0 || renews || !x.AtLevel(state.Level2) {
+	reportsAll := c.Seq > 0 || renews
+	if len(loop.Untold) == 0 || reportsAll || !x.AtLevel(state.Level2) {
 		return loop.Untold
 	}
 	loop.Untold = slices.Clone(loop.Untold)

@@ -8,6 +8,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A worker can store partial work, such as a checkpoint, under its claim of an item. The attempt lists those versions, so
+// that the next attempt can resume from them.
+
 // addPartial notes that a worker is storing the next version of a key under a claim, and tells whether
 // that claim has ended.
 func addPartial(x *state.Txn, claim *boardpb.LeaseRef, key string) (late bool) {

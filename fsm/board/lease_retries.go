@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
+// This file decides what follows a failed attempt: the item is parked, or it is tried again after a pause. The worker
+// names that pause, unless it has retry_for_ms, in which case package retryfor chooses it.
+
 // fieldRetryFor marks the answer to a failure whose pause the board has chosen.
 const fieldRetryFor = "retry_for"
 

@@ -47,7 +47,8 @@ func PathLocks(b *state.Board, f LockFilter) (locks, waiting []*boardpb.PathLock
 	return locks, waiting, next, nil
 }
 
-// keysAround finds, in order, at least as many of the wanted keys as a page holds and one more, if there are so many.
+// keysAround returns the keys of the wanted locks in order. It may stop early, but not before it has a full page and one
+// more.
 func (f LockFilter) keysAround(b *state.Board, around lockRegion) []string {
 	found := map[string]bool{}
 	add := func(l *boardpb.Lease) bool {
@@ -72,7 +73,8 @@ func (f LockFilter) keysAround(b *state.Board, around lockRegion) []string {
 }
 
 func (f LockFilter) accepts(holder, loop string) bool {
-	return (f.Holder == "" || holder == f.Holder) && holder != f.ExceptHolder && loop != f.ExceptLoop
+	isExcluded := holder == f.ExceptHolder || loop == f.ExceptLoop
+	return !isExcluded && (f.Holder == "" || holder == f.Holder)
 }
 
 func (f LockFilter) waiting(b *state.Board, around lockRegion) (rows []*boardpb.PathLock) {
@@ -90,7 +92,8 @@ func (f LockFilter) waiting(b *state.Board, around lockRegion) (rows []*boardpb.
 	return rows
 }
 
-// lockRegion is some keys, and the keys that cover them, which include themselves.
+// lockRegion is the lock keys of the paths that a query names. above has those keys and the keys of all their parent
+// directories.
 type lockRegion struct{ named, above map[string]bool }
 
 func newLockRegion(keys []string) lockRegion {

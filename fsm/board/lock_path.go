@@ -10,6 +10,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A loop (an agent's session) can lock paths of a repository. A lock on a directory conflicts with all locks above and
+// below it. Each lock is stored as a lease. A request that cannot be granted may wait in "the line", which lock_waits.go
+// serves in order of arrival.
+
 // constant: the operation that locks paths.
 var lockPathsOp = newOp(operation[*boardpb.LockPaths]{level: state.Level3, role: writers, surface: leaseSurface, flags: needsLoop,
 	apply: lockPaths, recall: recallLock,
@@ -72,7 +76,7 @@ func lockPaths(x *state.Txn, o *boardpb.LockPaths) *boardpb.Result {
 	return explainLock(enqueue(x, &boardpb.Wait{Lock: o}, o.WaitMs, r))
 }
 
-// lockNow grants the paths, or answers why not. place is where the request stands in the line.
+// lockNow grants the paths, or answers why not. place is the number of its wait, or endOfLine for a new request.
 func lockNow(x *state.Txn, o *boardpb.LockPaths, place uint64) *boardpb.Result {
 	if r := OtherFence(x, o.ForClaim); r != nil {
 		return r
@@ -187,7 +191,7 @@ func describeLock(records lockRecords, l *boardpb.Lease) *boardpb.PathLock {
 		ExpiresInMs: max(0, lockExpiry(records, l)-records.T()), DurationMs: l.DurationMs}
 }
 
-// recallLock completes a repeated answer from the locks that there are now, since paths are too long to be kept.
+// recallLock completes a repeated answer from the locks that there are now, since paths are too long to be remembered.
 func recallLock(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	o := x.Command().GetLockPaths()
 	keys := distinctLockKeys(o.Paths)

@@ -55,7 +55,9 @@ func mayUnlock(x *state.Txn, l *boardpb.Lease) bool {
 func locksToEnd(x *state.Txn, o *boardpb.UnlockPaths) (keys []string) {
 	named, seen := distinctLockKeys(o.Paths), map[string]bool{}
 	add := func(l *boardpb.Lease) bool {
-		if !seen[l.Key] && (o.Force || mayUnlock(x, l)) && (o.Generation == 0 || l.Generation <= o.Generation) {
+		isNewerGrant := o.Generation != 0 && l.Generation > o.Generation
+		mayEnd := o.Force || mayUnlock(x, l)
+		if mayEnd && !isNewerGrant && !seen[l.Key] {
 			seen[l.Key], keys = true, append(keys, l.Key)
 		}
 		return len(keys) <= state.MaxLeases
@@ -65,7 +67,10 @@ func locksToEnd(x *state.Txn, o *boardpb.UnlockPaths) (keys []string) {
 		return keys
 	}
 	for _, key := range named {
-		if l := x.Lease(key); l != nil && !add(l) || o.Generation == 0 && !x.LocksBelow(key, add) {
+		if l := x.Lease(key); l != nil && !add(l) {
+			break
+		}
+		if o.Generation == 0 && !x.LocksBelow(key, add) {
 			break
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// This file decides who gets a path next.
+// This file decides who gets the lock on a path next. Requests that cannot be granted wait in one line, in the order of
+// their arrival. A request's place in the line is the number of its wait.
 
 // endOfLine is the place of a request that does not wait yet.
 const endOfLine = math.MaxUint64

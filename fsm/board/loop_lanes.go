@@ -33,7 +33,10 @@ const (
 var forgetLanesOp = newOp(operation[*boardpb.ForgetLanes]{level: state.Level2, role: everyone, check: checkForgetLanes, manage: ForgetLanes})
 
 func isLane(s string) bool {
-	return len(s) == laneBytes && strings.HasPrefix(s, lanePrefix) && s[laneBytes-1] == ':' && onlyHexDigits(s[len(lanePrefix):laneBytes-1])
+	if len(s) != laneBytes {
+		return false
+	}
+	return strings.HasPrefix(s, lanePrefix) && s[laneBytes-1] == ':' && onlyHexDigits(s[len(lanePrefix):laneBytes-1])
 }
 
 func onlyHexDigits(s string) bool { return strings.TrimLeft(s, "0123456789abcdef") == "" }
@@ -41,7 +44,8 @@ func onlyHexDigits(s string) bool { return strings.TrimLeft(s, "0123456789abcdef
 // laneOf is the prefix that the ids of all answers in the command's lane share, or "" if it has no lane.
 func laneOf(x *state.Txn, c *boardpb.Command) string {
 	key := c.IdempotencyKey
-	if len(key) != laneKeyBytes || !x.AtLevel(state.Level2) || !isLane(key[:laneBytes]) || !onlyHexDigits(key[laneBytes:]) {
+	isLaneKey := len(key) == laneKeyBytes && isLane(key[:laneBytes]) && onlyHexDigits(key[laneBytes:])
+	if !isLaneKey || !x.AtLevel(state.Level2) {
 		return ""
 	}
 	return idempotencyID(state.Principal(c.Actor), key[:laneBytes])

@@ -7,6 +7,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A member is an agent that the board lists by name. It is present while it has an active loop (a session), and gone
+// otherwise. This file updates that flag when loops begin and end.
+
 // LastCallWallMs is the wall time of a loop's last command or keepalive.
 func LastCallWallMs(now interface {
 	T() int64
@@ -15,9 +18,9 @@ func LastCallWallMs(now interface {
 	return now.Wall() - (now.T() - max(l.LastTMs, l.RenewedTMs))
 }
 
-// markGone notes that a running member has no active loop left, after l has ended. Only a lost loop is
-// news for those who wait: single commands open and close loops all the time. Subagents that only
-// wait do not keep a lost member alive, and their waits end.
+// markGone is called after the loop l has ended, and marks its member as gone if that has no active loop left. lost says
+// that the loop was not closed in order. Only then are waiting agents told, because single commands open and close loops
+// all the time. Subagents that only wait do not keep a lost member present, and their waits end.
 func markGone(x *state.Txn, l *boardpb.Loop, lost bool) {
 	m := x.Member(l.Principal)
 	if m.GetState() != boardpb.MemberState_MEMBER_STATE_RUNNING || m.GoneRev > 0 || !x.AtLevel(state.Level2) {

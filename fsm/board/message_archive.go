@@ -7,6 +7,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A digest is a message that summarizes earlier ones, after which those can be archived to free room. Package transcript
+// does that in bounded steps. This file has the refusals that concern archiving, and the room for digests.
+
 // The cases of refusals about archiving, in Result.Field.
 const (
 	fieldArchived    = "archived"     // compacted: the message was removed; Version is its digest
@@ -57,7 +60,10 @@ func StaleArchiveStep() *boardpb.Result {
 // reserve is used up too, the digest must not be larger than the messages that it newly covers.
 func RoomForDigest(x *state.Txn, key string, need, covered uint64) *boardpb.Result {
 	r := RoomFor(x, key, need)
-	if r != nil && x.AtLevel(state.Level2) && (inReserve(x, need) || need <= covered) {
+	if r == nil || !x.AtLevel(state.Level2) {
+		return r
+	}
+	if inReserve(x, need) || need <= covered {
 		return nil
 	}
 	return r

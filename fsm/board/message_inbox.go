@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// This file marks messages as read, and checks the recipients of a new one. A name has a read position, up to which it
+// has read everything, and a set of later messages that it has read ahead. Each attempt at an item has its own of both.
+
 // constant: the operation that moves read positions.
 var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: writers, reach: noKeys[*boardpb.MarkRead], apply: markRead,
 	usesLevel4: func(o *boardpb.MarkRead) bool { return len(o.GetMessages())+len(o.GetHeld()) > 0 || o.GetJob() != nil },
@@ -22,7 +25,7 @@ var markReadOp = newOp(operation[*boardpb.MarkRead]{level: state.Level3, role: w
 
 const fieldReadAhead = "messages"
 
-// markRead takes no rev, so that reading news is no news.
+// markRead moves read positions. It takes no rev, so that reading messages wakes nobody who waits for changes.
 func markRead(x *state.Txn, o *boardpb.MarkRead) *boardpb.Result {
 	last := slices.Max(append([]uint64{o.ThroughMessage}, o.Messages...))
 	if last >= x.NextSequence() { // it would hide messages that are still to come

@@ -8,6 +8,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A message is always posted whole, but some of its markers (!propose, ^N, @name) may have no effect, because they are
+// malformed or too many. This file words the warning that the answer then carries.
+
 // FieldUncounted marks the ok answer to a post of which some part did not count. Result.Got holds the
 // Uncounted flags. The words that had no effect follow in Result.Field, so that a retry can name them too.
 const FieldUncounted = "uncounted"

@@ -51,7 +51,7 @@ type operation[O any] struct {
 type flags uint
 
 const (
-	says       flags = 1 << iota // it stores or deletes what an agent says, so hooks see the texts of its message
+	says       flags = 1 << iota // it stores or deletes what an agent has written, so hooks see the texts of its message
 	needsLoop                    // it makes or uses a lease, whose holder is a loop
 	onlyLooks                    // a closed board still answers it
 	alsoKV                       // it needs the surface kv besides its own

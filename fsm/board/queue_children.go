@@ -10,8 +10,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A job may post further items, its children. Its next attempt posts them again, and on a shared worker they carry
-// the worker's name although they are somebody else's work.
+// A job may post further items, its children. That raises two problems, which this file deals with. The job's next
+// attempt posts the same items again, which should be no conflict. And on a shared worker the children carry the worker's
+// name, although whoever posted the job's item must be able to cancel them.
 
 // isIdentical tells whether posting an item would make what the board has under its key now.
 func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
@@ -25,15 +26,20 @@ func isIdentical(x *state.Txn, l *boardpb.Lease, item *boardpb.Item) bool {
 		return has == wants
 	}
 	input := inputOf(x, l)
-	return input != nil && isInput(input, item.Value, item.Attachments) &&
-		input.Source == item.Source && input.Summary == item.Summary && slices.EqualFunc(input.Cites, item.Cites, sameCite) &&
-		sameSet(l.Needs, item.Needs) && sameSet(l.After, item.After) && l.Assignee == item.Assignee &&
-		state.Priority(l) == state.Priority(&boardpb.Lease{Priority: item.Priority}) &&
-		(l.DelayMs == item.DelayMs || len(l.Previous) > 0) // a retry forgets the delay
+	if input == nil || !isInput(input, item.Value, item.Attachments) {
+		return false
+	}
+	sameDescription := input.Source == item.Source && input.Summary == item.Summary && slices.EqualFunc(input.Cites, item.Cites, sameCite)
+	if !sameDescription || !sameSet(l.Needs, item.Needs) || !sameSet(l.After, item.After) {
+		return false
+	}
+	samePriority := state.Priority(l) == state.Priority(&boardpb.Lease{Priority: item.Priority})
+	sameDelay := l.DelayMs == item.DelayMs || len(l.Previous) > 0 // a retry forgets the delay
+	return l.Assignee == item.Assignee && samePriority && sameDelay
 }
 
-// noteParent lets the poster of a parent cancel the item that a write has just posted, and the children of that.
-// The mark also tells the policy for failures that a job may be waiting for the item.
+// noteParent records in a new child who has posted its topmost parent, so that this name may cancel the child. Package
+// attempts also reads that field, as a sign that a job may be waiting for the item.
 func noteParent(x *state.Txn, w write) {
 	parent := parentOf(x, w)
 	if parent == nil || x.Lease(w.key).GetPostedVersion() != x.Key(w.key).NewestVersion() { // an edit makes no child

@@ -8,8 +8,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// CountFeeders counts the unfinished items that feed some patterns through triggers, by the rule that a step follows.
-// own is the key of the item that waits, or "".
+// CountFeeders counts the feeders of some patterns: the unfinished items whose completion would make triggers post items
+// into those patterns. It follows the rule by which an item that comes after the patterns waits for feeders. own is the
+// key of that waiting item, or "". Feeders that stem from posts at or after postedBefore count as Later.
 func CountFeeders(b *state.Board, postedBefore uint64, own string, fed ...state.Pattern) (n lineage.FeederCounts) {
 	patterns, finder := b.FeederPatterns(fed...), newStuckFinder(b)
 	if l := b.Lease(own); l.Pending() {

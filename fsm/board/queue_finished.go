@@ -8,8 +8,10 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// The board cannot know whether finished work is still whole and current. So it grants such an item past a budget only to
-// a worker that has promised to run no job for it. If that worker cannot use the work, the item waits like any other.
+// An item has finished work if its job has run, and only storing or merging the result has failed. Finishing it costs
+// nothing, so it may be granted even though the queue's budget is spent. But the board cannot know whether that work is
+// still whole and current. So it grants the item only to a worker that has promised to run no job for it. If that worker
+// cannot use the work, the item waits like any other.
 
 // finishedOn says where an item has finished work once its held lease has ended, or returns "".
 func finishedOn(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) string {

@@ -13,6 +13,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// The input of an item is the version of its key that posted it. Later versions may be checkpoints or the result. This
+// file finds the input, restores one that was lost, and replaces it in an edit.
+
 // versionSource is a Txn or a Board.
 type versionSource interface {
 	Key(key string) *state.Key
@@ -100,8 +103,9 @@ func editedInput(x *state.Txn, key string, input *boardpb.Entry, value []byte, f
 	if files != nil {
 		w.files = files.Attachments
 	}
+	copiesOldInput := value == nil || files == nil && attaches(input)
 	switch {
-	case shown != input && (value == nil || files == nil && attaches(input)):
+	case shown != input && copiesOldInput:
 		return w, &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Key: key, Field: fieldWithheld}
 	case value == nil && input == nil:
 		return w, &boardpb.Result{Code: boardpb.Code_CODE_COMPACTED, Key: key, Field: fieldInput}

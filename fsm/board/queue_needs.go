@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
+// An item can need other items, its prerequisites. It is blocked until those are done, and its worker then gets their
+// results. This file describes those to the worker, and protects a prerequisite from deletion.
+
 // leaseSource is a Txn or a Board.
 type leaseSource interface {
 	Lease(key string) *boardpb.Lease

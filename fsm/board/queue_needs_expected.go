@@ -9,13 +9,16 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A row of a list stays on the board until the later rows that need it are posted. Lease.ExpectedDependents counts
-// those, and from feature level 4 on Lease.ExpectedBy says whose they are, so that no other item passes for one.
+// A long list of items is posted in several commands, and a row may need an earlier one. That earlier item must stay on
+// the board until the later rows are posted, even if it is done and retention would remove it. Lease.ExpectedDependents
+// counts the rows that are still to come. From feature level 4 on, Lease.ExpectedBy says of which lists they are, so that
+// an item from elsewhere does not lower the count.
 
 // maxExpectingLists bounds ExpectedBy. The count of an older list stays, and any item may lower it.
 const maxExpectingLists = 8
 
-// listMark tells the list of the running Enqueue from others. It is the upper half of an element of ExpectedBy.
+// listMark identifies the list of the running Enqueue by a checksum in the upper 32 bits. An element of ExpectedBy is
+// such a mark, with the list's count in the lower 32 bits.
 func listMark(x *state.Txn) uint64 {
 	o := x.Command().GetEnqueue()
 	return uint64(crc32.ChecksumIEEE(fmt.Append(nil, Caller(x), "!", o.GetBacklog().GetId(), o.GetSkipExisting()))) << 32
@@ -64,7 +67,10 @@ func replacesList(x *state.Txn, o *boardpb.Enqueue) bool {
 
 // expectDependents keeps an item that was on the board before this list until the list's items need it.
 func expectDependents(x *state.Txn, item *boardpb.Item, replaces bool) {
-	if l := x.Lease(item.Key); l.Posted && (l.ExpectedDependents < item.ExpectedDependents || item.ExpectedDependents > 0 && x.AtLevel(state.Level4)) {
+	l := x.Lease(item.Key)
+	raisesCount := l.ExpectedDependents < item.ExpectedDependents
+	countsByList := item.ExpectedDependents > 0 && x.AtLevel(state.Level4)
+	if l.Posted && (raisesCount || countsByList) {
 		next := state.CloneLease(l)
 		if replaces {
 			next.ExpectedBy, next.ExpectedDependents = nil, 0

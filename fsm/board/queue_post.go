@@ -14,8 +14,8 @@ import (
 var enqueueOp = newOp(operation[*boardpb.Enqueue]{level: state.Level2, role: writers, surface: leaseSurface, flags: alsoKV | says,
 	check: checkEnqueue, reach: enqueueReach, recall: recallTally, apply: Enqueue,
 	usesLevel3: func(o *boardpb.Enqueue) bool {
-		return o.GetFence() != nil || o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0 ||
-			slices.ContainsFunc(o.GetItems(), isSteered)
+		resumesList := o.GetBacklog().GetSent() > 0 || len(o.GetBacklog().GetSkipped()) > 0
+		return o.GetFence() != nil || resumesList || slices.ContainsFunc(o.GetItems(), isSteered)
 	},
 	usesLevel4: func(o *boardpb.Enqueue) bool { return slices.ContainsFunc(o.GetItems(), attaches) },
 	usesLevel5: func(o *boardpb.Enqueue) bool {
@@ -73,7 +73,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 				keepExisting(x, item, i, progress, tally)
 				continue
 			}
-		case o.SkipExisting && !taken && l.GetState() == held && !l.Posted && x.AtLevel(state.Level3):
+		case o.SkipExisting && !taken && isHeldByName(x, l):
 			r = heldBy(x, l)
 			r.Field = fieldNoItem
 		case exists && o.SkipExisting, taken:
@@ -99,7 +99,7 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 		out.Key, out.Version = r.Key, r.Version
 		x.ReuseResult(r)
 	}
-	if o.Children { // first, because needs alone can close a cycle among redone children, and the search asks for marks
+	if o.Children { // before the search for cycles, which reads the marks: needs alone can close a cycle among redone children
 		if r := markChildren(x, o); r != nil {
 			return r
 		}
@@ -109,6 +109,11 @@ func Enqueue(x *state.Txn, o *boardpb.Enqueue) *boardpb.Result {
 	}
 	progress.save(x, len(o.Items))
 	return out
+}
+
+// isHeldByName tells whether somebody holds a key that was never posted. Below feature level 3, a post skips such a key.
+func isHeldByName(x *state.Txn, l *boardpb.Lease) bool {
+	return l.GetState() == held && !l.Posted && x.AtLevel(state.Level3)
 }
 
 // refusePostedCycle blames a cycle on the last of its items that the command has posted, or returns nil.
@@ -132,7 +137,8 @@ func keepExisting(x *state.Txn, item *boardpb.Item, i int, progress *listProgres
 	l, row := x.Lease(item.Key), progress.part.GetOffset()+uint64(i)
 	input, taken := inputOf(x, l), progress.took(x, row, item.Key)
 	// A key that was claimed by name and finished has no input, and stands in the item's way all the same.
-	different := input != nil && !isInput(input, item.Value, item.Attachments) || !l.GetPosted() && !taken && x.AtLevel(state.Level3)
+	wasNeverPosted := !l.GetPosted() && !taken && x.AtLevel(state.Level3)
+	different := wasNeverPosted || input != nil && !isInput(input, item.Value, item.Attachments)
 	tally.Existing++
 	if different {
 		if tally.Different++; tally.Different == 1 {
@@ -178,7 +184,9 @@ func postItem(x *state.Txn, item *boardpb.Item, expectedDependents uint32) *boar
 	if r.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return r
 	}
-	if item.Priority == nil && item.DelayMs == 0 && len(item.Needs) == 0 && expectedDependents == 0 && !isSteered(item) {
+	hasOptions := item.Priority != nil || item.DelayMs != 0 || isSteered(item)
+	hasLinks := len(item.Needs) > 0 || expectedDependents > 0
+	if !hasOptions && !hasLinks {
 		return r
 	}
 	if need := state.NeedsBytes(item.Needs) + state.NeedsBytes(item.After); need > 0 && !makeRoom(x, item.Key, need) {

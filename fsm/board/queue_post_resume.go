@@ -8,13 +8,18 @@ import (
 	"raftboard/fsm/state"
 )
 
-// backlogID keeps one producer from making the board skip the items of another.
+// A producer posts a long list of items in parts. The board records how far each list has got (boardpb.Backlog), so that
+// a producer that starts again after a crash does not post a row twice, even if that row's item is done and removed.
+
+// backlogID puts the caller's name before the id of a list, so that one producer cannot make the board skip the items of
+// another.
 func backlogID(x *state.Txn, b *boardpb.Backlog) string { return callerOf(x).principal + "!" + b.Id }
 
 // isComplete tells that the producer has sent the whole list. The board may have skipped some of its rows.
 func isComplete(b *boardpb.Backlog) bool { return max(b.Offset, b.Sent) >= b.Total }
 
-// isForgotten is also true of a time too far ahead, which a restore brought from another cluster.
+// isForgotten tells whether the record of a complete list has expired. An expiry too far ahead counts too, because a
+// restore has brought it from the clock of another cluster.
 func isForgotten(now int64, b *boardpb.Backlog) bool {
 	return isComplete(b) && (b.UntilTMs <= now || b.UntilTMs > now+state.BacklogKeptMs)
 }
@@ -35,7 +40,8 @@ func progressOf(x *state.Txn, part *boardpb.Backlog) *listProgress {
 	id := backlogID(x, part)
 	for _, known := range x.Backlogs() {
 		// A list of another length is another list, whatever its producer calls it.
-		if known.Id == id && !isForgotten(x.T(), known) && (known.Total == part.Total || !x.AtLevel(state.Level3)) {
+		sameLength := known.Total == part.Total || !x.AtLevel(state.Level3)
+		if known.Id == id && sameLength && !isForgotten(x.T(), known) {
 			p.sent, p.skipped = max(known.Offset, known.Sent), slices.Clone(known.Skipped)
 		}
 	}
@@ -54,9 +60,11 @@ func (p *listProgress) mark(row uint64, onBoard bool) {
 	}
 }
 
-// expectedDependents is what a row still has to wait for. If it comes late, its dependents may all be there.
+// expectedDependents is how many later rows that need this one are still to come. If the row was skipped before and is
+// posted late, they may all be there.
 func (p *listProgress) expectedDependents(x *state.Txn, item *boardpb.Item, row uint64) uint32 {
-	if x.AtLevel(state.Level3) && p.part != nil && p.sent >= p.part.Total && !p.skipped.hasAbove(row) {
+	wholeListWasSent := p.part != nil && p.sent >= p.part.Total
+	if x.AtLevel(state.Level3) && wholeListWasSent && !p.skipped.hasAbove(row) {
 		return 0
 	}
 	return item.ExpectedDependents
@@ -83,7 +91,7 @@ func (p *listProgress) save(x *state.Txn, n int) {
 // second run posts them again if they have been removed.
 const maxSkippedRanges = 64
 
-// rowRanges is a set of rows, as ascending pairs of from and below.
+// rowRanges is a set of rows, as the ascending bounds of half-open ranges: start, end, start, end and so on.
 type rowRanges []uint64
 
 func (r rowRanges) has(row uint64) bool {

@@ -31,7 +31,8 @@ func Purge(x *state.Txn, o *boardpb.Purge) *boardpb.Result {
 		walk, consider = x.EntryKeys, p.considerResult
 	}
 	out := &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Tally: p.tally}
-	if !o.DryRun && o.After == "" && (o.State == done || o.Cancelled) {
+	isFirstRealStep := !o.DryRun && o.After == ""
+	if isFirstRealStep && (o.State == done || o.Cancelled) {
 		x.EndRun(pattern, x.Wall()-o.OlderThanMs, o.State == done)
 	}
 	scanned, perStep := 0, uint64(cmp.Or(x.Budget().StepItems, state.PurgePerStep))

@@ -11,6 +11,8 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
+// This file puts items that have ended back into the queue. Doing so with a done item "sends back" its result.
+
 // itemToRequeue finds an item that must have a status, and the generation that the caller saw if it names one.
 func itemToRequeue(x *state.Txn, key string, status boardpb.ItemStatus, generation *uint64) (*boardpb.Lease, *boardpb.Result) {
 	if _, r := leasedSpace(x, key); r != nil {

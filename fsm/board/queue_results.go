@@ -39,7 +39,8 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 	page := newPage(q.Limit, listDefault, listMax)
 	last, scanned := "", 0
 	visit := func(key string, l *boardpb.Lease) bool {
-		if status := l.Status(); p.Match(key) && (l.State == done || q.Unfinished && status != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED) {
+		isWanted := l.State == done || q.Unfinished && l.Status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
+		if isWanted && p.Match(key) {
 			item := anyStatus(b, l)
 			files := filelist.Bytes(item.Input.GetAttachments()) + filelist.Bytes(item.Result.GetAttachments())
 			texts := len(key) + len(l.ResultRef) + len(l.Reason) + len(l.RepeatedStep) + len(l.KeptWork) + len(l.DoubtfulWait) + noteBytes(b, key)

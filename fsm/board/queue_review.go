@@ -13,6 +13,10 @@ import (
 	"raftboard/internal/fsm/attempts"
 )
 
+// A worker can put its item under review, for example to run a check before it accepts a result. While the review lasts,
+// a completion only stores an offer, and the lease goes on. Notes and the files of failed attempts are kept for the next
+// attempt. A pointer is a small named value that changes by compare-and-swap.
+
 // constant: the operations review and move_pointer. Like a heartbeat, they take no rev and leave no event.
 var (
 	reviewOp = keyOp(operation[*boardpb.Review]{level: state.Level4, role: writers, surface: leaseSurface, flags: says,
@@ -104,13 +108,15 @@ func review(x *state.Txn, o *boardpb.Review) *boardpb.Result {
 	return cmp.Or(checkGrowth(x, o.Key, fits), &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Key: o.Key, Generation: o.Generation})
 }
 
-// lostBetweenJobs tells that a lease ends by no fault of its item, as when finished work only waited to land.
+// lostBetweenJobs tells whether a lease is lost while no job runs, as when finished work only waits to be merged. That is
+// no fault of the item, so the attempt should not count.
 func lostBetweenJobs(x *state.Txn, l *boardpb.Lease, cause boardpb.EndedBy) bool {
 	if cause != boardpb.EndedBy_ENDED_BY_EXPIRED && cause != boardpb.EndedBy_ENDED_BY_LOOP_CLOSED {
 		return false
 	}
 	v := x.ItemReview(l.Key)
-	return v.GetRefundIfLost() && v.Generation == l.Generation && l.Attempts > 0 && !isUnconfirmed(l) // that has had its refund
+	asksForRefund := v.GetRefundIfLost() && v.Generation == l.Generation
+	return asksForRefund && l.Attempts > 0 && !isUnconfirmed(l) // an unconfirmed grant has had its refund
 }
 
 func mayReview(x *state.Txn, o *boardpb.Review) *boardpb.Result {
@@ -169,10 +175,16 @@ func movePointer(x *state.Txn, o *boardpb.MovePointer) *boardpb.Result {
 	return cmp.Or(checkGrowth(x, "", fits), &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK})
 }
 
-// isOfReview looks at the code too, because other refusals have a user's name for something in their Field.
+// isOfReview tells whether a refusal comes from this file. It looks at the code too, because in other refusals the Field
+// may be a name that a user has chosen.
 func isOfReview(r *boardpb.Result) bool {
-	return r.Field == fieldAttempt && r.Key != "" && (r.Code == boardpb.Code_CODE_NOT_FOUND || r.Code == boardpb.Code_CODE_FORBIDDEN) ||
-		r.Field == fieldPointer && (r.Code == boardpb.Code_CODE_BAD_REQUEST || r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT)
+	switch r.Field {
+	case fieldAttempt:
+		return r.Key != "" && (r.Code == boardpb.Code_CODE_NOT_FOUND || r.Code == boardpb.Code_CODE_FORBIDDEN)
+	case fieldPointer:
+		return r.Code == boardpb.Code_CODE_BAD_REQUEST || r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT
+	}
+	return false
 }
 
 func explainReview(r *boardpb.Result) (message, hint string) {

@@ -10,8 +10,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A reviewer that sends a result back uses no attempt, and neither does the item that makes the result again.
-// So from feature level 6 on, the board counts these rounds.
+// A reviewing job can send an item's result back, so that the item runs again and is reviewed again. Each such round uses
+// no attempt of either item, so no limit on attempts ends the cycle. From feature level 6 on, the board therefore counts
+// the rounds, and parks the item beyond the setting max_rounds.
 
 const (
 	// settledMs is how long a result must stand to end its rounds. A job that runs an item again each night is no loop.
@@ -72,7 +73,7 @@ func parkForRounds(x *state.Txn, key string) {
 	x.Emit(&boardpb.Event{Kind: boardpb.Kind_KIND_PARK, Surface: leaseSurface, Key: key, Generation: l.Generation, Reason: l.Reason, To: orchestratorRole})
 }
 
-// refuseRound keeps a job from undoing that, or returns nil.
+// refuseRound refuses a job's retry of an item that parkForRounds has parked, or returns nil.
 func refuseRound(x *state.Txn, l *boardpb.Lease) *boardpb.Result {
 	if leaseinfo.IsParkedForRounds(l) && exceedsRounds(x, nextRounds(x, l)) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_WRONG_STATE, Key: l.Key, Field: fieldRounds}

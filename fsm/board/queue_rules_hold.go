@@ -7,6 +7,10 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A queue rule can hold back the items of a pattern: by a pause, a running limit, a rate limit or a budget. This file
+// tells claims about such a hold, and serves the waiting ones when a rule "eases", which means that it allows grants
+// again.
+
 // heldBack refuses a claim by name that a queue rule does not allow now, or returns nil. A renewal is no grant.
 func heldBack(x *state.Txn, keys []string) *boardpb.Result {
 	if x.RuleCount() == 0 {
@@ -32,8 +36,11 @@ func describeHold(x *state.Txn, r *boardpb.Result, hold state.Hold) {
 }
 
 func isHeldBack(r *boardpb.Result) bool {
-	return r.Field == boardpb.FieldPaused || r.Field == boardpb.FieldRunningLimit || r.Field == boardpb.FieldRateLimit ||
-		r.Field == boardpb.FieldBudget || r.Field == boardpb.FieldBudgetReserved
+	switch r.Field {
+	case boardpb.FieldPaused, boardpb.FieldRunningLimit, boardpb.FieldRateLimit, boardpb.FieldBudget, boardpb.FieldBudgetReserved:
+		return true
+	}
+	return false
 }
 
 // describePassedOver adds to an answer without an item why the ready ones did not count, and whether more will come.
@@ -55,7 +62,7 @@ func describePassedOver(x *state.Txn, r *boardpb.Result, p state.Pattern, spaces
 	}
 }
 
-// recallPassedOver gives a repeated answer without an item what the rules say now, since their part is not kept.
+// recallPassedOver gives a repeated answer without an item what the rules say now, since that part is not remembered.
 func recallPassedOver(x *state.Txn, r *boardpb.Result) {
 	p, why := state.ParsePattern(r.Key)
 	if why != "" || x.RuleCount() == 0 {

@@ -114,10 +114,12 @@ func isPending(s boardpb.ItemStatus) bool {
 	return !s.Unclaimable() || s == boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 }
 
-// unmatchedPattern is a pattern that an item comes after, if no item has matched it and neither a feeder nor an open queue promises one.
+// unmatchedPattern returns a pattern that an item comes after and that no item has matched, or "". It does not count if
+// more items may come: from an open queue, or from a trigger on an unfinished item (a feeder).
 func unmatchedPattern(b *state.Board, l *boardpb.Lease) (found string) {
 	state.Patterns(l.After, func(entry string, bit uint32) {
-		if p, _ := state.ParsePattern(entry); l.Awaiting && l.Unmatched&bit != 0 && l.Lineage.GetFeeder() == "" && b.OpenRule(p) == "" {
+		isUnmatched := l.Awaiting && l.Unmatched&bit != 0
+		if p, _ := state.ParsePattern(entry); isUnmatched && l.Lineage.GetFeeder() == "" && b.OpenRule(p) == "" {
 			found = entry
 		}
 	})

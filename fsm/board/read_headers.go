@@ -5,7 +5,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// ListHeaders is List, or with a prefix ListUnder, without the values. Those of one page could take a gigabyte.
+// ListHeaders is List, or with a prefix ListUnder, but leaves out the values, which could take a gigabyte for one page.
 func ListHeaders(b *state.Board, pattern string, prefix *string, limit uint32, after string) (items []Item, next string, r *boardpb.Result) {
 	if prefix != nil {
 		return listUnder(b, *prefix, limit, after, itemHeader)

@@ -150,11 +150,7 @@ func newSearch(b *state.Board, f SearchFilter, failure func(*boardpb.Lease) bool
 func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool) {
 	prefix := s.pattern.Prefix()
 	item := func(key string, l *boardpb.Lease) bool {
-		matches := s.pattern.Match(key) && (s.Holder == "" || l.Owner == s.Holder) &&
-			(s.Status != "stalled" || s.stalled(l)) && (s.Status != "retrying" || state.Retrying(l)) &&
-			(s.Status != "looping" || isLooping(s.b, l)) &&
-			(s.failure == nil || (s.status == 0 || l.Status() == s.status) && s.failure(l)) &&
-			(s.Text == "" || s.hasText(key, s.b.Key(key)) || s.contains(l.Reason))
+		matches := s.pattern.Match(key) && s.acceptsItem(key, l)
 		return strings.HasPrefix(key, prefix) && (!matches || each(key, l))
 	}
 	switch {
@@ -177,10 +173,27 @@ func (s *search) walk(from string, each func(key string, l *boardpb.Lease) bool)
 	}
 }
 
+// acceptsItem applies the filters that the choice of an index has not applied. The text comes last, because it reads values.
+func (s *search) acceptsItem(key string, l *boardpb.Lease) bool {
+	switch {
+	case s.Holder != "" && l.Owner != s.Holder,
+		s.Status == "stalled" && !s.stalled(l),
+		s.Status == "retrying" && !state.Retrying(l),
+		s.Status == "looping" && !isLooping(s.b, l):
+		return false
+	case s.failure != nil:
+		if hasOtherStatus := s.status != 0 && l.Status() != s.status; hasOtherStatus || !s.failure(l) {
+			return false
+		}
+	}
+	return s.Text == "" || s.hasText(key, s.b.Key(key)) || s.contains(l.Reason)
+}
+
 // stalled reports a lease with less than half of its time left. Its holder should have renewed it after a third.
 func (s *search) stalled(l *boardpb.Lease) bool {
 	late := func(expires int64) bool { return expires-s.b.T() < l.DurationMs/2 }
-	return l.GetState() == held && !isUnconfirmed(l) && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
+	isRunning := l.GetState() == held && !isUnconfirmed(l)
+	return isRunning && late(l.ExpiresTMs) && late(EffectiveExpiry(l, s.b.Loop(l.Loop)))
 }
 
 func (s *search) contains(text string) bool { return strings.Contains(strings.ToLower(text), s.Text) }
@@ -193,7 +206,8 @@ func (s *search) hasText(key string, k *state.Key) bool {
 	return s.matched != nil
 }
 
-// versionWithText returns a header.
+// versionWithText returns a version of a key that contains the text, without its value, or nil. It tries the newest
+// first.
 func (s *search) versionWithText(key string, k *state.Key) *boardpb.Entry {
 	e := new(boardpb.Entry)
 	says := func(versions state.Entries, i int) bool {

@@ -7,7 +7,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// Recover treats a board as a restore does, because its clients may have seen writes that it has lost.
+// Recover prepares a board for a cluster that is founded again on one surviving node. That node may lack writes that
+// clients have seen. So, as after a restore, the board gets a new incarnation, and all its loops and leases end.
 func Recover(s *state.State, name string, entropy uint64) {
 	x := s.BeginTxn(name, &boardpb.Command{Actor: SystemActor()})
 	x.Reincarnate(incarnationOf(entropy))

@@ -9,7 +9,10 @@ import (
 	"raftboard/fsm/state"
 )
 
-// hintBudget names the ways to make room in the cluster. The node that answers makes it exact, because only that
+// The boards of a cluster share a memory budget, and a disk budget for large values. This file checks those settings, and
+// words the refusals of writes that do not fit.
+
+// hintBudget names the ways to make room in the cluster. The node that answers adds details, because only that node
 // knows which boards the caller may see.
 const hintBudget = "{status} shows which boards use it; save what you need, then remove finished items with {purge-done '**'}, " +
 	"drop earlier versions with {board-compact REV}, or delete a board; an operator can raise it with "

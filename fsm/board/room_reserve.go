@@ -7,6 +7,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A full board or cluster still has a reserve beyond its limit, so that running jobs can finish. This file decides which
+// commands belong to the work on a held item, and so may use it.
+
 // makeRoom is MakeRoom for a command that may be a part of the work on an item.
 func makeRoom(x *state.Txn, key string, need uint64) bool {
 	return x.MakeRoom(key, need) || inHolderReserve(x, need)
@@ -53,11 +56,13 @@ func namesHeldItem(x *state.Txn) bool {
 			return false
 		}
 		l := x.LeaseBefore(ref.Key) // a txn may have completed it already
-		return l.GetPosted() && l.State == held && l.Generation == ref.Generation && l.Owner == Caller(x)
+		isHeldItem := l.GetPosted() && l.State == held
+		return isHeldItem && l.Generation == ref.Generation && l.Owner == Caller(x)
 	})
 }
 
-// namedLeases lists the leases that a command depends on. Those without a generation are none.
+// namedLeases lists the leases that a command depends on. The caller must skip the elements that are nil or have no
+// generation.
 func namedLeases(c *boardpb.Command) []*boardpb.LeaseRef {
 	refs := append(leasesOfWrite(c.GetSet(), c.GetAppend()), c.GetEnqueue().GetFence(), c.GetLockPaths().GetForClaim(), c.GetPhaseWrite().GetFence())
 	if o := c.GetStoreSteps(); o != nil {

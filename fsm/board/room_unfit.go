@@ -11,9 +11,10 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A worker with until_empty does not wait for room, so it loses a result that the board refuses. If a supervisor starts
-// it again, it would pay for the same jobs again and again. From feature level 6 on, the note of the refusal has the size
-// that did not fit, and a full board turns such a worker away until that size fits.
+// A worker with until_empty does not wait for room, so it loses a result that a full board refuses. If a supervisor
+// starts it again, it would pay for the same jobs again and again. So from feature level 6 on, the event that records the
+// refusal (its "note") has the size of the work that did not fit, and a full board turns such a worker away until that
+// size fits.
 
 // These are the reasons of such a note.
 const unfitResult, unfitStep = "result", "step"

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/format/budgettext"
 )
 
+// To steer is to change work that was posted: to cancel, retry or edit items, and to set the rules of queues. This file
+// describes and checks those commands. Package steer applies them.
+
 // constant: the operations of package steer. It decides for each item whether the caller may change it.
 var (
 	cancelItemsOp = itemsOp(operation[*boardpb.CancelItems]{check: checkCancel})
@@ -93,7 +96,10 @@ func checkRetry(o *boardpb.RetryItems) *boardpb.Result {
 }
 
 func checkEdit(o *boardpb.EditItems) *boardpb.Result {
-	if o.Priority == nil && o.DelayMs == nil && o.Needs == nil && o.After == nil && o.Assignee == nil && o.Value == nil && o.Attachments == nil {
+	changesInput := o.Value != nil || o.Attachments != nil
+	changesLinks := o.Needs != nil || o.After != nil
+	changesScheduling := o.Priority != nil || o.DelayMs != nil || o.Assignee != nil
+	if !changesInput && !changesLinks && !changesScheduling {
 		return bad("edit", "name a change: priority, delay, needs, after, assignee or value")
 	}
 	if o.Value != nil {
@@ -165,8 +171,9 @@ func checkTimeLimit(ms int64) *boardpb.Result {
 	return nil
 }
 
-// recallSteered finds the counts of done, outdated and withdrawn items beside the list of numbers, which a node of feature level 3 that
-// restores a backup could not read if it were longer.
+// recallSteered rebuilds the tally of a remembered answer. The counts of done, outdated and withdrawn items are stored in
+// other fields than its list of numbers, because a node of feature level 3 that restores a backup could not read a longer
+// list.
 func recallSteered(x *state.Txn, k *boardpb.Kept, r *boardpb.Result) {
 	if recallTally(x, k, r); r.Tally != nil && x.Command().GetRetryItems() != nil {
 		r.Tally.Outdated, r.Tally.OutdatedKeys, r.Limit = k.Number, strings.Fields(k.Who), 0

@@ -52,7 +52,7 @@ func CancelItem(x *state.Txn, l *boardpb.Lease, reason string) {
 	x.Emit(ev)
 }
 
-// Because puts what somebody said behind what the board says, within the size of a reason.
+// Because joins the board's own words and the reason that a caller gave, and cuts them to the size of a reason.
 func Because(ours, said string) string {
 	if said != "" {
 		ours += ": " + said

@@ -13,6 +13,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A job can wait for other items, or sleep, without holding a worker. It sends WaitFor, and the board suspends it: the
+// attempt ends without counting, and the item stays out of the queue until the wait is over. The job then runs again from
+// the top and sends the same WaitFor, which now answers at once.
+
 // constant: the operation wait_for. Like a heartbeat, it takes no rev unless it suspends the job.
 var waitForOp = keyOp(operation[*boardpb.WaitFor]{level: state.Level6, role: writers, surface: leaseSurface, flags: needsLoop,
 	check: checkWaitFor, apply: waitFor,

@@ -9,8 +9,10 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A job that waits runs from the top several times, and may start afresh. This file decides what its posts do when
-// their keys are taken.
+// A job that waits runs from the top after each wait, and so posts its children again. It may also start afresh, without
+// its saved steps, and then meets the children of its earlier start. This file decides what such posts do when their keys
+// are taken. The job has a "mark" (boardpb.Awaited) for each child of its present start, with a checksum of what it
+// posted.
 
 // constant: the operation repeat_children. It takes no rev and leaves no event.
 var repeatChildrenOp = keyOp(operation[*boardpb.RepeatChildren]{level: state.Level6, role: writers, surface: leaseSurface, flags: needsLoop,

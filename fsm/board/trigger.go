@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/fsm/stall"
 )
 
+// A trigger posts an item whenever something happens to the keys of a pattern. This file describes and checks the
+// commands that add and remove triggers, and words their refusals.
+
 // constant: the operations on triggers, whose functions are in fsm/internal/trigger.
 var (
 	triggerAddOp = newOp(operation[*boardpb.TriggerAdd]{level: state.Level4, role: queueAdmins, surface: leaseSurface, flags: alsoKV | says,
@@ -80,7 +83,7 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 		return bad("post", "%+q cannot begin a key, as claims/verify/ does: %s", clip(o.Post), why)
 	case o.Event < 0 || o.Event > scheduleEvent:
 		return bad("event", "%d is none of write, done, parked, invalidated, question, stalled and schedule", o.Event)
-	case o.StalledForMs != 0 && (o.Event != stalledEvent || o.StalledForMs < stall.GrainMs || o.StalledForMs > state.MaxDelayMs):
+	case o.StalledForMs != 0 && (o.Event != stalledEvent || !isStallTime(o.StalledForMs)):
 		return bad("stalled_for_ms", "give 1 second to 366 days, and only with the event stalled")
 	case o.Existing && o.Event == stalledEvent:
 		return bad("existing", "leave it out, because a trigger on stalls always covers the items that are there")
@@ -95,6 +98,8 @@ func checkTriggerAdd(o *boardpb.TriggerAdd) *boardpb.Result {
 	}
 	return firstBad(checkTriggerName(o.Name), r)
 }
+
+func isStallTime(ms int64) bool { return stall.GrainMs <= ms && ms <= state.MaxDelayMs }
 
 // CheckTrigger refuses a trigger that could never fire, or whose items the caller may not post.
 func CheckTrigger(x *state.Txn, t *boardpb.Trigger) (r *boardpb.Result) {

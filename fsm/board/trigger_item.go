@@ -8,12 +8,16 @@ import (
 	"raftboard/internal/fsm/triggercause"
 )
 
+// A triggered item's job may write something that fires another trigger, and so on without end. To stop that, each item
+// has a depth: how many triggers in a row have led to it. A write inherits the depth of the item for which it is made,
+// its "origin". This file finds that item, and posts the items of triggers.
+
 // originSample is how many items of a loop are looked at for the origin of its work.
 const originSample = 16
 
-// OriginOfWork is the origin of the item under which the Txn's command runs: the deepest that it names, or else one
-// that its loop holds. Of several such items the shallowest counts, so that no depth grows by mere company. An
-// agent may also write after it has finished its item, so one that the command cites counts too.
+// OriginOfWork is the origin of the item under which the Txn's command runs. That is the deepest item that the command
+// names. If it names none, it is the shallowest that its loop holds, so that holding an unrelated deep item adds no
+// depth. An agent may also write after it has finished its item, so an item that the command cites counts too.
 func OriginOfWork(x *state.Txn) (origin state.Origin) {
 	c, named := x.Command(), false
 	consider := func(key string) {
@@ -53,7 +57,10 @@ func wasFinishedByCaller(x *state.Txn, l *boardpb.Lease) bool {
 		return false
 	}
 	own, loop := x.Command().GetLoop(), x.Loop(l.Previous[0].Loop)
-	return loop != nil && loop.State != ended && (own == loop.Id || own == "" && loop.Process.GetWorkerId() == "")
+	if loop == nil || loop.State == ended {
+		return false
+	}
+	return own == loop.Id || own == "" && loop.Process.GetWorkerId() == ""
 }
 
 // inheritDepth gives a copy of an item that is being retried the depth of the item under which that happens.
@@ -83,10 +90,13 @@ func originOfReview(x *state.Txn, l *boardpb.Lease) state.Origin {
 	return state.Origin{}
 }
 
-// isRemovedSource tells whether a ref that the board lacks may be cited all the same. It gives the key of a cause its version.
+// isRemovedSource tells whether a ref that the board lacks may be cited all the same. If the ref has no version and names
+// the key that triggered the caller's item, it first fills in the version that did so.
 func isRemovedSource(x *state.Txn, ref *state.Ref) bool {
 	origin := OriginOfWork(x)
-	if cause, why := state.ParseRef(origin.Cause); why == "" && x.AtLevel(state.Level5) && ref.Number == 0 && cause.Kind == ref.Kind && cause.Key == ref.Key {
+	cause, why := state.ParseRef(origin.Cause)
+	namesCause := why == "" && cause.Kind == ref.Kind && cause.Key == ref.Key
+	if namesCause && ref.Number == 0 && x.AtLevel(state.Level5) {
 		*ref = cause
 	}
 	return x.MayCiteRemoved(*ref, origin.Item)

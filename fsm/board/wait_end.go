@@ -9,7 +9,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// This file ends the waits that no grant and no news ends.
+// This file ends waiting requests that were not served: because their time is up, or because their loop, their item or
+// their namespace has gone.
 
 // expireWait ends a wait whose time is up.
 func expireWait(x *state.Txn, id string) {

@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A claim that finds nothing can wait on the board, for keys by name or for any item of a pattern. To serve a waiting
+// claim is to run it again after a change, and to store its answer unless it must go on waiting.
+
 // ServeChanged answers the claims that wait for keys whose leases this Txn changed, those that wait longest
 // first. It runs after the last operation of a command, in its commit. What GrantsPerCommit leaves is
 // returned: it belongs into commits of its own, with Serve, before anything else runs.
@@ -92,9 +95,14 @@ func (s *server) serve(key string) (finished bool) {
 	}
 }
 
-// keepsOut tells whether a lease is held against a claim. Its own loop renews it, and a takeover ends it.
+// keepsOut tells whether a lease blocks a waiting claim. It does not block a claim from the holder's own loop, which
+// renews it, nor a takeover under the holder's name, which ends it.
 func keepsOut(l *boardpb.Lease, w *boardpb.Wait) bool {
-	return l.GetState() == held && l.Loop != w.Loop && (!w.Claim.Takeover || l.Owner != state.Waiter(w))
+	if l.GetState() != held || l.Loop == w.Loop {
+		return false
+	}
+	takesOver := w.Claim.Takeover && l.Owner == state.Waiter(w)
+	return !takesOver
 }
 
 // attempt runs a waiting claim again now that a key changed, and tells whether it was granted. If

@@ -7,7 +7,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// serveFreeKeys is Serve below feature level 3. It stops at a key as soon as that is held.
+// serveFreeKeys is Serve below feature level 3: it answers the claims that wait for some keys. Unlike Serve, it goes on
+// to the next key as soon as one is held.
 func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 	if len(keys) > 1 && x.AtLevel(state.Level2) {
 		changed := make([]state.ChangedLease, len(keys))
@@ -48,8 +49,8 @@ func serveFreeKeys(x *state.Txn, keys []string) (rest []string) {
 	return nil
 }
 
-// manyKeys is from where on serveFreeKeys compares keys with the distinct patterns of the waits first. That
-// changes no answer; it keeps a large posting from costing its items times the idle workers.
+// Above manyKeys keys, serveFreeKeys first compares each key with the distinct patterns of the waits. That changes no
+// answer. It keeps the cost of a large post from growing with its items times the idle workers.
 const manyKeys = 16
 
 func awaitedPatterns(x *state.Txn) (patterns []state.Pattern) {

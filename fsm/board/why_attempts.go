@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// whyAttempts says how the last attempt ended, which failure came before it, and what work the attempts have left.
+// whyAttempts makes the rows of `raftboard why` that say how the last attempt at an item ended, which failure came before
+// it, and what partial work the attempts have left.
 func whyAttempts(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if len(l.Previous) > 0 {
 		p := l.Previous[0]

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/format/budgettext"
 )
 
+// `raftboard why KEY` explains an item in rows. This file makes the rows about what the item waits for, who may claim it,
+// and what waits for it.
+
 // whyBlocked says what an item waits for, and whether it waits in vain.
 func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := []WhyRow{{What: "blocked", About: fmt.Sprintf("prerequisites not done: %d of %d", l.Unmet, len(l.Needs))}}
@@ -44,7 +47,10 @@ func whyBlocked(b *state.Board, l *boardpb.Lease) []WhyRow {
 // rows, so it names a pattern without a look at its items.
 func unmetAfter(from leaseSource, l *boardpb.Lease, limit int) (entries []string) {
 	for _, entry := range l.GetAfter() {
-		if l.Awaiting && len(entries) < limit && (strings.Contains(entry, "*") || from.Lease(entry).Pending()) {
+		if !l.Awaiting || len(entries) >= limit {
+			break
+		}
+		if strings.Contains(entry, "*") || from.Lease(entry).Pending() {
 			entries = append(entries, entry)
 		}
 	}
@@ -109,7 +115,8 @@ func bringBack(b *state.Board, l *boardpb.Lease) *boardpb.Wording {
 	return hint.New("{unpark $key}", l.Key)
 }
 
-// whyCancelled takes the name and the text apart again, so that the text is quoted.
+// whyCancelled splits the stored reason into who cancelled the item and what they said, so that their words can be
+// quoted.
 func whyCancelled(l *boardpb.Lease) WhyRow {
 	by, said, _ := strings.Cut(strings.TrimPrefix(l.Reason, "cancelled by "), ": ")
 	return WhyRow{What: "cancelled", Who: by, Since: l.EndedWallMs, About: "it will not run" + quoted(said), Wording: hint.New("{retry-cancelled $key}", l.Key)}

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
+// These rows of `raftboard why` concern the sources of an item: those that it needs, comes after, or was triggered by. An
+// item is outdated if it has used a result that a retry has since sent back.
+
 // whyInputs says what the input of an item lacked, and why retention keeps the item.
 func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 	rows := whyOutdated(b, l)
@@ -28,7 +31,9 @@ func whyOutdated(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	hasBegun, named := b.AtLevel(state.Level4) && (l.State == done || l.State == held), map[string]bool{}
 	marked := lineage.Gaps(l).GetOutdatedBy()
 	add := func(used *boardpb.Lease, sentBack bool) bool {
-		if len(rows) < whyWaiting && !named[used.Key] && (sentBack || marked != "" && used.State == done && lineage.OutdatedBy(used) != "") {
+		isOutdatedItself := marked != "" && used.State == done && lineage.OutdatedBy(used) != ""
+		mayAdd := len(rows) < whyWaiting && !named[used.Key]
+		if mayAdd && (sentBack || isOutdatedItself) {
 			key := strings.Clone(used.Key)
 			row := WhyRow{What: "outdated", About: "it rests on the result of " + key + ", which is outdated", Wording: hint.New("{why $key}", key)}
 			if sentBack {

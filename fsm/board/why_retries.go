@@ -9,7 +9,8 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
-// whyRetries says what the failures and crashes of a waiting item mean for its next attempts.
+// whyRetries makes the rows of `raftboard why` that say what the failures and crashes of a waiting item mean for its next
+// attempts.
 func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
 	r := l.GetRetries()
 	if r == nil || l.State != free {
@@ -32,7 +33,7 @@ func whyRetries(l *boardpb.Lease) (rows []WhyRow) {
 	return rows
 }
 
-// whyNotRetried is whyNotTaken for a worker with retry_for_ms.
+// whyNotRetried says why a worker with retry_for_ms does not take an item. The row is empty if any of its slots would.
 func whyNotRetried(b attempts.Board, w *boardpb.Loop, l *boardpb.Lease, h attempts.Health) WhyRow {
 	for slot := range retryfor.Slots(w) {
 		if !retryfor.SlotOf(b, w, slot).HoldsBack(l.Key) {

@@ -14,6 +14,10 @@ import (
 	"raftboard/internal/fsm/question"
 )
 
+// These rows of `raftboard why` concern jobs that wait for other items (see suspend.go). A wait that is over keeps its
+// answer for later runs of the job. If results were missing, retrying or answering those items "mends" the wait, and a
+// retry of the job may then wait again.
+
 // whySuspended says what the job of an item waits for.
 func whySuspended(b *state.Board, l *boardpb.Lease) []WhyRow {
 	w := b.JobWait(l.Key, l.Wait)

@@ -12,7 +12,7 @@ import (
 	"raftboard/internal/fsm/retryfor"
 )
 
-// whyWorkers says where a held item runs, or why no worker takes a ready one.
+// whyWorkers makes the rows of `raftboard why` that say where a held item runs, or why no worker takes a ready one.
 func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 	if p := b.Loop(l.GetLoop()).GetProcess(); p != nil && l.State == held {
 		row := WhyRow{What: "runs", Who: l.Owner, Since: l.AcquiredWallMs, About: placeOf(p), Wording: hint.New("{logs $key}", l.Key)}
@@ -53,7 +53,7 @@ func whyWorkers(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 }
 
 func whyNotTaken(crew *attempts.Crew, w *boardpb.Loop, l *boardpb.Lease) WhyRow {
-	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, true); { // only a claim has the limit, so this is the longest wait
+	switch h, wait := crew.HealthOf(w), crew.WaitOf(w, l, true); { // only a claim knows the limit on attempts, so assume the last
 	case h.Draining:
 	case h.RestsMs > 0:
 		return WhyRow{What: "resting", EndsIn: h.RestsMs, About: "rests, as one of its jobs has asked"}

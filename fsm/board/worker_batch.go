@@ -10,6 +10,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A work batch carries many completions, failures, releases and claims of one worker in a single command. Each of them is
+// a step (boardpb.WorkStep, not the saved step of a job), and runs as if it were a command of its own. A claim "joins" if
+// its item is to be handed to one job together with the items claimed before it.
+
 // constant: the operation work_batch. Its descriptor decides what concerns all steps. Package fsm then runs them,
 // because each takes a rev of its own.
 var workBatchOp = newOp(operation[*boardpb.WorkBatch]{level: state.Level3, role: writers, surface: leaseSurface, flags: says | recallsAll,
@@ -67,10 +71,11 @@ type stepsSoFar struct {
 	granted int                     // bytes of the items in the answer
 	told    map[toldEnding]struct{} // endings in the answer
 	ownTold []*boardpb.Ended        // endings for the answer to the whole batch
-	kept    []byte                  // the summaries of the steps
+	kept    []byte                  // the summaries of the steps, for the remembered answer
 }
 
-// Mark notes the point to which Rewind goes back. The steps in between must tell no endings.
+// Mark notes the point to which Rewind goes back. The steps in between must not report lost leases, which Rewind cannot
+// undo.
 func (s *Steps) Mark()   { s.marked = s.stepsSoFar }
 func (s *Steps) Rewind() { s.stepsSoFar = s.marked }
 
@@ -150,7 +155,8 @@ func LiveLoop(x *state.Txn) *boardpb.Result {
 	return cmp.Or(ownLoop(x, c), &boardpb.Result{Code: boardpb.Code_CODE_LOOP_ENDED, Loop: c.Loop})
 }
 
-// Run is Run for the current step. It takes back a grant that would put a retried item together with others.
+// Run applies the current step. An item that is past its first attempt must run alone, so Run takes back a grant that
+// would put it together with others.
 func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 	o := s.one.GetClaimNext()
 	if o == nil {
@@ -166,7 +172,7 @@ func (s *Steps) Run(x *state.Txn) *boardpb.Result {
 	return boardpb.RunsAlone(o.Pattern)
 }
 
-// claim keeps a step that joins a batch to the budgets of that batch.
+// claim runs a step that claims. If the step joins earlier items, it gets only an item under the same budgets as those.
 func (s *Steps) claim(x *state.Txn) (r *boardpb.Result) {
 	with := ""
 	if s.joins && x.RuleCount() > 0 && x.AtLevel(state.Level5) {
@@ -220,13 +226,16 @@ func explainAnswerFull() (message, hint string) {
 	return "nothing was claimed, because the answer to this batch has no room for another item", "claim again in the next batch"
 }
 
-// Touch is Touch for the loop of the current step. The batch's own loop hears of its endings once, in the answer
-// to the whole batch.
+// Touch does for the loop of the current step what the function Touch does for a command: it notes that the loop is
+// alive, and adds its lost leases to r. The batch's own loop hears of those only once, in the answer to the whole batch.
 func (s *Steps) Touch(x *state.Txn, r *boardpb.Result) {
 	c := &s.one
 	l, own := x.Loop(c.Loop), c.Loop == s.batch.Loop
-	if l.GetState() == active && l.LastTMs == x.T() && l.CheckTMs != 0 && l.Floor >= c.Floor && (own || len(l.Untold) == 0) {
-		return // it would change nothing
+	isUpToDate := l.GetState() == active && l.LastTMs == x.T() && l.CheckTMs != 0
+	if isUpToDate && l.Floor >= c.Floor {
+		if hasEndingsToTell := !own && len(l.Untold) > 0; !hasEndingsToTell {
+			return // Touch would change nothing
+		}
 	}
 	if Touch(x, r); own {
 		if c.Seq == 0 && c.IdempotencyKey == "" { // without an identity, the batch's own Touch is not told them again

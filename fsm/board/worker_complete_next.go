@@ -5,6 +5,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A completion can bring the claim for the worker's next item with it (Complete.Next), which saves a round trip and a
+// commit for each item.
+
 // ClaimAfterComplete runs the claim that an accepted completion brings with it, and adds its answer to r.
 // It comes after Serve, so claims that wait keep their turn; unserved says that Serve left some for a
 // later commit. A claim that is refused stages nothing, so the completion stands.

@@ -10,8 +10,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A delay cannot leave an item to a worker with another disk. It hides the item from that worker too, and when
-// it ends, the idle worker that cannot use the item asks first. So the item and the worker both remember the limit.
+// A worker gives back an item whose file names its disk cannot hold, such as two that differ only in case. Delaying the
+// item would not help: the delay hides it from suitable workers too, and when it ends, the unsuitable worker is idle and
+// asks first. So the item and the worker both remember the limit of the disk, and the queues keep them apart.
 
 func namesDiskLimit(o *boardpb.Release) bool {
 	return o.GetDiskLimit() != boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED

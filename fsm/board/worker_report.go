@@ -9,7 +9,8 @@ import (
 	"raftboard/internal/fsm/counts"
 )
 
-// constant: the operation report. It does not say that hooks see it, because a node shows them each attempt by itself.
+// constant: the operation report, with which a worker sends the output, progress and counts of its jobs. It lacks the
+// flag says, because a node shows the hooks each attempt separately.
 var reportOp = newOp(operation[*boardpb.Report]{level: state.Level4, role: writers, surface: leaseSurface, reach: noKeys[*boardpb.Report],
 	usesLevel6: counts.AnyRising, check: checkReport, apply: report})
 
@@ -71,7 +72,7 @@ func report(x *state.Txn, o *boardpb.Report) *boardpb.Result {
 	return out
 }
 
-// noteEnding is for a held lease that is about to end.
+// noteEnding tells package attempts how a held lease is about to end, and whether the worker may be at fault.
 func noteEnding(x *state.Txn, l *boardpb.Lease, to boardpb.LeaseState, cause boardpb.EndedBy) {
 	e := attempts.Ending{Cause: cause}
 	switch cause {

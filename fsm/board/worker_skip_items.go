@@ -6,9 +6,9 @@ import (
 	"raftboard/internal/fsm/attempts"
 )
 
-// grantOrPassOver answers a claim_next for which key is the first ready item. A worker gets it unless it backs off,
-// or leaves the item to others. It then gets a later item of the spaces, if those are given. A commit
-// that has changed items gives none, because the queues do not show its changes.
+// grantOrPassOver answers a claim_next for which key is the first ready item. A worker gets that item unless it backs off
+// after failures, or must leave the item to others. It may then get a later item from spaces. A caller whose commit has
+// already changed items passes no spaces, because the queues do not show those changes yet.
 func grantOrPassOver(x *state.Txn, o *boardpb.ClaimNext, key string, p state.Pattern, spaces []*state.Space) *boardpb.Result {
 	first := x.Lease(key)
 	hasHistory := x.HasAttemptRecords() || first.GetRetries() != nil

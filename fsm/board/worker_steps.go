@@ -13,6 +13,9 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A step is a saved part of a job. The job stores each step's value under a name while it holds its item, and a later
+// attempt reads the value instead of doing that part again.
+
 // constant: the operation store_steps. Like a heartbeat, it renews the lease, takes no rev and leaves no event.
 var storeStepsOp = keyOp(operation[*boardpb.StoreSteps]{level: state.Level5, role: writers, surface: leaseSurface, flags: says | needsLoop,
 	usesLevel6: func(o *boardpb.StoreSteps) bool { return o.GetRepeated() != "" },
@@ -121,7 +124,8 @@ func CheckStepsRead(b *state.Board, key string, generation uint64, names []strin
 		}
 	}
 	l := b.Lease(key)
-	if generation == 0 && !l.GetPosted() && len(l.GetPrevious()) == 0 && l.GetState() != held {
+	isKnownItem := l.GetPosted() || len(l.GetPrevious()) > 0 || l.GetState() == held
+	if generation == 0 && !isKnownItem {
 		_, _, _, _, r := Get(b, key)
 		return r
 	}
