@@ -10,8 +10,8 @@ import (
 // checking its form and hashing its body need no state, so a second goroutine does that ahead of the one that applies.
 
 const (
-	aheadEntries = 4        // a follower that keeps up gets fewer at once
-	aheadBytes   = 16 << 10 // less is done before the second goroutine runs
+	aheadEntries = 4        // decode ahead only for so many entries; a follower that keeps up gets fewer at once
+	aheadBytes   = 16 << 10 // and so many bytes; less would be applied before the second goroutine has started
 )
 
 // prepared is what is known of a command before its turn. The zero value knows nothing.
@@ -19,7 +19,7 @@ type prepared struct {
 	command *boardpb.Command
 	hash    [16]byte // of its body, if it has an identity
 	level   uint32   // for which that hash holds
-	passed  bool     // board.Check
+	passed  bool     // board.Check has accepted it
 }
 
 // preparedEntry is an entry that was decoded ahead.
@@ -55,7 +55,7 @@ func (a *lookahead) start(logs [][]byte, level uint32) <-chan *preparedEntry {
 }
 
 func (e *preparedEntry) prepare(data []byte, hasher *state.BodyHasher) {
-	defer func() { _ = recover() }() // the command that panics stays unprepared, and panics again where that is a refusal
+	defer func() { _ = recover() }() // such a command stays unprepared, and panics again when applied, which refuses it
 	batch, err := e.decoder.decode(data)
 	if err != nil {
 		return

@@ -10,13 +10,17 @@ import (
 	"raftboard/fsm/state"
 )
 
+// This file decodes a WorkBatch by hand, into memory that is used again for the next log entry, because batches are the
+// most frequent command of a busy queue. The numbers are those of the fields in board.proto. Whatever the fast path does
+// not know goes to proto.Unmarshal.
+
 // workBatchSlot is the memory of a WorkBatch.
 type workBatchSlot struct {
 	op    boardpb.Command_WorkBatch
 	batch boardpb.WorkBatch
 }
 
-// stepSlot is the memory of one of its steps. A claim by itself uses that of the completion's claim.
+// stepSlot is the memory of one step of a WorkBatch. A step that only claims uses the memory of the claim in done.
 type stepSlot struct {
 	step       boardpb.WorkStep
 	opComplete boardpb.WorkStep_Complete
@@ -73,7 +77,8 @@ func (d *stepDecoder) step(b []byte, s *stepSlot) bool {
 	})
 }
 
-// loop is text for an id that mostly came before: each slot of a worker names its own in every command or batch.
+// loop decodes a loop's id. It caches the strings, because each slot of a worker repeats its id in every command or
+// batch.
 func (d *stepDecoder) loop(b []byte) (string, bool) {
 	if id, known := d.loops[string(b)]; known {
 		return id, true

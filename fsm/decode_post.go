@@ -25,7 +25,7 @@ type setSlot struct {
 	set boardpb.Set
 }
 
-// reused hands out zero values until they are taken back.
+// reused is a pool of values. next hands out a zero value, which is valid until release.
 type reused[T any] struct {
 	room []*T
 	used int
@@ -53,7 +53,7 @@ func (d *postDecoder) release() {
 	d.sets.release()
 }
 
-// eachMember gives take the messages that one field of b repeats, and leaves the other fields to protobuf.
+// eachMember decodes the message b into to, except for the repeated field num, whose elements it passes to take.
 func eachMember(b []byte, num protowire.Number, to proto.Message, take func([]byte) bool) bool {
 	for len(b) > 0 {
 		f, rest, ok := next(b)
@@ -102,6 +102,7 @@ func (d *postDecoder) txn(b []byte, c *boardpb.Command) bool {
 		s := d.sets.next()
 		s.op.Op, s.arm.Set, o.Ops = &s.arm, &s.set, append(o.Ops, &s.op)
 		f, rest, ok := next(b)
-		return ok && len(rest) == 0 && f.is(1, protowire.BytesType) && decodeSet(f.bytes, &s.set) || proto.Unmarshal(b, &s.op) == nil
+		isOnlySet := ok && len(rest) == 0 && f.is(1, protowire.BytesType)
+		return isOnlySet && decodeSet(f.bytes, &s.set) || proto.Unmarshal(b, &s.op) == nil
 	})
 }

@@ -8,7 +8,11 @@ import (
 	"raftboard/fsm/steer"
 )
 
-// settleShare is the part of an entry's budget that one command or tick gives to follow-ups. The rest is
+// A log entry has a work budget. Work that does not fit, such as unblocking the many dependents of one item, is stored as
+// a follow-up and done in later entries. A board with follow-ups is "unsettled": some statuses of its items are out of
+// date, so its claims wait. This file does that deferred work.
+
+// settleShare is the part of an entry's work budget that one command or tick gives to follow-ups. The rest is
 // for the commands behind it, which may be of other boards.
 const settleShare = 2
 
@@ -16,7 +20,8 @@ const settleShare = 2
 // Such a command fills entry after entry for seconds, and each write to another board waits for one or two of them.
 const steeringShare = 8
 
-// settleAll gives the unsettled boards their turns in a tick. Each entry begins with another one.
+// settleAll works on the follow-ups of all unsettled boards in a tick. Each entry begins with another board, so none
+// starves.
 func (m *machine) settleAll() {
 	names, work := m.state.UnsettledBoards(), m.state.Budget()
 	work.Within(work.Whole()/settleShare, func() {
@@ -42,7 +47,8 @@ func (m *machine) resumeTriggers(name string) {
 	}
 }
 
-// removeCrowdedOut removes the items that retention has spared from the boards that are near a limit.
+// removeCrowdedOut frees room on the boards that are near a limit. It removes items that retention had spared only
+// because there was room.
 func (m *machine) removeCrowdedOut(upload *boardpb.UploadBegin) {
 	for name, key := m.state.CrowdedOut(upload); key != "" && !m.state.Budget().Spent(); name, key = m.state.CrowdedOut(upload) {
 		x := m.state.BeginTxn(name, nil)
@@ -59,7 +65,10 @@ func (m *machine) settle(name string, units int) {
 		units /= steeringShare
 	}
 	s.Budget().Within(units, func() {
-		for first := true; s.Unsettled(name) && !s.AwaitsCaller(name) && (first || !s.Budget().Spent()); first = false {
+		for first := true; s.Unsettled(name) && !s.AwaitsCaller(name); first = false {
+			if !first && s.Budget().Spent() {
+				break
+			}
 			x := s.BeginTxn(name, s.Steering(name))
 			switch {
 			case x.Command() != nil:
@@ -79,7 +88,7 @@ func (m *machine) settle(name string, units int) {
 	}
 }
 
-// serveAll gives the waits of a board that has settled their turns, the oldest first.
+// serveAll tries to serve each waiting claim of a board that has settled, the oldest first.
 func (m *machine) serveAll(name string) {
 	var granted []string
 	x := m.state.BeginTxn(name, nil)

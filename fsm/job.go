@@ -5,7 +5,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Some commands are not split into steps, so the work of their log entry grows with their data:
+// A job in this file is a long command on a whole board, such as a fork, an import or a compaction. It runs over many
+// log entries, so that other writes need not wait for it. (It is not the job that a worker runs for an item.)
+//
+// Some other commands are not split up, so the work of their log entry grows with their data:
 //   - Deleting an append key reads all its items, and so does a node's first unique append to it.
 //   - The first claim with a new pattern visits the items under the pattern's prefix.
 //   - So does making a pattern's first queue rule or lifting its last, which also sorts the ready items of its namespaces again.

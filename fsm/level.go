@@ -9,10 +9,12 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// docs/upgrade.md lists what a held level can cost in data or work. These differences cost only time or detail:
+// The feature level of a cluster says which rules all its nodes know. It stays below this binary's level while an older
+// node is a member, or while an operator holds it. docs/upgrade.md lists what that can cost in data or work. These
+// differences cost only time or detail:
 //   - Up to level 3, all boards wait while one completion unblocks many items.
 //   - Up to level 2, timestamps stand still after a leader's clock was ahead, until the clocks have caught up. Removed items
-//     are not counted, and after the rise results says so with removed_incomplete.
+//     are not counted, so after the level has risen, the answer of `results` has removed_incomplete.
 //   - At level 1, one claim examines 1,024 items, though the Go client and the commands search on. A grant to a waiter that
 //     has gone lasts the whole lease. All boards wait while one is imported, forked or compacted.
 

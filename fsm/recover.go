@@ -22,7 +22,8 @@ func (f *FSM) Recover(r Recovery) {
 	s.Begin(r.Index, r.Term, f.pins.lowest())
 	s.SetTime(s.T(), r.WallMs)
 	self := proto.CloneOf(r.Self)
-	// Until the node tells its own volume, large values must not count as memory, or the boards would give up history.
+	// The survivor takes over the old cluster's sizes until it reports its own volume. Without a volume, large values
+	// would count as memory, and the boards would drop history to make room.
 	if disk := state.DiskBudgetOf(s.Cluster()); disk.Bytes > 0 && self.VolumeBytes == 0 {
 		self.MemoryBytes = state.BudgetOf(s.Cluster()).Smallest.GetMemoryBytes()
 		self.VolumeBytes, self.VolumeCopies = disk.Smallest.VolumeBytes, disk.Smallest.VolumeCopies

@@ -16,7 +16,8 @@ const (
 	groupsAhead = 8        // read and not yet part of the state
 )
 
-// frameGroup is frames of a snapshot that are decoded together. Only the last one can be a page.
+// frameGroup is consecutive frames of a snapshot that one goroutine decodes. A frame holds one record, or a page of many
+// packed ones. Only the last frame of a group can be a page.
 type frameGroup struct {
 	bytes   []byte
 	ends    []int // of the frames in bytes
@@ -59,9 +60,8 @@ func (g *frameGroup) load(loader *state.Loader) (err error) {
 // errStopped ends the reading of a snapshot that was refused.
 var errStopped = errors.New("the reader was stopped")
 
-// loadState builds a state from a snapshot. It is complete and proved, or there is none. Others read
-// and decode records while this goroutine makes a state of those before: a node that restores
-// answers nobody.
+// loadState builds a state from a snapshot. It returns a state only if that is complete and verified. A node answers
+// nobody while it restores, so other goroutines read and decode the next records while this one loads the earlier ones.
 func loadState(r io.Reader, store values.Store) (*state.State, error) {
 	loader := state.NewLoaderWith(store)
 	groups, empty := make(chan *frameGroup, groupsAhead), make(chan *frameGroup, groupsAhead)

@@ -17,8 +17,8 @@ func (f *FSM) stopIfValuesFailed(index uint64, applied **Applied) {
 	}
 }
 
-// ForgetReplaced lets the records go that no View shows any more, and with them the space of their values. Entries do
-// that bit by bit, so only a node that gets none needs it. Any goroutine may call it.
+// ForgetReplaced frees the old records that no View shows any more, and with them the space of their large values. Each
+// log entry does a little of that, so only an idle node needs this call. Any goroutine may make it.
 func (f *FSM) ForgetReplaced() {
 	for more := true; more && f.applying.TryLock(); {
 		more = !f.broken.Load() && machineOf(f).state.ForgetReplaced(f.pins.lowest())

@@ -8,6 +8,10 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A work batch is one command that carries the completions, failures, releases and claims of many slots of a worker. Each
+// of these is a step (boardpb.WorkStep), with its own answer and rev. To save time, consecutive steps share a commit
+// where that changes no result.
+
 // workBatch runs the steps of a batch that was admitted with the answer r, and remembers what they answered.
 func (m *machine) workBatch(x *state.Txn, c *boardpb.Command, r *boardpb.Result, hash [16]byte) *boardpb.Result {
 	steps := c.GetWorkBatch().Steps
@@ -67,7 +71,13 @@ func (m *machine) commitSteps(loop string, steps []*boardpb.WorkStep, answers []
 			clear(answers[:ran+1])
 			return m.commitSteps(loop, steps[:ran], answers)
 		}
-		if ran++; !shares || !took || len(m.rest) > 0 || ran == len(steps) || answers[ran] != nil || !x.MayShare(steps[ran], loop) || !x.NextStep() {
+		ran++
+		mayGoOn := shares && took && len(m.rest) == 0
+		nextIsAdmitted := ran < len(steps) && answers[ran] == nil
+		if !mayGoOn || !nextIsAdmitted {
+			break
+		}
+		if !x.MayShare(steps[ran], loop) || !x.NextStep() {
 			break
 		}
 		c = m.steps.Command(steps[ran])
@@ -77,7 +87,8 @@ func (m *machine) commitSteps(loop string, steps []*boardpb.WorkStep, answers []
 	return ran
 }
 
-// workStep takes a step through those stages of once that its batch has not passed for it.
+// workStep runs one step. It does what machine.once does for a single command, apart from what the batch has done for all
+// its steps.
 func (m *machine) workStep(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	m.rest = nil
 	r := board.LiveLoop(x)
@@ -92,7 +103,7 @@ func (m *machine) workStep(x *state.Txn, c *boardpb.Command) *boardpb.Result {
 	return r
 }
 
-// tryStep is try for a step.
+// tryStep applies one step, and turns a panic into a refusal, as machine.try does for a single command.
 func (m *machine) tryStep(x *state.Txn, c *boardpb.Command) (r *boardpb.Result) {
 	defer recovered(x, &r)
 	full := m.steps.Full()

@@ -7,10 +7,13 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A loop (an agent's session) may overwrite a shared file only if it has seen the current version. This file deals with
+// views that show only a part of a file, and with writes that name the version they expect.
+
 // lineNumberBytes is what the number before a line takes in the text for a model.
 const lineNumberBytes = 7
 
-// shownWithin is Shown, cut to the lines that the view has room for. It always has room for one.
+// shownWithin is Shown, cut to the whole lines that fit into the view's MaxBytes. It always keeps the first line.
 func shownWithin(f *boardpb.File, o *boardpb.FileView) *boardpb.Result {
 	r := Shown(f, o.ViewRange)
 	if o.MaxBytes == 0 {

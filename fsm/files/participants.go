@@ -35,7 +35,8 @@ func Participants(b *state.Board) []MemberRow {
 	})
 	system := board.SystemActor().Principal
 	b.Events(max(b.OldestRev(), b.Rev()-min(b.Rev(), RecentRevs)+1), 0, false, func(e *boardpb.Event) bool {
-		if e.Key != "" && e.Author != "" && e.Author != system && e.Kind != boardpb.Kind_KIND_MENTION {
+		isByAgent := e.Author != "" && e.Author != system
+		if isByAgent && e.Key != "" && e.Kind != boardpb.Kind_KIND_MENTION {
 			seen(e.Author, e.WallMs).LastChange = e
 		}
 		return true

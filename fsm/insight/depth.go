@@ -5,8 +5,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// depth is how many items wait and are held. It starts with the present counts and undoes events one by one.
-// Most events say enough. For the others it looks at the earlier states of the lease.
+// depth is how many items were waiting and held at some past moment. It starts with the present counts and undoes the
+// events one by one, the newest first. Where an event does not say enough, it looks at earlier states of the lease.
 type depth struct {
 	b             *state.Board
 	waiting, held int64
@@ -82,7 +82,8 @@ func (d *depth) undoDelete(ev *boardpb.Event) {
 	}
 }
 
-// isPosted takes a key of which nothing is left for an item, since purges remove far more items than locks.
+// isPosted tells whether the key of an event was an item and not a lock. If no lease is left, it assumes an item, because
+// purges remove far more items than locks.
 func (d *depth) isPosted(ev *boardpb.Event) bool {
 	l := d.b.At(ev.Rev).Lease(ev.Key)
 	return l == nil || l.Posted

@@ -53,7 +53,7 @@ func lastFailure(l *boardpb.Lease) (f failure, failed bool) {
 		if last == nil || leaseinfo.IsParkedForRounds(l) {
 			return failure{l.Reason, l.EndedWallMs}, true
 		}
-		failed = true // the lease's own reason has a lead, and may have lost its end to it
+		failed = true // use the attempt's reason: the lease's own has a prefix, and may be cut short for it
 	case held:
 		failed = l.Posted && l.Attempts > l.EarlierAttempts+1 && leaseinfo.IsFailure(last.GetEndedBy())
 	case ready, delayed, blocked:

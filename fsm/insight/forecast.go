@@ -98,7 +98,10 @@ func (p *pace) count(ev *boardpb.Event, nowMs int64) {
 	default:
 		return
 	}
-	if p.settled = enough && !isRecent; p.settled || !strings.HasPrefix(ev.Key, p.prefix) || !p.pattern.Match(ev.Key) {
+	if p.settled = enough && !isRecent; p.settled {
+		return
+	}
+	if !strings.HasPrefix(ev.Key, p.prefix) || !p.pattern.Match(ev.Key) {
 		return
 	}
 	p.movedMs = max(p.movedMs, ev.WallMs)

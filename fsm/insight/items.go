@@ -26,7 +26,7 @@ type selection struct {
 	prefix  string
 }
 
-// selectItems takes "" for all items. That also suits a board without a queue, which has none.
+// selectItems checks a pattern. "" means all items, and is accepted even on a board that has no queue.
 func selectItems(b *state.Board, pattern string) (selection, *boardpb.Result) {
 	p, r := board.ItemPattern(b, cmp.Or(pattern, "**"))
 	if pattern == "" {

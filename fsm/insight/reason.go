@@ -5,6 +5,10 @@ import (
 	"strings"
 )
 
+// Failures are grouped by their reasons. This file reduces a reason to a template, in which numbers, ids, dates and the
+// item's key are masked, so that "timeout after 31 s" and "timeout after 32 s" fall into one group. Exit codes and HTTP
+// statuses stay, because they tell failures apart.
+
 // A template is the line of a reason that says what went wrong, with a marker for each part that varies between items.
 type template []byte
 
@@ -97,15 +101,14 @@ func (t *template) addLine(line, key string) {
 // beginsWithKey passes over very short names and numbers, which may stand in a reason by chance.
 func beginsWithKey(line, key string) bool {
 	rest, found := strings.CutPrefix(line, key)
-	return found && len(key) >= 3 && wordLength(rest) == 0 && !consistsOf(key, isDigit)
+	isWholeWord := found && wordLength(rest) == 0
+	return isWholeWord && len(key) >= 3 && !consistsOf(key, isDigit)
 }
 
 // wordLength measures the word at the start of a text. A number with points, such as 10.0.0.7, is one word.
 func wordLength(text string) (n int) {
 	for n < len(text) {
-		c, inside := text[n], n > 0 && n+1 < len(text)
-		joins := inside && (c == '-' && isAlphanumeric(text[n+1]) || c == '.' && isDigit(text[n-1]) && isDigit(text[n+1]))
-		if !isAlphanumeric(c) && c != '_' && !joins {
+		if c := text[n]; !isAlphanumeric(c) && c != '_' && !joinsWord(text, n) {
 			break
 		}
 		n++
@@ -113,11 +116,26 @@ func wordLength(text string) (n int) {
 	return n
 }
 
+// joinsWord tells whether text[i] is a dash before a letter or digit, or a point between two digits.
+func joinsWord(text string, i int) bool {
+	if i == 0 || i+1 >= len(text) {
+		return false
+	}
+	switch text[i] {
+	case '-':
+		return isAlphanumeric(text[i+1])
+	case '.':
+		return isDigit(text[i-1]) && isDigit(text[i+1])
+	}
+	return false
+}
+
+// addWord adds a word or its marker. before is the previous word, and after is the rest of the line.
 func (t *template) addWord(word, before, after string) {
 	switch {
 	case namesError(word), isStatus(word, before, after):
 		*t = append(*t, word...)
-	case isID(word), len(word) >= 8 && namesID(before) && (strings.ContainsAny(word, "0123456789") || strings.ToLower(word[1:]) != word[1:]):
+	case isID(word), len(word) >= 8 && namesID(before) && looksRandom(word):
 		*t = append(*t, idMarker)
 	case isDigit(word[0]), isOfDate(word, before, after): // a number with its unit, as in 1m30s
 		*t = append(*t, numberMarker)
@@ -132,10 +150,16 @@ func (t *template) addWord(word, before, after string) {
 	}
 }
 
+// looksRandom tells whether a word has a digit, or a capital after its first letter.
+func looksRandom(word string) bool { return hasDigit(word) || strings.ToLower(word[1:]) != word[1:] }
+
+func hasDigit(text string) bool { return strings.ContainsAny(text, "0123456789") }
+
 // namesID tells the words after which providers put the id of a request, which may have any form.
 func namesID(word string) bool {
 	last := word[strings.LastIndexAny(word, "_-")+1:]
-	return strings.EqualFold(last, "id") || strings.EqualFold(last, "ray") || strings.HasSuffix(word, "Id") || strings.HasSuffix(word, "ID")
+	endsInID := strings.HasSuffix(word, "Id") || strings.HasSuffix(word, "ID") // as in requestId
+	return endsInID || strings.EqualFold(last, "id") || strings.EqualFold(last, "ray")
 }
 
 // isOfDate tells the words of a date, which change when an outage lasts past noon or midnight.
@@ -155,7 +179,8 @@ func isStatus(word, before, after string) bool {
 	follows := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(w string) bool { return len(before) >= len(w) && strings.EqualFold(before[len(before)-len(w):], w) })
 	}
-	if follows("status", "code", "exit", "exited", "signal", "errno") || before == "with" && (after == "" || after[0] != ' ') {
+	endsPhrase := after == "" || after[0] != ' '
+	if follows("status", "code", "exit", "exited", "signal", "errno") || before == "with" && endsPhrase {
 		return true
 	}
 	if len(word) < 3 || word[0] < '3' || word[0] > '5' {
@@ -163,10 +188,12 @@ func isStatus(word, before, after string) bool {
 	}
 	next, spaced := strings.CutPrefix(after, " ")
 	beforeWord := spaced && next != "" && isAlphanumeric(next[0])
-	return follows("http", "1.1", "error", "exception", "response") ||
-		beforeWord && 'A' <= next[0] && next[0] <= 'Z' || // 429 Too Many Requests
-		(!beforeWord || strings.HasPrefix(next, "from ") || strings.HasPrefix(next, "for ")) && // not 512 bytes
-			(before == "" || follows("returned", "answered", "responded", "said", "received", "got", "with"))
+	beforeCapital := beforeWord && 'A' <= next[0] && next[0] <= 'Z' // 429 Too Many Requests
+	if beforeCapital || follows("http", "1.1", "error", "exception", "response") {
+		return true
+	}
+	hasUnit := beforeWord && !strings.HasPrefix(next, "from ") && !strings.HasPrefix(next, "for ") // 512 bytes
+	return !hasUnit && (before == "" || follows("returned", "answered", "responded", "said", "received", "got", "with"))
 }
 
 // isID tells hashes, addresses, UUIDs and random tokens such as req_8fKq2LmZx0Pw.
@@ -174,15 +201,19 @@ func isID(word string) bool {
 	if len(word) < 6 {
 		return false
 	}
-	hasDigit := func(text string) bool { return strings.ContainsAny(text, "0123456789") }
 	if hex := strings.TrimPrefix(word, "0x"); consistsOf(hex, isHexOrDash) {
-		return len(hex) >= 8 && !hasDigit(hex) || hasDigit(hex) && !consistsOf(word, isDigit)
+		if !hasDigit(hex) {
+			return len(hex) >= 8 // a shorter one may be a word, such as "decade"
+		}
+		return !consistsOf(word, isDigit)
 	}
 	tail := word[strings.LastIndexAny(word, "_-")+1:]
 	if len(tail) == len(word) {
 		return len(tail) >= 12 && hasDigit(tail)
 	}
-	return len(tail) >= 20 || len(tail) >= 6 && (hasDigit(tail) || strings.HasPrefix(word, "req_") && strings.ToLower(tail) != tail)
+	isRequestID := strings.HasPrefix(word, "req_") && strings.ToLower(tail) != tail
+	hasRandomTail := len(tail) >= 6 && (hasDigit(tail) || isRequestID)
+	return hasRandomTail || len(tail) >= 20
 }
 
 func consistsOf(text string, is func(byte) bool) bool {
@@ -195,7 +226,8 @@ func consistsOf(text string, is func(byte) bool) bool {
 }
 
 func isDigit(c byte) bool     { return '0' <= c && c <= '9' }
-func isHexOrDash(c byte) bool { return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'f' || c == '-' }
+func isHexLetter(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'f' }
+func isHexOrDash(c byte) bool { return isDigit(c) || isHexLetter(c) || c == '-' }
 
 // isAlphanumeric takes only ASCII, so that a number ends before the letters of a script that has no spaces.
 func isAlphanumeric(c byte) bool { return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'z' }

@@ -8,7 +8,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// ruleBound is what the rules of a queue say about its time, however fast the workers are.
+// ruleBound is the least time that the pauses, rate limits and budgets of a queue impose on its items, however fast the
+// workers are.
 type ruleBound struct {
 	rule   string
 	paused bool
@@ -16,10 +17,12 @@ type ruleBound struct {
 	usedUp bool    // a rate allows no grant now, which explains idle workers
 }
 
-// ruleBound takes the counts of the selection and the board time.
+// ruleBound finds the rule that holds the selected items back longest. counts are those of the selection, and nowT is the
+// board time.
 func (s selection) ruleBound(counts *boardpb.NamespaceCounts, nowT int64) (bound ruleBound) {
 	for _, r := range s.b.RuleStates() {
-		if !r.Paused && r.Rate == nil && len(r.Budgets) == 0 || !r.Matcher.Overlaps(s.pattern) {
+		canDelay := r.Paused || r.Rate != nil || len(r.Budgets) > 0
+		if !canDelay || !r.Matcher.Overlaps(s.pattern) {
 			continue
 		}
 		grants := waiting(s.countUnder(r.Matcher, counts))

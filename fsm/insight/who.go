@@ -46,7 +46,7 @@ func (a *Agent) Status() string {
 		return Gone
 	case a.Question > 0:
 		return Asking
-	case a.Held > 0 || a.Locks > 0:
+	case a.holds():
 		return Working
 	case a.waits():
 		return Waiting
@@ -56,7 +56,9 @@ func (a *Agent) Status() string {
 
 func (a *Agent) waits() bool { return len(a.WaitsFor) > 0 || len(a.WaitsForPaths) > 0 }
 
-func (a *Agent) present() bool { return a.Sessions > 0 || a.Held > 0 || a.Locks > 0 || a.waits() }
+func (a *Agent) holds() bool { return a.Held > 0 || a.Locks > 0 }
+
+func (a *Agent) present() bool { return a.Sessions > 0 || a.holds() || a.waits() }
 
 type agentsByName map[string]*Agent
 

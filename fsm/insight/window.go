@@ -55,7 +55,7 @@ func (w *Window) walk(b *state.Board, each func(ev *boardpb.Event) bool) {
 	}
 }
 
-// perSecond takes a span for a second at least, so that the first event gives no absurd rate.
+// perSecond is a rate. It counts a shorter span as one second, so that the first event gives no absurd figure.
 func perSecond(count uint64, spanMs int64) float64 {
 	return 1000 * float64(count) / float64(max(spanMs, 1000))
 }

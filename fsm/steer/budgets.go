@@ -15,14 +15,19 @@ func compareBudgets(a, b *boardpb.QueueBudget) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.PerMs, b.PerMs))
 }
 
-// setBudgets changes the budgets in the copy of a rule, and words each change.
+// setBudgets applies budgets to the copy of a rule, and returns a phrase for each change. A budget without a limit
+// removes the one of its name and window. Only an operator may change a budget that an operator has set.
 func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueBudget) (changes []string, refusal *boardpb.Result) {
 	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
 	before := rule.Budgets
 	rule.Budgets = slices.Clone(before)
 	for i, b := range budgets {
 		at, found := slices.BinarySearchFunc(rule.Budgets, b, func(s *boardpb.Spending, b *boardpb.QueueBudget) int { return compareBudgets(s.Budget, b) })
-		if !found && b.Limit == nil || slices.ContainsFunc(budgets[i+1:], func(later *boardpb.QueueBudget) bool { return compareBudgets(b, later) == 0 }) {
+		if removesNothing := !found && b.Limit == nil; removesNothing {
+			continue
+		}
+		overridden := slices.ContainsFunc(budgets[i+1:], func(later *boardpb.QueueBudget) bool { return compareBudgets(b, later) == 0 })
+		if overridden {
 			continue
 		}
 		if !found {
@@ -46,7 +51,7 @@ func setBudgets(x *state.Txn, rule *boardpb.QueueRule, budgets []*boardpb.QueueB
 	return changes, nil
 }
 
-// estimateOf is the estimate that the budgets of one name share, or 0.
+// estimateOf is the estimated cost of one job, which the budgets of one name share, or 0.
 func estimateOf(budgets []*boardpb.Spending, name string) float64 {
 	for _, s := range budgets {
 		if s.Budget.Name == name {
@@ -56,7 +61,7 @@ func estimateOf(budgets []*boardpb.Spending, name string) float64 {
 	return 0
 }
 
-// setEstimates changes the estimates in the list that setBudgets has copied, and words each change.
+// setEstimates changes the estimates in the list that setBudgets has copied, and returns a phrase for each change.
 func setEstimates(x *state.Txn, rule *boardpb.QueueRule, estimates []*boardpb.Count) (changes []string, refusal *boardpb.Result) {
 	operator := state.HasRole(x.Command().Actor, boardpb.Role_ROLE_OPERATOR)
 	for i, e := range estimates {

@@ -9,7 +9,7 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// canceller is one step of a cancel.
+// canceller runs one step of a cancel: as much of the command as fits into one commit.
 type canceller struct {
 	*step
 	op   *boardpb.CancelItems
@@ -22,7 +22,9 @@ func cancel(x *state.Txn, op *boardpb.CancelItems) *boardpb.Result {
 	c.statuses = slices.DeleteFunc(slices.Clone(c.statuses), func(s boardpb.ItemStatus) bool { return s == cancelled })
 	// An item that is cancelled already may have dependents left: from the step before, or from a cancel without them.
 	r := c.run(c.visit, cancelled, func(l *boardpb.Lease) bool {
-		return op.Dependents && l.Dependents > 0 && (takesCancelled || l.Key == op.Items.From) && c.mayChange(l)
+		hasDependentsToCancel := op.Dependents && l.Dependents > 0
+		isWanted := takesCancelled || l.Key == op.Items.From // or the step before stopped at it
+		return hasDependentsToCancel && isWanted && c.mayChange(l)
 	})
 	if r.Outcome == boardpb.Outcome_OUTCOME_OK && x.HasJobWaits() {
 		r.Field = leaseinfo.FieldHasWaits
@@ -94,5 +96,6 @@ func (c canceller) takes(l, dependent *boardpb.Lease) bool {
 	return allowed
 }
 
-// weight is what a change with so many links counts for, so that a step links no more items than an Enqueue.
+// weight is how many changes an item with so many needs and after entries counts for. It keeps a step from handling more
+// of those links than one Enqueue may.
 func weight(links int) int { return 1 + links*state.SteerPerStep/state.MaxEnqueueNeeds }

@@ -11,9 +11,10 @@ import (
 	"raftboard/fsm/state"
 )
 
-// From feature level 4 on, the board takes the further steps of a command by itself, and grants nothing until
-// the last one. A worker can then start nothing that a later step would have changed, even if the caller is slow
-// or has gone. The caller still sends its steps, as released clients do, and they fetch the counts.
+// A cancel, retry or edit of many items takes several commits, called steps. From feature level 4 on, the board takes the
+// further steps by itself, and grants nothing until the last one. A worker can then start nothing that a later step would
+// have changed, even if the caller is slow or has gone. The caller still sends a command for each step, as released
+// clients do, but those only fetch the counts that the board has stored (boardpb.Steered).
 //
 // Hooks may reject any step, so under hooks the board takes none by itself. It still grants nothing in between.
 

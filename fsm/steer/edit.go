@@ -10,7 +10,7 @@ import (
 	"raftboard/fsm/state"
 )
 
-// editor is one step of an edit.
+// editor runs one step of an edit: as much of the command as fits into one commit.
 type editor struct {
 	*step
 	op     *boardpb.EditItems

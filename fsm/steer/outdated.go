@@ -13,10 +13,11 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A done or held item is outdated if it began with a result that has been sent back since. That follows from the
+// Retrying a done item "sends back" its result. Another item, called its user here, is outdated if it is done or held and
+// began with that result. This file finds such items, and counts, redoes or cancels them. Being outdated follows from the
 // records of the two items, so a retry finds it at any later time, and a second one finds nothing left to do.
 
-// source is an item on the way to those that have used its result.
+// source is an item whose users are being searched for, with the state of that search.
 type source struct {
 	item     *boardpb.Lease
 	goesBack bool // this command sends its present result back
@@ -66,7 +67,8 @@ func (r retrier) nextOutdated(s *source) *boardpb.Lease {
 // sends that result back may still finish its own item.
 func (r retrier) isStale(user *boardpb.Lease, s *source) bool {
 	wentBack := lineage.Source{Link: lineage.Trigger}.Includes(user, s.item) && (s.goesBack || s.item.Status() != done)
-	return (wentBack || lineage.CauseIsOutdated(user.Lineage)) && !user.Cancelled && user.Key != r.ownItem
+	hasOldInput := wentBack || lineage.CauseIsOutdated(user.Lineage)
+	return hasOldInput && !user.Cancelled && user.Key != r.ownItem
 }
 
 // withdraw cancels such an item, because a redo would only repeat its copy of the old result. If it is done, its own result goes back.
@@ -121,7 +123,8 @@ func (r retrier) countOutdatedJobs(l *boardpb.Lease, goesBack bool) {
 	r.scanned += visited
 }
 
-// waitsPerStep bounds that search, which only words a notice, so that it fits into one log entry.
+// waitsPerStep bounds the search for such jobs, so that it fits into one log entry. The search only feeds a notice, so it
+// may miss some.
 const waitsPerStep = 2 * state.SteerScan
 
 func (r retrier) nameOutdated(user *boardpb.Lease) {
@@ -140,7 +143,8 @@ func firstKeys(keys []string) []string {
 	return keys[:min(len(keys), limits.MaxOutdatedKeys)]
 }
 
-// countedEarlier tells whether an earlier step has sent back another result that an item keeps.
+// countedEarlier tells whether an earlier step has counted an item as outdated already, because it sent back another
+// result that the item has used.
 func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 	if r.items.UpToRev == 0 { // it is the first
 		return false
@@ -148,11 +152,14 @@ func (r retrier) countedEarlier(user *boardpb.Lease) (counted bool) {
 	wasSentBack := func(key string) bool {
 		r.descended++
 		l := r.x.LeaseBefore(key)
-		went := l.GetRetried().GetRev() > r.upToRev && (len(r.items.Keys) > 0 || r.items.From != "" && r.names(key))
-		if r.items.DryRun {
-			went = key < r.items.From && r.selects(l) && l.Status() == done && r.mayChange(l)
+		if r.items.DryRun { // nothing was changed, so ask whether an earlier step would have retried it
+			wasPassed := key < r.items.From && r.selects(l)
+			return wasPassed && l.Status() == done && r.mayChange(l)
 		}
-		return went
+		if retriedSinceStart := l.GetRetried().GetRev() > r.upToRev; !retriedSinceStart {
+			return false
+		}
+		return len(r.items.Keys) > 0 || r.items.From != "" && r.names(key)
 	}
 	hasAnswer, visited := r.x.HasAnswerFrom(user.Key, waitsPerStep-r.waitsVisited, wasSentBack)
 	r.waitsVisited += visited

@@ -7,10 +7,11 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A long list of keys comes as several commands, each of which names the first key of the next. The board grants
-// nothing in between, so the list acts as one command. Meanwhile it stores the command with only that key as its selection.
+// A cancel, retry or edit with a long list of keys comes as several commands, called parts. Each part names the first key
+// of the next. The board grants nothing in between, so the list acts as one command. While it waits for the next part, it
+// stores the command with only that key as its selection.
 
-// endPart follows the last step of the Txn's command.
+// endPart is called when the Txn's command has dealt with all its items. It waits for the next part, if there is one.
 func endPart(x *state.Txn) {
 	if nextKey := selectionOf(x.Command()).NextKey; nextKey != "" {
 		awaited := proto.CloneOf(x.Command())
@@ -32,6 +33,9 @@ func awaitedKey(stored *boardpb.Command) string {
 // isAwaitedPart tells whether the board is waiting for the Txn's command.
 func isAwaitedPart(x *state.Txn) bool {
 	items, stored := selectionOf(x.Command()), x.Steering()
-	return stored != nil && len(items.GetKeys()) > 0 && !items.DryRun && items.From == "" &&
-		items.Keys[0] != "" && items.Keys[0] == awaitedKey(stored) && state.Principal(stored.Actor) == state.Principal(x.Command().Actor)
+	if stored == nil || len(items.GetKeys()) == 0 {
+		return false
+	}
+	beginsPart := !items.DryRun && items.From == "" && items.Keys[0] != ""
+	return beginsPart && items.Keys[0] == awaitedKey(stored) && state.Principal(stored.Actor) == state.Principal(x.Command().Actor)
 }

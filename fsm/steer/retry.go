@@ -10,11 +10,12 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// retrier is one step of a retry.
+// retrier runs one step of a retry: as much of the command as fits into one commit. outdated.go has the part that deals
+// with the items which have used a result that the retry discards.
 type retrier struct {
 	*step
 	note    string
-	afresh  bool
+	afresh  bool            // the jobs lose their saved steps
 	entered map[string]bool // keys, and patterns of after, that this step has gone into
 
 	dependents bool
@@ -42,9 +43,11 @@ func retry(x *state.Txn, op *boardpb.RetryItems) *boardpb.Result {
 	return r.run(r.visit, boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED, func(l *boardpb.Lease) bool { return (op.Dependents || r.onlyForgets(l)) && r.mayChange(l) })
 }
 
-// onlyForgets tells an item that is in the queue already, so that the retry only drops its steps.
+// onlyForgets tells whether an item is in the queue already, so that the retry only drops the saved steps of its job.
 func (r retrier) onlyForgets(l *boardpb.Lease) bool {
-	return r.afresh && len(r.items.Statuses) == 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE && r.x.HasSteps(l.Key)
+	isQueued := l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE
+	takesQueued := r.afresh && len(r.items.Statuses) == 0
+	return takesQueued && isQueued && r.x.HasSteps(l.Key)
 }
 
 func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result) {
@@ -64,7 +67,8 @@ func (r retrier) visit(l *boardpb.Lease) (finished bool, refused *boardpb.Result
 		}
 	}
 	if goesBack {
-		if !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single() && !r.retryPrerequisites(l) {
+		prerequisitesGoFirst := !r.items.DryRun && len(l.Needs)+len(l.After) > 0 && !r.single()
+		if prerequisitesGoFirst && !r.retryPrerequisites(l) {
 			return false, nil
 		}
 		if refused = r.retryOne(r.x.Lease(l.Key)); refused != nil {

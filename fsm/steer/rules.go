@@ -57,7 +57,7 @@ func setRule(x *state.Txn, op *boardpb.QueueSet) *boardpb.Result {
 	return out
 }
 
-// applyChanges words each change that it makes.
+// applyChanges applies op to the copy of a rule, apart from budgets, and returns a phrase for each change.
 func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []string) {
 	say := func(set bool, ifSet, otherwise string) {
 		if !set {
@@ -73,7 +73,7 @@ func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []stri
 		rule.MaxRunning = *op.MaxRunning
 		say(rule.MaxRunning > 0, fmt.Sprintf("running limit %d", rule.MaxRunning), "no running limit")
 	}
-	if rate := op.Rate; rate != nil && (rate.Count != rule.Rate.GetCount() || rate.Count > 0 && rate.PerMs != rule.Rate.PerMs) {
+	if rate := op.Rate; rate != nil && !isSameRate(rate, rule.Rate) {
 		if rule.Rate = rate; rate.Count == 0 {
 			rule.Rate, rule.Grants = nil, nil
 		}
@@ -90,7 +90,13 @@ func applyChanges(rule *boardpb.QueueRule, op *boardpb.QueueSet) (changes []stri
 	return changes
 }
 
-// Aftermath is what a commit leaves to do for the claims that wait under queue rules.
+// isSameRate compares a new rate limit with the old one, which may be nil. A count of 0 is no limit, whatever its window.
+func isSameRate(rate, old *boardpb.Rate) bool {
+	return rate.Count == old.GetCount() && (rate.Count == 0 || rate.PerMs == old.PerMs)
+}
+
+// Aftermath is what a commit leaves to do for waiting claims: the patterns whose rules now allow more grants (eased),
+// and those of the queues whose last item has ended (finished).
 type Aftermath struct{ eased, finished []state.Pattern }
 
 // AftermathOf looks at a Txn that is about to commit.

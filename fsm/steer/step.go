@@ -47,7 +47,8 @@ func takeStep(x *state.Txn) *boardpb.Result {
 // chain is then walked a few times, and not once for every SteerPerStep of its items.
 const descentShare = 16
 
-// step is one bounded part of a command on a selection.
+// step is as much of a cancel, retry or edit as fits into one commit. It walks the selected keys in order, and its answer
+// has the key at which the next step begins. (It has nothing to do with the saved steps of a job.)
 type step struct {
 	x        *state.Txn
 	items    *boardpb.Selection
@@ -95,10 +96,15 @@ func (s *step) selects(l *boardpb.Lease) bool {
 	if s.keepsTimeOf(l) && s.x.Command().GetRetryItems() != nil {
 		return false
 	}
-	return l.GetPosted() && slices.Contains(s.statuses, l.Status()) && (s.upToRev == 0 || l.Rev <= s.upToRev) && s.names(l.Key)
+	if !l.GetPosted() || !slices.Contains(s.statuses, l.Status()) {
+		return false
+	}
+	changedSince := s.upToRev != 0 && l.Rev > s.upToRev
+	return !changedSince && s.names(l.Key)
 }
 
-// mayChange lets the poster of a parent only cancel its children, because an edit would put words into the worker's mouth.
+// mayChange tells whether the caller is an administrator or has posted an item. The poster of a job's item may also
+// cancel the job's children. It may not edit them, because the edited input would pass for what the worker wrote.
 func (s *step) mayChange(l *boardpb.Lease) bool {
 	return s.isAdmin || board.Poster(s.x, l) == board.Caller(s.x) ||
 		s.x.Command().GetCancelItems() != nil && l.Lineage.GetParentPoster() == board.Caller(s.x)
@@ -113,8 +119,8 @@ func (s *step) full() bool {
 // the step is full and the next one must begin with the same item.
 type change func(l *boardpb.Lease) (finished bool, r *boardpb.Result)
 
-// run takes the step. It offers visit the selected items that the caller may change. also sees the other items
-// with the status other, and tells whether visit should get them too.
+// run takes the step. It calls visit for the selected items that the caller may change. An unselected item with the
+// status other (or any status, with anyStatus) is passed to the function also, and is visited if that returns true.
 func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Lease) bool) *boardpb.Result {
 	if r := s.refuse(other); r != nil {
 		return r
@@ -129,14 +135,15 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 			out.Key = key
 			return false
 		}
-		if !s.anyStatus && status != other && !slices.Contains(s.statuses, status) || !s.names(key) {
+		statusFits := s.anyStatus || status == other || slices.Contains(s.statuses, status)
+		if !statusFits || !s.names(key) {
 			return true
 		}
 		finished := true
 		switch l := s.x.Lease(key); {
 		case s.selects(l) && !s.mayChange(l):
 			s.tally.Forbidden++
-		case s.selects(l), l.Posted && (s.anyStatus || l.Status() == other) && also(l):
+		case s.selects(l), s.offers(l, other) && also(l):
 			finished, refused = visit(l)
 		}
 		if !finished {
@@ -149,6 +156,11 @@ func (s *step) run(visit change, other boardpb.ItemStatus, also func(*boardpb.Le
 		return refused
 	}
 	return out
+}
+
+// offers tells whether run asks its caller about an item that is not selected.
+func (s *step) offers(l *boardpb.Lease, other boardpb.ItemStatus) bool {
+	return l.Posted && (s.anyStatus || l.Status() == other)
 }
 
 // wouldResume tells whether the next step, if it began at l, would take l for an item that this one left unfinished.
@@ -171,7 +183,9 @@ func (s *step) refuse(other boardpb.ItemStatus) *boardpb.Result {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_FOUND, Key: s.items.Pattern, Field: board.FieldItem}
 	case !s.mayChange(l):
 		return board.NotPoster(s.x, l)
-	case s.selects(l), s.anyStatus && (s.items.From != "" || !slices.Contains(s.statuses, l.Status())), other == cancelled && l.Cancelled:
+	case s.selects(l), other == cancelled && l.Cancelled:
+		return nil
+	case s.anyStatus && (s.items.From != "" || !slices.Contains(s.statuses, l.Status())):
 		return nil
 	case slices.Contains(s.statuses, l.Status()):
 		r := board.WrongStatus(l)
@@ -189,7 +203,8 @@ func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
 		s.x.ItemKeys(max(prefix, s.items.From), func(key string, status boardpb.ItemStatus) bool {
 			// A lock is no item: it may have ended with one that this step cancelled, and no step can begin at its key.
 			isLock := state.IsLock(key) && s.x.AtLevel(state.Level4)
-			return strings.HasPrefix(key, prefix) && (!s.single() || key == prefix) && (isLock || each(key, status))
+			inRange := strings.HasPrefix(key, prefix) && (!s.single() || key == prefix)
+			return inRange && (isLock || each(key, status))
 		})
 		return
 	}
@@ -200,5 +215,6 @@ func (s *step) walk(each func(key string, status boardpb.ItemStatus) bool) {
 	}
 }
 
-// keepsTimeOf spares the sleeps and timeouts of jobs when somebody ends the delays of many items, as after an outage.
+// keepsTimeOf tells whether a command on many items must leave the delay of l alone, because it is the sleep or timeout
+// of a waiting job. Somebody who ends all delays after an outage does not mean those.
 func (s *step) keepsTimeOf(l *boardpb.Lease) bool { return l.GetWait() != "" && !s.single() }

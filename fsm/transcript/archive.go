@@ -12,6 +12,10 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A digest is a message that summarizes a range of earlier ones on a desk (one conversation of the transcript). Archiving
+// frees the text of those messages and leaves stubs that point to the digest. The caller first reads a page of them with
+// PlanArchive and saves it, and then sends the command that frees exactly that page.
+
 // messageLog is a Board or a Txn, so that the plan and the command choose the same messages.
 type messageLog interface {
 	Forward(desk string, thread, from uint64, each func(p *boardpb.Posted) bool)

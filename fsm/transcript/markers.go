@@ -10,6 +10,10 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A message can carry markers. A line that begins with a keyword such as !propose is a trace, which counts in a decision,
+// and ^N cites message N. This file collects the citations, and the words that look like markers but have no effect, so
+// that the answer can warn of them.
+
 // A warning is stored with the answer, so it names only a few short words.
 const (
 	maxIgnoredWords = 4
@@ -20,7 +24,7 @@ const (
 type markers struct {
 	cited   []uint64 // the messages that it rests on
 	ignored []string // words that look like markers and have no effect
-	flags   uint64   // board.Uncounted…
+	flags   uint64   // the board.Uncounted flags: what went beyond a limit or was not allowed
 }
 
 // readMarkers finds the citations and the mistakes in a new message.
@@ -77,10 +81,10 @@ func citationWords(line string) func(yield func(string) bool) {
 // checkKeyword notes a line that begins like a trace, and is none or lacks something.
 func (m *markers) checkKeyword(line string, own uint64) {
 	keyword, rest := cutWord(line)
-	if len(keyword) < 2 || keyword[0] != '!' || keyword[1] > unicode.MaxASCII || !unicode.IsLetter(rune(keyword[1])) {
+	if !looksLikeKeyword(keyword) {
 		return
 	}
-	if t := traceOf(line, own, 1); t == nil || t.Topic == "" && (t.Kind == propose || t.Kind == support) {
+	if t := traceOf(line, own, 1); t == nil || lacksTopic(t) {
 		m.ignore(keyword)
 	}
 	for word, rest := cutWord(rest); word != "" && strings.Contains("#^>", word[:1]); word, rest = cutWord(rest) {
@@ -88,6 +92,19 @@ func (m *markers) checkKeyword(line string, own uint64) {
 			m.ignore(word)
 		}
 	}
+}
+
+// looksLikeKeyword tells whether a word begins with ! and an ASCII letter.
+func looksLikeKeyword(word string) bool {
+	name, found := strings.CutPrefix(word, "!")
+	if !found || name == "" {
+		return false
+	}
+	return name[0] <= unicode.MaxASCII && unicode.IsLetter(rune(name[0]))
+}
+
+func lacksTopic(t *boardpb.Trace) bool {
+	return t.Topic == "" && (t.Kind == propose || t.Kind == support)
 }
 
 func (m *markers) ignore(word string) {

@@ -8,6 +8,8 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
+// A view normally shows the newest entries. A view "about" a topic is ranked: it shows those that match best.
+
 // A Ranker picks the most relevant entries, the best first, and counts all that are relevant. It may walk them several
 // times, and must not keep one.
 type Ranker func(entries func(each func(*boardpb.Entry) bool), most int) (best []state.Ref, matches int)
@@ -38,7 +40,8 @@ func (p *plan) rank(b *state.Board, c *found) {
 // rankedAdvice is a constant: how a shell finds the matches that a view leaves out.
 var rankedAdvice = hint.Shell(hint.New("see {search}"))
 
-// footer names no times in a ranked view, because what that leaves out is not what is oldest.
+// footer returns the last line of a view, which says what is left out, and the advice within that line. In a ranked view
+// it names no times, because the entries that are left out are not the oldest.
 func (p *plan) footer(notShown, missingPins int, oldest, newest int64) (text, advice string) {
 	switch {
 	case p.ranker == nil:

@@ -2,17 +2,17 @@ package budget
 
 import "math"
 
-// The prices. A unit takes about a tenth of a microsecond.
+// The prices of work, in units. A unit takes about a tenth of a microsecond.
 const (
 	Key    = 2  // passing a key in an index, or comparing it with a pattern
 	Read   = 10 // decoding a record, or moving a link in an index
 	Change = 80 // storing a record
 )
 
-// PerEntry is the budget of a log entry.
+// PerEntry is the work budget of a log entry, in those units.
 const PerEntry = 256_000
 
-// Entry is what is left of the budget of the current log entry. Its zero value has no bound.
+// Entry is what is left of the work budget of the current log entry. Its zero value has no bound.
 type Entry struct {
 	bounded bool
 	left    int
@@ -49,7 +49,7 @@ func (e *Entry) Spent() bool { return e.Left() == 0 }
 // Overdrawn tells that work which cannot wait has gone far beyond the budget, so that whatever has a cheaper way must take it.
 func (e *Entry) Overdrawn() bool { return e.bounded && e.left < -PerEntry/2 }
 
-// Within runs f with a part of what is left.
+// Within runs f with at most so many units of what is left.
 func (e *Entry) Within(units int, f func()) {
 	withheld := max(0, e.left-units)
 	e.left -= withheld

@@ -4,7 +4,7 @@ package limits
 const (
 	MaxScheduleTextBytes  = 256 // of an expression or a zone
 	MaxScheduleValueBytes = 8 << 10
-	MaxDueSpans           = 16                  // that a schedule remembers
+	MaxDueSpans           = 16                  // ranges of posted times that a schedule remembers
 	MaxDueMs              = 253_402_128_000_000 // two days before the year 10000, which RFC 3339 cannot write
 
 	maxIntervalMs = 366 * 24 * 3_600_000

@@ -15,7 +15,7 @@ type Tree[V any] struct {
 type treeNode[V any] struct {
 	age      uint64
 	items    []keyed[V]
-	children []keyed[*treeNode[V]] // each under a key that its own do not go below; that of the first one means nothing
+	children []keyed[*treeNode[V]] // each with a lower bound of its keys; the bound of the first is unused
 }
 
 type keyed[V any] struct {
@@ -58,7 +58,7 @@ func (t *Tree[V]) Copy() Tree[V] {
 // Len is the number of keys.
 func (t *Tree[V]) Len() int { return t.size }
 
-// own makes a node one that may be changed.
+// own returns a node that may be changed in place. It first replaces the node by a copy if a reader may hold it.
 func (t *Tree[V]) own(at **treeNode[V]) *treeNode[V] {
 	if n := *at; n.age != t.age {
 		*at = &treeNode[V]{t.age, withRoom(n.items), withRoom(n.children)}

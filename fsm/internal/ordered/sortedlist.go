@@ -5,9 +5,9 @@ import (
 	"sort"
 )
 
-// List is an ordered set for what mostly comes at the end and goes at the front: deadlines, ready
-// items and history. Both cost no search, and the blocks that rising values leave behind are full. A long
-// list has several runs, so that a change in its middle moves the blocks of only one. No View may hold it.
+// List is an ordered set for values that are mostly added at the end and removed at the front: deadlines, ready items and
+// history. Neither needs a search. The values lie in blocks, which rising values fill completely. The blocks are grouped
+// into runs, so that a change in the middle of a long list moves the blocks of only one run. No View may hold a List.
 type List[T sortable[T]] struct {
 	runs []sortedRun[T] // only a sole run may be empty
 	size int

@@ -2,9 +2,9 @@ package ordered
 
 import "slices"
 
-// sortedRun is one part of a List. A change in its middle searches twice and moves a part of one block,
-// and now and then the list of blocks. Its larger operations are functions, because each package that can reach a List
-// would compile methods again.
+// sortedRun is one part of a List: sorted values in blocks. A change in its middle takes two binary searches and moves a
+// part of one block, and now and then the list of blocks. Its larger operations are functions and not methods, because Go
+// would compile the methods again in each package that can reach a List.
 type sortedRun[T sortable[T]] struct {
 	blocks [][]T // only a sole block may be empty
 	size   int

@@ -12,6 +12,10 @@ import (
 	"raftboard/fsm/state"
 )
 
+// A sweep is the garbage collection of attachments. The leader calls Plan to find the records that are due, and proposes
+// them. Every node then applies Sweep, which discards abandoned uploads and the files that no board has used for the
+// grace period.
+
 // MaxSwept bounds each list of a sweep.
 const MaxSwept = 256
 
@@ -23,11 +27,12 @@ const (
 	never          int64 = math.MaxInt64
 )
 
-// survey is what a plan and a sweep judge by. The sweep makes its own, so a plan that is out of date does no harm.
+// survey is the facts by which Plan and Sweep judge. Sweep gathers them again, so a plan that is out of date does no
+// harm.
 type survey struct {
 	graceMs  int64
-	users    map[string][]string
-	complete bool
+	users    map[string][]string // by hash: the boards that refer to a file
+	complete bool                // if not, users may lack a board, so no file may go
 }
 
 func (s survey) abandonedAt(u *boardpb.Upload) int64 {

@@ -24,8 +24,10 @@ func commit(x *state.Txn) *boardpb.Result {
 
 // Begin records or renews an upload. noRoom is the refusal that a new one gets, or nil.
 func Begin(x *state.Txn, o *boardpb.UploadBegin, noRoom *boardpb.Result) *boardpb.Result {
-	switch u := x.Upload(o.Id); {
-	case u.GetDiscarded(), o.Renew && (u == nil || o.Sha256 != "" && hasOtherHash(u, o.Sha256)):
+	u := x.Upload(o.Id)
+	canRenew := u != nil && (o.Sha256 == "" || !hasOtherHash(u, o.Sha256))
+	switch {
+	case u.GetDiscarded(), o.Renew && !canRenew:
 		return ended()
 	case o.Renew:
 		u = proto.CloneOf(u)
@@ -51,20 +53,21 @@ func End(x *state.Txn, o *boardpb.UploadEnd) *boardpb.Result {
 			discard(x, u, u.Sha256)
 		}
 		return commit(x)
-	case f.GetUpload() == o.Id:
+	case f.GetUpload() == o.Id: // the command is repeated
 		return WithTicket(commit(x), f)
-	case u == nil, hasOtherHash(u, o.Sha256), f != nil && f.Size != u.Size,
-		u.Discarded && (f == nil || u.Sha256 == "" || f.Upload == o.Replaces):
+	case u == nil, hasOtherHash(u, o.Sha256), f != nil && f.Size != u.Size:
+		return ended()
+	case u.Discarded && !isDuplicateOf(u, f, o):
 		return ended()
 	case f == nil:
 		f = &boardpb.StoredFile{Sha256: o.Sha256, Size: u.Size, Owner: u.Owner, Upload: u.Id, Ticket: o.Ticket}
 		x.PutUpload(u.Id, nil)
-	case f.Upload == o.Replaces:
+	case f.Upload == o.Replaces: // the new bytes repair the file
 		discardBytesOf(x, f)
 		f.Owner, f.Upload = u.Owner, u.Id
 		x.PutUpload(u.Id, nil)
 	default:
-		discard(x, u, o.Sha256)
+		discard(x, u, o.Sha256) // the store has this content already
 	}
 	if at, listed := slices.BinarySearch(f.AwaitedBy, u.Board); !listed && u.Board != "" {
 		f.AwaitedBy = slices.Insert(f.AwaitedBy, at, u.Board)
@@ -72,6 +75,12 @@ func End(x *state.Txn, o *boardpb.UploadEnd) *boardpb.Result {
 	f.TMs = x.T()
 	x.PutStoredFile(f.Sha256, f)
 	return WithTicket(commit(x), f)
+}
+
+// isDuplicateOf tells whether an upload has the content of the existing file f, and is not meant to replace its bytes.
+// It can then succeed even though its own bytes are discarded. The caller has compared the hash and the size.
+func isDuplicateOf(u *boardpb.Upload, f *boardpb.StoredFile, o *boardpb.UploadEnd) bool {
+	return f != nil && u.Sha256 != "" && f.Upload != o.Replaces
 }
 
 // WithTicket adds to an answer what a write needs in order to attach a file.
