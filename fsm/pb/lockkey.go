@@ -21,13 +21,21 @@ func LockKey(lockedPath string) string {
 	const hex = "0123456789ABCDEF"
 	key := []byte(LockPrefix)
 	for _, c := range []byte(path.Clean(lockedPath)) {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("._-/", c) >= 0 {
+		if standsForItself(c) {
 			key = append(key, c)
 		} else {
 			key = append(key, '%', hex[c>>4], hex[c&15])
 		}
 	}
 	return string(key)
+}
+
+// standsForItself tells whether a byte of a path needs no escaping in a key.
+func standsForItself(c byte) bool {
+	isLower, isUpper := 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z'
+	isDigit := '0' <= c && c <= '9'
+	isLetter := isLower || isUpper
+	return isLetter || isDigit || strings.IndexByte("._-/", c) >= 0
 }
 
 // LockPath is the path that a key locks, if it is the key of a lock.

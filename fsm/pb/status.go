@@ -31,8 +31,11 @@ func (l *Lease) Status() ItemStatus {
 
 // Unclaimable tells whether an item stays out of the queue until somebody acts.
 func (s ItemStatus) Unclaimable() bool {
-	return s == ItemStatus_ITEM_STATUS_DONE || s == ItemStatus_ITEM_STATUS_PARKED || s == ItemStatus_ITEM_STATUS_BLOCKED ||
-		s == ItemStatus_ITEM_STATUS_CANCELLED
+	switch s {
+	case ItemStatus_ITEM_STATUS_DONE, ItemStatus_ITEM_STATUS_PARKED, ItemStatus_ITEM_STATUS_BLOCKED, ItemStatus_ITEM_STATUS_CANCELLED:
+		return true
+	}
+	return false
 }
 
 // Word is the status of an item as answers write it: "blocked".

@@ -140,13 +140,16 @@ func (b *Board) Attachments() iter.Seq2[string, *boardpb.Attachment] {
 		history := func(k *Key) bool {
 			return !slices.ContainsFunc(k.versions, func(p *packed) bool { return !version(p) })
 		}
-		_ = b.HasAttachments() && entryTable.all(b.published, history) && sparedTable.all(b.published, version) &&
-			firingTable.all(b.published, func(f *boardpb.Firing) bool { return all(f.Ref, f.Attachments) }) &&
-			reviewTable.all(b.published, func(v *boardpb.ItemReview) bool {
-				return all(v.Key, offeredFiles(v)) && all(v.Key, v.CarriedFiles) && all(v.Key+attachname.Failed, v.Failed.GetAttachments())
-			}) &&
-			followUpTable.all(b.published, func(f *boardpb.FollowUp) bool {
-				return all(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))
-			})
+		if !b.HasAttachments() || !entryTable.all(b.published, history) || !sparedTable.all(b.published, version) {
+			return
+		}
+		firing := func(f *boardpb.Firing) bool { return all(f.Ref, f.Attachments) }
+		review := func(v *boardpb.ItemReview) bool {
+			return all(v.Key, offeredFiles(v)) && all(v.Key, v.CarriedFiles) && all(v.Key+attachname.Failed, v.Failed.GetAttachments())
+		}
+		edit := func(f *boardpb.FollowUp) bool {
+			return all(f.Command.GetEditItems().GetItems().GetFrom(), editedFiles(f))
+		}
+		_ = firingTable.all(b.published, firing) && reviewTable.all(b.published, review) && followUpTable.all(b.published, edit)
 	}
 }

@@ -132,8 +132,7 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if r = without(b.level6, r); b.level >= Level5 {
 		return r, nil
 	}
-	if r.GetPatternRuns() != nil || r.GetAncestry() != nil || r.GetGroupTurn() != nil || r.GetFailureStreak() != nil && RecordLevel(r) == Level5 || r.GetUsage().GetDay() != nil || r.GetFollowUp().GetKind() > triggersLeft ||
-		r.GetTrigger().GetEvent() == onStalled || r.GetJobStep() != nil {
+	if isLeftOutBelowLevel5(r) {
 		return nil, nil
 	}
 	if r.GetHead() != nil {
@@ -170,6 +169,17 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 		return nil, fmt.Errorf("board %s uses %s", r.Board, feature)
 	}
 	return converted, nil
+}
+
+// isLeftOutBelowLevel5 tells whether a backup for level 4 or lower omits a whole record, because that level cannot store it.
+func isLeftOutBelowLevel5(r *boardpb.SnapshotRecord) bool {
+	isOfLineage := r.GetPatternRuns() != nil || r.GetAncestry() != nil
+	isOfQueue := r.GetGroupTurn() != nil || r.GetUsage().GetDay() != nil
+	isOfWorker := r.GetJobStep() != nil || r.GetFailureStreak() != nil && RecordLevel(r) == Level5
+	if isOfLineage || isOfQueue || isOfWorker {
+		return true
+	}
+	return r.GetFollowUp().GetKind() > triggersLeft || r.GetTrigger().GetEvent() == onStalled
 }
 
 func (b *olderBackup) convertItems(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {

@@ -18,7 +18,9 @@ func (v *View) Level1() (Backup, *boardpb.ClusterRecord, error) { return v.Backu
 // runningDelay names an item that a restore at level 1 would hand out early, or returns "". A delay in an item's
 // history does no harm.
 func runningDelay(v *View, r *boardpb.SnapshotRecord) string {
-	if l := r.GetLease(); l.GetDelayMs() > 0 && isDelayed(l) && l.Attempts == 0 && v.Board(r.Board).Lease(l.Key).GetRev() == l.Rev {
+	l := r.GetLease()
+	isFirstDelay := l.GetDelayMs() > 0 && isDelayed(l) && l.Attempts == 0
+	if isFirstDelay && v.Board(r.Board).Lease(l.Key).GetRev() == l.Rev {
 		return fmt.Sprintf("delays (%s)", l.Key)
 	}
 	return ""

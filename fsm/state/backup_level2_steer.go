@@ -51,7 +51,7 @@ func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord
 		r.GetHead().LiveBytes -= c.afterBytes
 	}
 	l := r.GetLease()
-	if l == nil || !l.Cancelled && l.Assignee == "" && len(l.After) == 0 && l.NeedsPos == 0 && c.dependents[l.Key] == 0 {
+	if l == nil || !isSteered(l) && c.dependents[l.Key] == 0 {
 		return r
 	}
 	next := CloneLease(l)
@@ -81,4 +81,10 @@ func (c *level2Items) convert(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord
 		next.Owner, next.Loop, next.QueuePos, next.FreeTMs = "", "", 0, 0
 	}
 	return &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_Lease{Lease: next}}
+}
+
+// isSteered tells whether an item is cancelled, has an assignee, comes after others, or has had its needs edited.
+func isSteered(l *boardpb.Lease) bool {
+	hasLevel3Links := len(l.After) > 0 || l.NeedsPos > 0
+	return l.Cancelled || l.Assignee != "" || hasLevel3Links
 }

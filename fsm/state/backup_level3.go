@@ -9,8 +9,7 @@ import (
 // stripLevel4 returns r if it has nothing of level 4, nil if it has nothing else, and otherwise a copy without
 // the fields that firstLevel4Field lists. It never changes r, whose contents belong to the live state.
 func (b *olderBackup) stripLevel4(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {
-	if r.GetSteered() != nil || r.GetTrigger() != nil || r.GetFiring() != nil || isAttemptPosition(r) || r.GetUpload() != nil || r.GetStoredFile() != nil ||
-		r.GetAttemptLog() != nil || r.GetItemCounts() != nil || r.GetFailureStreak() != nil || r.GetItemReview() != nil || r.GetPointer() != nil {
+	if isLeftOutBelowLevel4(r) {
 		return nil
 	}
 	if r.GetHead() != nil && r.Board != ClusterBoard {
@@ -20,4 +19,18 @@ func (b *olderBackup) stripLevel4(r *boardpb.SnapshotRecord) *boardpb.SnapshotRe
 		}
 	}
 	return without(b.level4, r)
+}
+
+// isLeftOutBelowLevel4 tells whether a backup for level 3 or lower omits a whole record, because that level cannot store it.
+func isLeftOutBelowLevel4(r *boardpb.SnapshotRecord) bool {
+	switch {
+	case r.GetTrigger() != nil, r.GetFiring() != nil: // triggers
+	case r.GetUpload() != nil, r.GetStoredFile() != nil: // attachments
+	case r.GetAttemptLog() != nil, r.GetItemCounts() != nil, r.GetFailureStreak() != nil, isAttemptPosition(r): // what attempts leave behind
+	case r.GetItemReview() != nil, r.GetPointer() != nil: // landing
+	case r.GetSteered() != nil: // the counts of a cancel, retry or edit
+	default:
+		return false
+	}
+	return true
 }

@@ -283,9 +283,11 @@ func (s *soundness) followUps() {
 		isOfItems := f.Kind > steeringLeft && f.Kind <= waitsLeft && f.Kind != triggersLeft
 		hasSoundKey := why == "" || f.Kind > triggersLeft
 		hasSoundLists := slices.IsSorted(f.Edges) && (len(f.Needs) <= MaxNeeds || f.Kind == gatherLeft)
-		valid := isOfItems && hasSoundKey && hasSoundLists
+		isSoundForItems := isOfItems && hasSoundKey && hasSoundLists
+		isSoundForTriggers := f.Kind == triggersLeft && f.Key == ""
+		isSoundForSteering := f.Kind == steeringLeft && f.Key == "" && f.Command != nil
 		s.must(filelist.Check(editedFiles(f)) == "", "the files of an edit are not valid")
-		return s.must(valid || f.Kind == triggersLeft && f.Key == "" || f.Kind == steeringLeft && f.Key == "" && f.Command != nil, "the follow-up of %q is not valid", f.Key)
+		return s.must(isSoundForItems || isSoundForTriggers || isSoundForSteering, "the follow-up of %q is not valid", f.Key)
 	})
 	s.must(steeredTable.on(s.b).len() <= maxSteered, "it has too many counts of steering commands")
 }

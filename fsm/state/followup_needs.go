@@ -80,7 +80,8 @@ func (x *Txn) advanceUnlink(f *boardpb.FollowUp, changed *leaseEdits) {
 // noteLost runs when an item goes. Unless it was done, the done and cancelled items that need it must remember that,
 // or a retry would take its absence for success.
 func (x *Txn) noteLost(old *boardpb.Lease) {
-	if !old.GetPosted() || isDone(old) || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
+	wasUnfinished := old.GetPosted() && !isDone(old)
+	if !wasUnfinished || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
 		return
 	}
 	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) { // this Txn may have ended those of the latter
@@ -93,7 +94,11 @@ func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
 		if !changed.takes(key) {
 			return false
 		}
-		if l := changed.of(key); (l.LostNeed == 0 || IsPrerequisite(x.Lease(l.Needs[l.LostNeed-1]), l)) && f.PostedPos < needsPos(l) && needsPos(l) < f.RemovedPos {
+		l := changed.of(key)
+		// An item records only one lost need. Another may take its place if the recorded one is a prerequisite again.
+		mayRecord := l.LostNeed == 0 || IsPrerequisite(x.Lease(l.Needs[l.LostNeed-1]), l)
+		neededThisItem := f.PostedPos < needsPos(l) && needsPos(l) < f.RemovedPos // and not another one under the same key
+		if mayRecord && neededThisItem {
 			l.LostNeed = uint32(slices.Index(l.Needs, f.Key) + 1)
 		}
 		return true

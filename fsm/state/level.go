@@ -74,8 +74,8 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel4Field lists those that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
-	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) ||
-		d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // their numbers are below those of the operations
+	isBelowOperations := d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // so their numbers do not tell
+	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) || isBelowOperations
 }
 
 // isLevel5Field lists those that feature level 4 does not have.

@@ -44,10 +44,21 @@ func hasLineage(l *boardpb.Lease) bool {
 
 func cameBack(old, l *boardpb.Lease) bool { return old.GetPosted() && !old.Pending() && l.Pending() }
 
+// keepsStatusAtNewRev tells whether a change, such as an edit or a checkpoint, gives an item a new rev but no new status.
+func keepsStatusAtNewRev(old, l *boardpb.Lease) bool {
+	staysPosted := old.GetPosted() && l.Posted
+	return staysPosted && old.Rev != l.Rev && old.Status() == l.Status()
+}
+
+// needsStatusRev tells whether an item must remember the rev of its ending or its grant. Rules compare those revs
+// in order to tell which results an attempt began with.
+func needsStatusRev(l *boardpb.Lease) bool {
+	return !l.Pending() || isHeld(l) && len(l.Needs)+len(l.After) > 0
+}
+
 // updateLineage corrects the lineage of an item that is about to be staged.
 func (x *Txn) updateLineage(old, l *boardpb.Lease) {
-	if old.GetPosted() && l.Posted && old.Rev != l.Rev && old.Status() == l.Status() && x.AtLevel(Level5) &&
-		(!l.Pending() || isHeld(l) && len(l.Needs)+len(l.After) > 0) {
+	if keepsStatusAtNewRev(old, l) && x.AtLevel(Level5) && needsStatusRev(l) {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.StatusRev = lineage.StatusRev(old) })
 	}
 	if !hasLineage(l) || !x.AtLevel(Level5) {
@@ -76,7 +87,8 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 	if !x.AtLevel(Level5) {
 		return
 	}
-	if isDone(old) && !isDone(l) && (l.Posted || !old.Posted) {
+	isDeleted := old.GetPosted() && !l.GetPosted()
+	if wasSentBack := isDone(old) && !isDone(l) && !isDeleted; wasSentBack {
 		x.outdate(old)
 	}
 	if x.HasTriggers() || x.b.firingBytes > 0 {
@@ -99,7 +111,10 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 		l, lostInputs = x.withLateGaps(l)
 		x.endRuns(l)
 	}
-	if resultRef != "" && (hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations()) {
+	if resultRef == "" {
+		return l
+	}
+	if mayRestOnOthers := hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations(); mayRestOnOthers {
 		x.recordAncestry(l, resultRef, lostInputs)
 	}
 	return l
@@ -152,7 +167,10 @@ func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
 func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string, each func(*boardpb.Lease) bool) {
 	p, _ := ParsePattern(source.Name)
 	b.PeekLeases(max(p.Prefix(), from), func(key string, l *boardpb.Lease) bool {
-		return (!p.Match(key) || !source.Includes(user, l) || each(l)) && !p.Literal() && strings.HasPrefix(key, p.Prefix())
+		if p.Match(key) && source.Includes(user, l) && !each(l) {
+			return false
+		}
+		return !p.Literal() && strings.HasPrefix(key, p.Prefix())
 	})
 }
 

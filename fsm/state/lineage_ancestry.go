@@ -110,7 +110,10 @@ func isEmptyAncestry(v *boardpb.Ancestry) bool {
 // listInputs calls each for the items of a group if they are few, and tells whether it has met all.
 func (x *Txn) listInputs(g *afterGroup, room *int, each func(*boardpb.Lease)) bool {
 	left, scanned := g.now().items, 0
-	if g.uncounted || left > *room || left*g.followers > maxListedLinks || left > MaxCites && x.s.atBudget() {
+	if g.uncounted || left > *room {
+		return false
+	}
+	if costsTooMuchMemory := left*g.followers > maxListedLinks || left > MaxCites && x.s.atBudget(); costsTooMuchMemory {
 		return false
 	}
 	*room -= left
@@ -178,7 +181,10 @@ func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
 // keeps tells whether the board has the record of a ref that can be invalidated. Messages stay.
 func (b *board) keeps(ref string) bool {
 	at, why := ParseRef(ref)
-	return why == "" && (at.Kind == RefMessage || b.key(at.Key).Retains(at.Number) || b.spares(at.Key, at.Number))
+	if why != "" {
+		return false
+	}
+	return at.Kind == RefMessage || b.key(at.Key).Retains(at.Number) || b.spares(at.Key, at.Number)
 }
 
 // isCited tells whether a version or a message cites a ref, or an item that a trigger owes is going to.

@@ -78,19 +78,24 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 			}
 		}
 	}
+	hasKnownSources := func(ref string) bool { return dropped[ref] != nil || b.ancestryOf(ref) != nil }
 	expand(v.Ref)
 	for i, own := 0, len(todo); i < len(todo); i++ {
 		ref := todo[i]
 		_, invalid := markTable.on(b).get(ref)
-		kept := b.keeps(ref) || x.s.budget.Overdrawn() && (dropped[ref] != nil || b.ancestryOf(ref) != nil) // to name its record is cheaper
-		if room := max(own, MaxCites) - len(v.Refs); kept && room > 0 || invalid && room > -MaxRestsOn {
+		// Far beyond the work budget, the walk also stops at a removed version, because to name its record is cheaper.
+		stopsHere := b.keeps(ref) || x.s.budget.Overdrawn() && hasKnownSources(ref)
+		switch room := max(own, MaxCites) - len(v.Refs); {
+		case stopsHere && room > 0, invalid && room > -MaxRestsOn: // invalidated records may exceed the usual limit
 			v.Refs = append(v.Refs, strings.Clone(ref))
-		} else if kept || invalid || cited[ref] && dropped[ref] == nil && b.ancestryOf(ref) == nil {
+		case stopsHere, invalid: // the list is full
+			v.Incomplete = true
+		case cited[ref] && !hasKnownSources(ref): // it has gone without a trace
 			v.Incomplete = true
 		}
-		if !kept && len(todo) < 2*own+maxInherited {
+		if !stopsHere && len(todo) < 2*own+maxInherited {
 			expand(ref)
-		} else if !kept && (dropped[ref] != nil || b.ancestryOf(ref) != nil) {
+		} else if !stopsHere && hasKnownSources(ref) {
 			v.Incomplete = true
 		}
 	}
@@ -105,7 +110,9 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 		return false
 	}
 	for source := range lineage.Sources(x.Lease(item)) {
-		if p, _ := ParsePattern(source.Name); ref.Kind == RefKey && p.Match(ref.Key) && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
+		p, _ := ParsePattern(source.Name)
+		isOfSource := ref.Kind == RefKey && p.Match(ref.Key)
+		if isOfSource && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
 			return true
 		}
 	}

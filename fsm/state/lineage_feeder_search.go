@@ -75,8 +75,9 @@ func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool, passed
 		passedOver = step.Lineage.GetGaps().GetFeeders()
 	}
 	old := step.Lineage.GetFeeder()
-	if awaiting, _ := x.awaits(step); awaiting == step.Awaiting && feeder == old && hasNone == step.Lineage.GetNoFeeder() &&
-		passedOver == step.Lineage.GetGaps().GetFeeders() {
+	awaiting, _ := x.awaits(step)
+	isSameFinding := feeder == old && hasNone == step.Lineage.GetNoFeeder() && passedOver == step.Lineage.GetGaps().GetFeeders()
+	if awaiting == step.Awaiting && isSameFinding {
 		return
 	}
 	step = CloneLease(step)
@@ -93,7 +94,8 @@ func (s *feederSearch) waitsAnyway() bool {
 	alone := CloneLease(s.step)
 	alone.Lineage = nil
 	awaiting, unmatched := s.x.awaits(alone)
-	return unmatched == 0 && (isHeld(alone) || awaiting || alone.Unmet > 0)
+	isUnclaimable := isHeld(alone) || awaiting || alone.Unmet > 0
+	return unmatched == 0 && isUnclaimable
 }
 
 // scan goes down from a key. It returns a feeder, or the key to go on with if the budget is spent, or neither.
@@ -133,8 +135,9 @@ func (s *feederSearch) scan(from string) (found, next string) {
 }
 
 func (s *feederSearch) mustAwait(key string, stored *packed) bool {
-	if status := stored.status(); status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED ||
-		key == s.step.Key || !slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) }) {
+	status := stored.status()
+	hasEnded := status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED
+	if hasEnded || key == s.step.Key || !slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) }) {
 		return false
 	}
 	s.x.s.budget.Spend(2 * budget.Read)
@@ -146,7 +149,10 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	if !l.Posted || isPeer || lineage.RootPos(l) >= max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) {
 		return false
 	}
-	canRun := isHeld(l) || l.Pending() && !s.x.HoldOn(key).Stops() && !s.waitsInVain(obstacle{name: key})
+	canRun := isHeld(l)
+	if !canRun && l.Pending() {
+		canRun = !s.x.HoldOn(key).Stops() && !s.waitsInVain(obstacle{name: key})
+	}
 	if !canRun {
 		s.passedOver++
 	}
@@ -180,7 +186,8 @@ func (s *feederSearch) patternInVain(o obstacle) (inVain bool) {
 	}
 	s.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
 		s.spend(1)
-		inVain = status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED && p.Match(key) && Covers(p, s.x.b.lease(key)) && s.waitsInVain(obstacle{key, o.viaFeeder})
+		isBlockedMatch := status == boardpb.ItemStatus_ITEM_STATUS_BLOCKED && p.Match(key) && Covers(p, s.x.b.lease(key))
+		inVain = isBlockedMatch && s.waitsInVain(obstacle{key, o.viaFeeder})
 		return !inVain && strings.HasPrefix(key, p.Prefix()) && s.stuckWork <= maxStuckWork
 	})
 	return inVain
@@ -196,16 +203,19 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 	feeder := l.Lineage.GetFeeder()
 	Patterns(l.After, func(entry string, bit uint32) {
 		p, _ := ParsePattern(entry)
-		inVain = inVain || l.Unmatched&bit != 0 && feeder == "" && !o.viaFeeder && !s.x.IsOpen(p)
+		expectsNoMatch := l.Unmatched&bit != 0 && feeder == "" && !o.viaFeeder
+		inVain = inVain || expectsNoMatch && !s.x.IsOpen(p)
 	})
 	for source := range lineage.Sources(l) {
 		if inVain || source.Link == lineage.Trigger {
 			continue
 		}
 		item := s.x.b.lease(source.Name)
-		if source.IsPattern() || source.Includes(l, item) && (item.Pending() || source.Link == lineage.Needs) {
+		mayBlock := item.Pending() || source.Link == lineage.Needs // after is content with any ending, but needs is not
+		if source.IsPattern() || source.Includes(l, item) && mayBlock {
 			inVain = s.waitsInVain(obstacle{source.Name, o.viaFeeder})
 		}
 	}
-	return inVain || feeder != "" && !strings.Contains(feeder, "*") && s.waitsInVain(obstacle{feeder, true})
+	feederIsItem := feeder != "" && !strings.Contains(feeder, "*") // a pattern stands for items that a trigger owes
+	return inVain || feederIsItem && s.waitsInVain(obstacle{feeder, true})
 }

@@ -102,17 +102,38 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	edited := !slices.Equal(old.GetAfter(), l.After) || !sameNeeds(old, l, (*boardpb.Lease).GetNeeds)
 	waits := func(l *boardpb.Lease) bool { return l.Status() == blocked || isHeld(l) }
 	searchIsDue := waits(old) && !waits(l) && !l.Lineage.GetNoFeeder()
-	if len(activeAfter(l)) > 0 && (edited || searchIsDue || cameBack(old, l)) && x.IsFed(l) {
+	mustSeek := edited || searchIsDue || cameBack(old, l)
+	if len(activeAfter(l)) > 0 && mustSeek && x.IsFed(l) {
 		x.seekFeeder(l.Key)
 	}
-	stopped := old.Pending() && !l.Pending() || isHeld(old) && !isHeld(l)
+	hasEnded, lostHolder := old.Pending() && !l.Pending(), isHeld(old) && !isHeld(l)
+	stopped := hasEnded || lostHolder
 	existed := x.b.packedLease(l.Key) != nil
-	mayFreeOne := cameBack(old, l) || existed && (edited || old.GetUnmatched() != l.Unmatched) || stopped && old.Status() == blocked
-	mayStopOne := x.b.lineage.feeders.pairs.Len() > 0 && (edited && x.isFollowed(l) || stopped &&
-		(l.Status() == blocked || l.Dependents > 0 && l.State == boardpb.LeaseState_LEASE_STATE_PARKED || x.b.lineage.feeders.has(l.Key)))
-	if (mayFreeOne || mayStopOne) && (x.mayHoldUpFeeders(l) || existed && x.mayHoldUpFeeders(old)) {
+	waitsDifferently := existed && (edited || old.GetUnmatched() != l.Unmatched)
+	endedWhileBlocked := stopped && old.Status() == blocked
+	mayFreeFeeder := cameBack(old, l) || waitsDifferently || endedWhileBlocked
+	mayStopFeeder := x.mayStopFeeder(l, edited, stopped)
+	if !mayFreeFeeder && !mayStopFeeder {
+		return
+	}
+	if x.mayHoldUpFeeders(l) || existed && x.mayHoldUpFeeders(old) {
 		x.RecheckFeeders()
 	}
+}
+
+// mayStopFeeder tells whether a change of an item may end a feeder that a step has named, or keep it from running.
+// edited says that the item's needs or after have changed, and stopped that it has ended or lost its holder.
+func (x *Txn) mayStopFeeder(l *boardpb.Lease, edited, stopped bool) bool {
+	switch {
+	case x.b.lineage.feeders.pairs.Len() == 0:
+		return false
+	case edited && x.isFollowed(l):
+		return true
+	case !stopped:
+		return false
+	}
+	blocksDependents := l.Dependents > 0 && l.State == boardpb.LeaseState_LEASE_STATE_PARKED
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || blocksDependents || x.b.lineage.feeders.has(l.Key)
 }
 
 // IsFed tells whether an item, which may be nil, comes after the items of a trigger that it may have to wait for.
@@ -131,7 +152,14 @@ func (x *Txn) isFollowed(l *boardpb.Lease) bool {
 
 // mayHoldUpFeeders tells whether an item, which may be nil, can be a feeder, or the reason why one is stuck.
 func (x *Txn) mayHoldUpFeeders(l *boardpb.Lease) bool {
-	return l != nil && (l.Dependents > 0 || len(x.TriggersOn(onDone, l.Key)) > 0 || len(l.Needs)+len(l.After) > 0 && x.isFollowed(l))
+	switch {
+	case l == nil:
+		return false
+	case l.Dependents > 0, len(x.TriggersOn(onDone, l.Key)) > 0: // a feeder may need it, or it may be one
+		return true
+	}
+	waitsForOthers := len(l.Needs)+len(l.After) > 0
+	return waitsForOthers && x.isFollowed(l)
 }
 
 // RecheckFeeders makes the steps that come after the items of triggers look for a feeder again. The prefixes are those

@@ -57,7 +57,8 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 			}
 			outdated = isDone(item) && lineage.OutdatedBy(item) != ""
 			gone, parked := item == nil || x.lostResult(item), item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
-			if !gone && !parked || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
+			isGap := gone || parked
+			if !isGap || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
 				break
 			}
 			if counted == nil {
@@ -121,7 +122,10 @@ func (x *Txn) lostResult(l *boardpb.Lease) bool {
 	if l.Rev == x.Rev() { // this Txn has completed it
 		k = x.Key(key)
 	}
-	return k == nil || version < k.deleted() || !k.Retains(version) && !x.b.spares(key, version)
+	if keyWasDeleted := k == nil || version < k.deleted(); keyWasDeleted {
+		return true
+	}
+	return !k.Retains(version) && !x.b.spares(key, version)
 }
 
 // NoteLostResults runs before a key goes that may hold the results of items which stay.

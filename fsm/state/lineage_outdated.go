@@ -19,7 +19,7 @@ import (
 // outdate leaves follow-ups that mark the users of a done item.
 func (x *Txn) outdate(l *boardpb.Lease) {
 	begin := func(head string) {
-		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || l.EndedWallMs < made.EndedWallMs || l.EndedWallMs == made.EndedWallMs && l.EndedTMs < made.EndedTMs {
+		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || endedEarlier(l, made) {
 			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
 				Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}})
 		}
@@ -31,6 +31,11 @@ func (x *Txn) outdate(l *boardpb.Lease) {
 		x.outdateVersion(ref, lineage.StatusRev(l))
 	}
 	x.firingsFor(l, x.outdateFiring)
+}
+
+// endedEarlier tells whether the last attempt at l ended before another attempt, by wall time and then by board time.
+func endedEarlier(l *boardpb.Lease, other *boardpb.Previous) bool {
+	return l.EndedWallMs < other.EndedWallMs || l.EndedWallMs == other.EndedWallMs && l.EndedTMs < other.EndedTMs
 }
 
 // outdateVersion begins the key of its follow-up with the rev. Older versions then go first, so each has one turn,
@@ -189,8 +194,11 @@ func (x *Txn) lacksMark(user *boardpb.Lease, source lineage.Source, made *boardp
 	if source.Link == lineage.Trigger {
 		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
 	}
-	return (isDone(user) || isHeld(user)) && lineage.OutdatedBy(user) == "" && !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs()) &&
-		(source.IsPattern() || x.itemOf(user, source) != nil)
+	if wasGranted := isDone(user) || isHeld(user); !wasGranted || lineage.OutdatedBy(user) != "" {
+		return false
+	}
+	beganAfterResult := !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs())
+	return beganAfterResult && (source.IsPattern() || x.itemOf(user, source) != nil)
 }
 
 // markOutdated leaves the item's rev as it is, because retention and steering go by that.

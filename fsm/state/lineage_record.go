@@ -78,6 +78,11 @@ func isPatternOrEmpty(text string) bool {
 }
 
 func isSoundLineage(v *boardpb.Lineage) bool {
-	return v == nil || (v.CauseItem == "" || CheckKey(v.CauseItem) == "") && len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal &&
-		isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.Gaps.GetOutdatedBy())
+	if v == nil {
+		return true
+	}
+	hasSoundCause := v.CauseItem == "" || CheckKey(v.CauseItem) == ""
+	textsFit := len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal
+	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.Gaps.GetOutdatedBy())
+	return hasSoundCause && textsFit && hasSoundPatterns
 }

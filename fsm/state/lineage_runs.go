@@ -225,6 +225,7 @@ func (f *forking) patternRuns() {
 func (s *soundness) patternRuns() {
 	runsTable.on(s.b).scan(func(entry string, r *Record[*boardpb.PatternRuns]) bool {
 		n := len(r.newest().Runs)
-		return s.must(entry != "" && isPatternOrEmpty(entry) && n > 0 && n <= maxRuns, "the runs of %q are not valid", entry)
+		isPattern := entry != "" && isPatternOrEmpty(entry)
+		return s.must(isPattern && n > 0 && n <= maxRuns, "the runs of %q are not valid", entry)
 	})
 }

@@ -260,7 +260,14 @@ func forward(said *stringSet, desk string, thread, from uint64, message func(uin
 // isSoundStub checks a stub that came from a file.
 func (b *board) isSoundStub(p *boardpb.Posted) bool {
 	m, a, digest := p.Message, p.Archived, b.message(p.Archived.Digest)
-	return p.Digest == nil && digest.GetDigest() != nil && digest.Message.Desk == m.Desk && a.Digest > m.Sequence &&
-		digest.Message.Rev < a.Rev && a.Rev <= b.head.rev && len(a.Removed) < ArchivePerStep && slices.IsSorted(a.Removed) &&
-		!slices.ContainsFunc(a.Removed, func(n uint64) bool { return n == 0 || n >= m.Sequence || b.message(n) != nil })
+	if p.Digest != nil || digest.GetDigest() == nil {
+		return false
+	}
+	digestCoversIt := digest.Message.Desk == m.Desk && a.Digest > m.Sequence
+	hasSoundRev := digest.Message.Rev < a.Rev && a.Rev <= b.head.rev
+	if !digestCoversIt || !hasSoundRev {
+		return false
+	}
+	cannotBeRemoved := func(n uint64) bool { return n == 0 || n >= m.Sequence || b.message(n) != nil }
+	return len(a.Removed) < ArchivePerStep && slices.IsSorted(a.Removed) && !slices.ContainsFunc(a.Removed, cannotBeRemoved)
 }

@@ -26,15 +26,30 @@ func isInboxName(name string) bool { return name != "" && !strings.Contains(name
 // Answers tells whether a reply comes from somebody else than its parent. A person may use an agent's name.
 func Answers(reply, parent *boardpb.Message) bool {
 	r, p := reply.GetAuthor(), parent.GetAuthor()
-	return parent != nil && reply.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT &&
-		(r.GetId() != p.GetId() || r.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && (r.GetKind() != p.GetKind() || reply.Loop != parent.Loop))
+	if parent == nil || reply.Kind != boardpb.MessageKind_MESSAGE_KIND_CHAT {
+		return false
+	}
+	if r.GetId() != p.GetId() {
+		return true
+	}
+	isOtherSender := r.GetKind() != p.GetKind() || reply.Loop != parent.Loop
+	return r.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && isOtherSender
 }
 
 // Reaches tells whether a reply goes to the inbox of its parent's author, which it also does between two sessions or jobs of one name.
 func Reaches(reply, parent *boardpb.Message) bool {
-	return Answers(reply, parent) || parent != nil && reply.Kind == boardpb.MessageKind_MESSAGE_KIND_CHAT &&
-		(reply.Loop != "" && parent.Loop != "" && reply.Loop != parent.Loop ||
-			parent.FromItem != nil && reply.FromItem.GetKey() != parent.FromItem.Key && (reply.FromItem != nil || reply.Loop == "" || reply.Loop != parent.Loop))
+	if Answers(reply, parent) {
+		return true
+	}
+	if parent == nil || reply.Kind != boardpb.MessageKind_MESSAGE_KIND_CHAT {
+		return false
+	}
+	if isOtherSession := reply.Loop != "" && parent.Loop != "" && reply.Loop != parent.Loop; isOtherSession {
+		return true
+	}
+	isFromOutsideJob := parent.FromItem != nil && reply.FromItem.GetKey() != parent.FromItem.Key
+	isFromJobsSession := reply.FromItem == nil && reply.Loop != "" && reply.Loop == parent.Loop
+	return isFromOutsideJob && !isFromJobsSession
 }
 
 // inboxPlaces lists where a message stands in inboxes and among the questions. An archived one stands nowhere.

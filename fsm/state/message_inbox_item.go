@@ -64,7 +64,7 @@ func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position
 	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
 		m := x.b.message(n).Message
 		toItem := slices.ContainsFunc(m.ToItems, func(to *boardpb.ItemRef) bool { return to.Key == l.Key && to.PostedPos == l.PostedPos })
-		if n > through || !toItem && (m.Parent > 0 || m.FromItem.GetKey() == l.Key || !leaseinfo.SentSinceGrant(l, m)) {
+		if n > through || !toItem && !jobGetsByName(l, m) {
 			return false
 		}
 		position, left = n, left-1
@@ -73,9 +73,19 @@ func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position
 	return position
 }
 
+// jobGetsByName tells whether the job of a held item gets a message that was sent to its worker's name. It gets no
+// replies, none of its own messages, and none from before its grant.
+func jobGetsByName(l *boardpb.Lease, m *boardpb.Message) bool {
+	return m.Parent == 0 && m.FromItem.GetKey() != l.Key && leaseinfo.SentSinceGrant(l, m)
+}
+
 // forgetAttemptPosition keeps a position beyond the end of its lease, because a job may go on after it has completed its item.
 func (x *Txn) forgetAttemptPosition(old, l *boardpb.Lease) {
-	if old.GetGeneration() == 0 || l.GetPosted() && l.Generation == old.Generation || isEmpty(x, watermarkTable) || !x.AtLevel(Level4) {
+	if old.GetGeneration() == 0 {
+		return
+	}
+	isSameAttempt := l.GetPosted() && l.Generation == old.Generation
+	if isSameAttempt || isEmpty(x, watermarkTable) || !x.AtLevel(Level4) {
 		return
 	}
 	if w := x.Watermark(attemptReader, old.Key, old.Generation); w != nil {

@@ -63,7 +63,10 @@ func (b *Board) checkPastPhases(wanted func(id string) bool) {
 			return false // the phases of one execution are dropped in the order of their ids
 		}
 		oldest, reached := rec.at(end.Rev)
-		if wanted(id) && (reached || oldest.States > 1 && oldest.CreatedWallMs <= end.WallMs) {
+		if !wanted(id) {
+			return true
+		}
+		if existedThen := reached || oldest.States > 1 && oldest.CreatedWallMs <= end.WallMs; existedThen {
 			b.scope.miss(PhaseKey(id), end.Rev)
 		}
 		return true

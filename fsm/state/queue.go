@@ -172,14 +172,18 @@ func (x *Txn) placeInQueue(l *boardpb.Lease) {
 	case !isReady(l):
 		l.QueuePos = 0
 	case l.QueuePos > 0:
-	case l.PostedPos > 0 && (l.Attempts == 0 || x.keepsPlace(l)) && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED:
+	case l.PostedPos > 0 && x.keepsPlace(l) && l.EndedBy != boardpb.EndedBy_ENDED_BY_REOPENED:
 		l.QueuePos = l.PostedPos
 	default:
 		l.QueuePos = x.takeQueuePos()
 	}
 }
 
+// keepsPlace tells whether an item is untried, or the log of its last failure lets it keep its place in the queue.
 func (x *Txn) keepsPlace(l *boardpb.Lease) bool {
+	if l.Attempts == 0 {
+		return true
+	}
 	return len(l.Previous) > 0 && l.Previous[0].BlamesItem && x.AttemptLog(l.Key, l.Previous[0].Generation).GetKeepsPlace()
 }
 
@@ -194,7 +198,8 @@ func (x *Txn) takeQueuePos() uint64 {
 // PostedVersion is the version of a key that posted its item. An item from feature level 1 does not
 // record it: there it is the first version since the key was last deleted, or one that is no longer kept.
 func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
-	if !l.GetPosted() || l.PostedVersion > 0 || k == nil || k.newest().Deleted {
+	isFromLevel1 := l.GetPosted() && l.PostedVersion == 0
+	if !isFromLevel1 || k == nil || k.newest().Deleted {
 		return l.GetPostedVersion()
 	}
 	i := k.Find(k.deleted() + 1)
@@ -208,10 +213,15 @@ func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
 func (b *Board) FirstItem(prefix, from string, matches func(key string) bool) (first string) {
 	b.packedLeases(max(prefix, from), func(key string, l *packed) bool {
 		within := strings.HasPrefix(key, prefix)
-		if within && matches(key) && !IsLock(key) && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED {
+		if within && matches(key) && isItemRecord(key, l) {
 			first = key
 		}
 		return within && first == ""
 	})
 	return first
+}
+
+// isItemRecord tells whether a lease record has a status and is not that of a lock.
+func isItemRecord(key string, l *packed) bool {
+	return !IsLock(key) && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED
 }

@@ -290,7 +290,9 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		}
 		noneWillCome := finished && queue.Covers(p)
 		if x.postponesFollowers(entry, noneWillCome) {
-			matched = matched || noneWillCome && !x.afterGroup(entry).matched() && (x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5))
+			if !matched && noneWillCome && !x.afterGroup(entry).matched() {
+				matched = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5) // only level 5 asks whether any follower still waited
+			}
 			return
 		}
 		x.followersOf(entry, func(l *boardpb.Lease) bool {
@@ -374,5 +376,8 @@ func (b *Board) Followers(l *boardpb.Lease, each func(*boardpb.Lease) bool) {
 }
 
 func soundAfter(l *boardpb.Lease) bool {
-	return CheckAfter(l.After) == "" && (len(l.After) > 0 && l.Posted || len(l.After) == 0 && !l.Awaiting)
+	if len(l.After) == 0 {
+		return !l.Awaiting
+	}
+	return CheckAfter(l.After) == "" && l.Posted
 }

@@ -17,7 +17,8 @@ import (
 func (x *Txn) matchesRemoved(p Pattern) bool {
 	removed, _ := lookup(x, removedTable, removedKey)
 	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {
-		return (g.DoneWallMs != 0 || g.CancelledWallMs != 0 || !x.AtLevel(Level4)) && p.Covers(groupPattern(g))
+		stillCounts := g.DoneWallMs != 0 || g.CancelledWallMs != 0 || !x.AtLevel(Level4) // EndRun clears these times
+		return stillCounts && p.Covers(groupPattern(g))
 	})
 }
 

@@ -47,7 +47,9 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	for todo := []*boardpb.Lease{l}; len(todo) > 0 && cycle == nil; todo = todo[1:] {
 		s.waitersOf(x, todo[0], func(w *boardpb.Lease) bool {
 			x.s.budget.Spend(2 * budget.Read)
-			if s.Work++; w.Key == l.Key || s.waitsFor[w.Key] != "" || !w.Pending() && !s.ThroughParked {
+			s.Work++
+			wasReached := w.Key == l.Key || s.waitsFor[w.Key] != ""
+			if wasReached || !w.Pending() && !s.ThroughParked {
 				return true
 			}
 			s.waitsFor[w.Key] = todo[0].Key
@@ -74,7 +76,10 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 		x.Dependents(l, visit)
 	}
 	for _, g := range x.groupsMatching(l.Key) {
-		if more && l.Pending() && Covers(g.pattern, l) && !s.entered[g.pattern.text] {
+		if !more || !l.Pending() {
+			break
+		}
+		if Covers(g.pattern, l) && !s.entered[g.pattern.text] {
 			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a step ends
 			x.followersOf(g.pattern.text, visit)
 		}

@@ -34,14 +34,19 @@ func (size *daySize) add(u *boardpb.Usage, sign int32) {
 func isSeries(u *boardpb.Usage) bool { return strings.HasSuffix(u.GetPattern(), "/") }
 
 func (x *Txn) countEventInDay(ev *boardpb.Event) {
-	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && x.AtLevel(Level5) && ev.Surface != boardpb.Surface_SURFACE_PHASE && !IsLock(ev.Key) {
+	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && x.AtLevel(Level5) && !isOfPhaseOrLock(ev) {
 		x.daySeries(ev.Key).Newest[column]++
 	}
 }
 
+func isOfPhaseOrLock(ev *boardpb.Event) bool {
+	return ev.Surface == boardpb.Surface_SURFACE_PHASE || IsLock(ev.Key)
+}
+
 // countLeaseInDay runs before the new lease is stored.
 func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
-	if old.Pending() == l.Pending() && isHeld(old) == isHeld(l) || !x.AtLevel(Level5) || IsLock(key) {
+	staysInColumn := old.Pending() == l.Pending() && isHeld(old) == isHeld(l)
+	if staysInColumn || !x.AtLevel(Level5) || IsLock(key) {
 		return
 	}
 	d := x.daySeries(key)
@@ -65,7 +70,8 @@ func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
 func (x *Txn) daySeries(key string) *boardpb.DaySeries {
 	first := strings.IndexByte(key, '/') + 1
 	name, last := key[:first+strings.IndexByte(key[first:], '/')+1], &x.s.lastSeries
-	if last.b != x.b || last.name != name || last.at != x.s.applied || last.wallMs != x.Wall() {
+	isOfThisEntry := last.at == x.s.applied && last.wallMs == x.Wall()
+	if last.b != x.b || last.name != name || !isOfThisEntry {
 		return x.findSeries(key, name, first)
 	}
 	return last.series
@@ -188,8 +194,14 @@ func (s *soundness) dayHistory() {
 		if !isSeries(r.newest()) {
 			return s.must(d == nil || strings.HasSuffix(name, "/"+earlierSuffix) && len(d.Earlier) <= dayhistory.MaxBytes, "its history of the day is not valid")
 		}
-		_, why := ParsePattern(d.GetPattern())
-		return s.must(why == "" && len(d.Newest) == dayhistory.Columns && len(d.Earlier) == 0 && s.b.day.series <= dayhistory.MaxSeries &&
-			within(d.SinceWallMs, d.BeganWallMs, d.EndedWallMs) && max(d.BeganWallMs, d.EndedWallMs) <= lastWallMs, "its history of the day is not valid")
+		return s.must(isSoundSeries(d) && s.b.day.series <= dayhistory.MaxSeries, "its history of the day is not valid")
 	})
+}
+
+func isSoundSeries(d *boardpb.DaySeries) bool {
+	if _, why := ParsePattern(d.GetPattern()); why != "" {
+		return false
+	}
+	hasOneRow := len(d.Newest) == dayhistory.Columns && len(d.Earlier) == 0
+	return hasOneRow && within(d.SinceWallMs, d.BeganWallMs, d.EndedWallMs) && max(d.BeganWallMs, d.EndedWallMs) <= lastWallMs
 }

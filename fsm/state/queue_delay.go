@@ -43,7 +43,8 @@ func (s *State) delaysInGrace(each func(Deadline) bool) {
 func (x *Txn) DueItems(each func(Deadline) bool) {
 	more := true
 	visit := func(d Deadline) bool {
-		more = more && (d.Board != x.b.name || d.Kind == DeadlineWait || d.Kind == DeadlineRate || each(d))
+		isOfOwnItem := d.Board == x.b.name && d.Kind != DeadlineWait && d.Kind != DeadlineRate
+		more = more && (!isOfOwnItem || each(d))
 		return more
 	}
 	x.s.sortDueGrants()

@@ -98,7 +98,10 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 
 // updateDependents tells the dependents of an item that it is done, or no longer done.
 func (x *Txn) updateDependents(old, l *boardpb.Lease) {
-	if l.Dependents == 0 || isDone(old) == isDone(l) || x.AtLevel(Level4) && x.postponesUnmet(l) {
+	if l.Dependents == 0 || isDone(old) == isDone(l) {
+		return
+	}
+	if x.AtLevel(Level4) && x.postponesUnmet(l) {
 		return
 	}
 	leaseTable.staged(x).reserve(int(l.Dependents))
@@ -127,7 +130,10 @@ func sameUntriedItem(old, l *boardpb.Lease) bool {
 	untried := func(l *boardpb.Lease) bool {
 		return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE && len(l.Previous)+len(l.PartialRefs) == 0
 	}
-	return untried(old) && untried(l) && l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
+	if !untried(old) || !untried(l) {
+		return false
+	}
+	return l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
 }
 
 // Dependents calls each for the items that need l and are neither done nor cancelled. Below feature level 3,

@@ -25,7 +25,8 @@ type needsHash struct {
 
 // covers compares lists by identity: the states of a lease share theirs.
 func (h *needsHash) covers(head []byte, needs []string) bool {
-	return h != nil && len(h.needs) == len(needs) && &h.needs[0] == &needs[0] && bytes.Equal(h.head, head)
+	isSameList := h != nil && len(h.needs) == len(needs) && &h.needs[0] == &needs[0]
+	return isSameList && bytes.Equal(h.head, head)
 }
 
 func (h *needsHash) resume() hash.Hash {

@@ -53,7 +53,10 @@ type queued struct {
 }
 
 func (a queued) before(b queued) bool {
-	return a.pos > 0 && (b.pos == 0 || a.priority < b.priority || a.priority == b.priority && a.pos < b.pos)
+	if a.pos == 0 || b.pos == 0 { // any item comes before none
+		return a.pos > 0
+	}
+	return a.priority < b.priority || a.priority == b.priority && a.pos < b.pos
 }
 
 // follow adds an item if it is ready, or with sign -1 takes it out.

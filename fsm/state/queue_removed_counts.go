@@ -89,7 +89,10 @@ func compareGroups(a, b *boardpb.RemovedGroup) int {
 }
 
 func includes(g, other *boardpb.RemovedGroup) bool {
-	return g.Segments == other.Segments && (g.Prefix == other.Prefix || !g.Whole && strings.HasPrefix(other.Prefix, g.Prefix))
+	if g.Segments != other.Segments {
+		return false
+	}
+	return g.Prefix == other.Prefix || !g.Whole && strings.HasPrefix(other.Prefix, g.Prefix)
 }
 
 // withRemoved returns a copy of groups that counts one more key. No group includes another.
@@ -167,7 +170,8 @@ func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
 			atMost += g.Count
 		}
 	}
-	return atLeast, atMost, removed.GetIncomplete() || removed == nil && b.head.forgottenRev > 0 && b.AtLevel(Level2)
+	forgotUncounted := removed == nil && b.head.forgottenRev > 0 && b.AtLevel(Level2)
+	return atLeast, atMost, removed.GetIncomplete() || forgotUncounted
 }
 
 // removed needs no rev, because no fork reaches back before a removal.
@@ -178,7 +182,13 @@ func (f *forking) removed() {
 func (s *soundness) removed() {
 	removed, _ := removedTable.on(s.b).get(removedKey)
 	groups := removed.GetGroups()
-	s.must(len(removed.GetRuns()) <= maxEndedRuns && len(groups) <= maxRemovedGroups && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, func(g *boardpb.RemovedGroup) bool {
-		return g.Segments > MaxKeySegments || strings.Count(g.Prefix, "/") >= int(g.Segments) || len(g.Prefix) > MaxKeyBytes || g.Unfinished > g.Count || g.Count >= most/maxRemovedGroups
-	}), "its counts of removed items are not valid")
+	withinLimits := len(removed.GetRuns()) <= maxEndedRuns && len(groups) <= maxRemovedGroups
+	sound := withinLimits && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, isUnsoundGroup)
+	s.must(sound, "its counts of removed items are not valid")
+}
+
+func isUnsoundGroup(g *boardpb.RemovedGroup) bool {
+	fitsKeys := g.Segments <= MaxKeySegments && strings.Count(g.Prefix, "/") < int(g.Segments) && len(g.Prefix) <= MaxKeyBytes
+	hasSoundCounts := g.Unfinished <= g.Count && g.Count < most/maxRemovedGroups
+	return !fitsKeys || !hasSoundCounts
 }

@@ -18,7 +18,10 @@ func (s *Schema) Retains() bool { return len(s.retaining) > 0 }
 // expires tells whether the retention of the namespace applies to an item. It spares one whose
 // result another item is still going to need.
 func (s *Space) expires(l *boardpb.Lease) bool {
-	return s.retains() && (isDone(l) || l.Cancelled) && l.Dependents == 0 && l.ExpectedDependents == 0
+	if !s.retains() || !isDone(l) && !l.Cancelled {
+		return false
+	}
+	return l.Dependents == 0 && l.ExpectedDependents == 0
 }
 
 // expiringItems are the done and the cancelled items that a namespace's retention applies to, by rev and key. Each

@@ -106,7 +106,9 @@ func (b *Board) ItemReviews(from string, each func(*boardpb.ItemReview) bool) {
 
 // PutItemReview stages the record of an item's reviews, or drops it if it says nothing.
 func (x *Txn) PutItemReview(v *boardpb.ItemReview) {
-	if v.Key = strings.Clone(v.Key); v.Generation > 0 || v.Offer != nil || len(v.Notes) > 0 || v.Failed != nil {
+	v.Key = strings.Clone(v.Key)
+	isUnderReview := v.Generation > 0 || v.Offer != nil
+	if isUnderReview || len(v.Notes) > 0 || v.Failed != nil {
 		if v.Failed != nil && v.Failed != x.ItemReview(v.Key).GetFailed() {
 			x.noteAttached(v.Failed.Attachments)
 		}
@@ -179,22 +181,43 @@ func (f *forking) pointers() {
 
 func (s *soundness) reviews() {
 	reviewTable.on(s.b).scan(func(key string, r *Record[*boardpb.ItemReview]) bool {
-		v, l := r.newest(), s.b.lease(key)
-		sound := l != nil && v.Generation <= l.Generation && len(listedNotes(v, l, l.Generation)) == len(v.Notes) &&
-			len(v.Offer.GetResult()) <= MaxValueBytes && len(v.Offer.GetCites()) <= MaxCites && areSoundFiles(offeredFiles(v)) &&
-			areSoundFiles(v.CarriedFiles) && areSoundFiles(v.Failed.GetAttachments()) && v.Failed.GetGeneration() <= l.Generation &&
-			len(v.Offer.GetRepeatedStep()) <= boardpb.MaxStepNameBytes &&
-			(v.Offer.GetResultsKey() == "" || CheckKey(v.Offer.ResultsKey) == "")
-		for i, n := range v.Notes {
-			sound = sound && (i == 0 || n.Generation < v.Notes[i-1].Generation) &&
-				len(n.Note) > 0 && len(n.Note) <= limits.MaxReviewNoteBytes && n.WallMs >= 0 && n.WallMs <= lastWallMs
-		}
-		return s.must(sound, "the review of %q is not valid", key)
+		return s.must(isSoundReview(r.newest(), s.b.lease(key)), "the review of %q is not valid", key)
 	})
 	s.must(pointerTable.on(s.b).len() <= limits.MaxPointers, "it has too many pointers")
 	pointerTable.on(s.b).scan(func(name string, r *Record[*boardpb.Pointer]) bool {
 		v := r.newest()
-		return s.must(name != "" && len(name) <= limits.MaxPointerNameBytes && len(v.Value) > 0 && len(v.Value) <= limits.MaxPointerBytes &&
-			v.WallMs >= 0 && v.WallMs <= lastWallMs, "the pointer %q is not valid", name)
+		hasSoundName := name != "" && len(name) <= limits.MaxPointerNameBytes
+		hasSoundValue := len(v.Value) > 0 && len(v.Value) <= limits.MaxPointerBytes
+		hasSoundTime := v.WallMs >= 0 && v.WallMs <= lastWallMs
+		return s.must(hasSoundName && hasSoundValue && hasSoundTime, "the pointer %q is not valid", name)
 	})
+}
+
+// isSoundReview checks a record against its item, which may be nil.
+func isSoundReview(v *boardpb.ItemReview, l *boardpb.Lease) bool {
+	if l == nil || v.Generation > l.Generation || v.Failed.GetGeneration() > l.Generation {
+		return false
+	}
+	hasSoundFiles := areSoundFiles(offeredFiles(v)) && areSoundFiles(v.CarriedFiles) && areSoundFiles(v.Failed.GetAttachments())
+	return hasSoundFiles && isSoundOffer(v.Offer) && hasSoundNotes(v, l)
+}
+
+func isSoundOffer(o *boardpb.Offer) bool {
+	withinLimits := len(o.GetResult()) <= MaxValueBytes && len(o.GetCites()) <= MaxCites && len(o.GetRepeatedStep()) <= boardpb.MaxStepNameBytes
+	return withinLimits && (o.GetResultsKey() == "" || CheckKey(o.ResultsKey) == "")
+}
+
+func hasSoundNotes(v *boardpb.ItemReview, l *boardpb.Lease) bool {
+	if len(listedNotes(v, l, l.Generation)) != len(v.Notes) {
+		return false
+	}
+	for i, n := range v.Notes {
+		isNewestFirst := i == 0 || n.Generation < v.Notes[i-1].Generation
+		hasSoundText := len(n.Note) > 0 && len(n.Note) <= limits.MaxReviewNoteBytes
+		hasSoundTime := n.WallMs >= 0 && n.WallMs <= lastWallMs
+		if !isNewestFirst || !hasSoundText || !hasSoundTime {
+			return false
+		}
+	}
+	return true
 }

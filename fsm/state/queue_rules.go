@@ -195,11 +195,17 @@ func (s *soundness) rules() {
 	ruleTable.on(s.b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		r := rec.newest()
 		_, why := ParsePattern(pattern)
-		rate := r.Rate == nil && len(r.Grants) == 0 || r.Rate.GetCount() > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
-		budgets := len(r.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Budgets, isUnsoundBudget)
-		return s.must(why == "" && rate && budgets && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) }),
-			"the queue rule of %q is not valid", pattern)
+		hasSoundBudgets := len(r.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Budgets, isUnsoundBudget)
+		return s.must(why == "" && hasSoundRate(r) && hasSoundBudgets, "the queue rule of %q is not valid", pattern)
 	})
+}
+
+func hasSoundRate(r *boardpb.QueueRule) bool {
+	if r.Rate == nil {
+		return len(r.Grants) == 0
+	}
+	withinLimits := r.Rate.Count > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
+	return withinLimits && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) })
 }
 
 // Rule returns the rule with exactly this pattern, or nil. Change only a copy of it.
@@ -225,7 +231,9 @@ func (x *Txn) PutRule(r *boardpb.QueueRule) {
 }
 
 func saysSomething(r *boardpb.QueueRule) bool {
-	return r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing || r.Fair || len(r.Budgets) > 0
+	limitsGrants := r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
+	changesGrants := r.Paused || limitsGrants || r.Fair
+	return changesGrants || r.Open || r.Finishing
 }
 
 // AddsRule tells whether this Txn makes a rule, which governs grants only from the next commit on.

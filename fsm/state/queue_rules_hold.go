@@ -51,7 +51,12 @@ func (h Hold) Stops() bool {
 
 // or prefers what does not end by itself, and then the budget that stays spent for longest.
 func (h Hold) or(other Hold) Hold {
-	if h.Why == "" || !h.Stops() && (other.Stops() || other.Why == boardpb.FieldBudget && other.Until > h.Until) {
+	switch {
+	case h.Why == "":
+		return other
+	case h.Stops():
+		return h
+	case other.Stops(), other.Why == boardpb.FieldBudget && other.Until > h.Until:
 		return other
 	}
 	return h
@@ -125,7 +130,8 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 		old, _ := ruleTable.on(x.b).get(r.pattern.text)
 		before, after := RuleState{old, r.pattern, r.counts.running}, x.ruleState(r)
 		opened := before.Hold(1, 1).Why != "" && after.Hold(1, 1).Why == ""
-		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || old.GetMaxRunning() > 0 && r.staged.running < 0)
+		freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
+		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || freesLease) // a claim of several keys, or a takeover
 		if (opened || mayFitNow) && x.awaited(r.pattern) {
 			eased = append(eased, r.pattern)
 		}

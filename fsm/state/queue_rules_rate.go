@@ -42,8 +42,12 @@ func (x *Txn) CountGrant(key string) {
 func nextSlide(r *boardpb.QueueRule) int64 {
 	t := oldestGrantEnd(r)
 	for _, s := range r.GetBudgets() {
-		if per := s.Budget.GetPerMs(); per > 0 && len(s.Spent) > 0 && (t == 0 || s.Spent[0].TMs+per < t) {
-			t = s.Spent[0].TMs + per
+		per := s.Budget.GetPerMs()
+		if per <= 0 || len(s.Spent) == 0 {
+			continue
+		}
+		if end := s.Spent[0].TMs + per; t == 0 || end < t {
+			t = end
 		}
 	}
 	return t

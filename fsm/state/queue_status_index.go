@@ -24,7 +24,9 @@ func Retrying(l *boardpb.Lease) bool {
 	if len(l.GetPrevious()) > 0 && leaseinfo.Suspension(l.Previous[0]) != "" {
 		return false
 	}
-	return l.Posted && (l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Attempts > 0 || isHeld(l) && l.Attempts > 1)
+	awaitsRetry := l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Attempts > 0
+	runsAgain := isHeld(l) && l.Attempts > 1
+	return l.Posted && (awaitsRetry || runsAgain)
 }
 
 func isTried(l *boardpb.Lease) bool {
@@ -114,7 +116,7 @@ func (b *Board) RetryingKeys(from string, each func(key string) bool) {
 func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boardpb.NamespaceCounts {
 	c := new(boardpb.NamespaceCounts)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
-		if !IsLock(key) && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED && matches(key) {
+		if isItemRecord(key, l) && matches(key) {
 			countStatus(c, l.status(), 1)
 			c.Entries++
 		}

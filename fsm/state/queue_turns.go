@@ -68,7 +68,11 @@ func (r *ruleIndex) groupOf(key string) *turnGroup {
 
 // countForTurns follows a staged change of a lease.
 func (x *Txn) countForTurns(old, l *boardpb.Lease) {
-	if x.b.fairRules == 0 || isHeld(old) == isHeld(l) && old.GetQueuePos() == l.QueuePos || x.Space(l.Key) == nil {
+	if x.b.fairRules == 0 {
+		return
+	}
+	countsAsBefore := isHeld(old) == isHeld(l) && old.GetQueuePos() == l.QueuePos
+	if countsAsBefore || x.Space(l.Key) == nil {
 		return
 	}
 	for _, r := range x.b.rulesOf(l.Key) {

@@ -23,7 +23,10 @@ func (a turn) Before(b turn) bool {
 	if a.running != b.running {
 		return a.running < b.running
 	}
-	return a.since < b.since || a.since == b.since && a.group != b.group && a.group.id < b.group.id
+	if a.since != b.since {
+		return a.since < b.since
+	}
+	return a.group != b.group && a.group.id < b.group.id
 }
 
 func (a queued) Before(b queued) bool { return a.before(b) }

@@ -64,10 +64,21 @@ func (p *packed) readDone(l *boardpb.Lease, room *attemptRoom) beforeDone {
 }
 
 func repeatsLease(p *boardpb.Previous, l *boardpb.Lease) bool {
-	return p.Owner == l.Owner && p.Loop == l.Loop && p.Generation == l.Generation && p.EndedBy == l.EndedBy &&
-		p.EndedTMs == l.EndedTMs && p.EndedWallMs == l.EndedWallMs && p.Reason == "" && len(p.PartialRefs) == 0 && p.PartialOmitted == 0 &&
-		p.InputRef == "" && len(p.OutdatedRefs) == 0 && !p.Stopped && !p.BlamesItem &&
-		!p.Refunded && p.DroppedAfter == 0
+	sameGrant := p.Owner == l.Owner && p.Loop == l.Loop && p.Generation == l.Generation
+	sameEnding := p.EndedBy == l.EndedBy && p.EndedTMs == l.EndedTMs && p.EndedWallMs == l.EndedWallMs
+	return sameGrant && sameEnding && hasNoDetails(p)
+}
+
+// hasNoDetails tells whether an attempt sets no field beyond those of its grant and its ending.
+func hasNoDetails(p *boardpb.Previous) bool {
+	hasPartialWork := len(p.PartialRefs) > 0 || p.PartialOmitted != 0
+	hasOldInput := p.InputRef != "" || len(p.OutdatedRefs) > 0
+	explainsEnding := p.Reason != "" || p.Stopped || p.BlamesItem
+	changesNumbering := p.Refunded || p.DroppedAfter != 0
+	if hasPartialWork || hasOldInput {
+		return false
+	}
+	return !explainsEnding && !changesNumbering
 }
 
 // undoCompletion turns a done state into the held one, and undoClaim turns that into the ready one.
@@ -86,7 +97,8 @@ func (was beforeDone) undoClaim(l *boardpb.Lease) {
 
 // mayFold tells whether fold is worth trying on a state.
 func mayFold(l *boardpb.Lease) bool {
-	return isDone(l) && len(l.Previous) == 1 && len(l.Needs)+len(l.After) == 0 && !strings.Contains(l.Key, "@")
+	isDoneAtOnce := isDone(l) && len(l.Previous) == 1
+	return isDoneAtOnce && len(l.Needs)+len(l.After) == 0 && !strings.Contains(l.Key, "@") // readDone takes a key with @ for a ref
 }
 
 // fold makes one record of the three states of an item, or returns nil. done has passed mayFold, held is the

@@ -78,7 +78,8 @@ func (b Budget) Reserve() uint64 { return b.Bytes / reserveShare }
 func BudgetOf(c *boardpb.ClusterRecord) Budget {
 	b := Budget{Source: boardpb.BudgetFromAssumption}
 	for _, n := range c.Nodes {
-		if !n.Removed && n.MemoryBytes > 0 && (b.Smallest == nil || n.MemoryBytes < b.Smallest.MemoryBytes) {
+		hasTold := !n.Removed && n.MemoryBytes > 0
+		if hasTold && (b.Smallest == nil || n.MemoryBytes < b.Smallest.MemoryBytes) {
 			b.Smallest, b.Source = n, boardpb.BudgetFromMemory
 		}
 	}

@@ -8,7 +8,8 @@ const WallSlackMs = 2000
 
 // nextWall is wall time after a stamp. A stamp of 0 carries none.
 func (s *State) nextWall(stamp int64) int64 {
-	if stamp > 0 && stamp < s.cluster.WallMs-WallSlackMs && s.AtLevel(Level3) && !planted.Bug("M46") {
+	clockWasSetBack := stamp > 0 && stamp < s.cluster.WallMs-WallSlackMs
+	if clockWasSetBack && s.AtLevel(Level3) && !planted.Bug("M46") {
 		return stamp
 	}
 	return max(stamp, s.cluster.WallMs)

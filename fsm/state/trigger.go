@@ -92,8 +92,12 @@ func CheckItemPrefix(prefix string) string {
 }
 
 func isSoundTrigger(t *boardpb.Trigger) bool {
-	return hasSoundCause(t) && CheckName(t.Name) == "" && CheckItemPrefix(t.Post) == "" && t.Event > 0 && t.Event <= lastTriggerEvent &&
-		t.Author != "" && len(t.Author) <= MaxPrincipal && hasSoundStall(t)
+	hasKnownEvent := t.Event > 0 && t.Event <= lastTriggerEvent
+	hasSoundAuthor := t.Author != "" && len(t.Author) <= MaxPrincipal
+	if !hasSoundCause(t) || !hasKnownEvent || !hasSoundAuthor {
+		return false
+	}
+	return CheckName(t.Name) == "" && CheckItemPrefix(t.Post) == "" && hasSoundStall(t)
 }
 
 func (s *soundness) triggers() {

@@ -78,8 +78,15 @@ func (f *forking) firings() {
 
 func isSoundFiring(f *boardpb.Firing, head uint64) bool {
 	ref, why := ParseRef(f.Ref)
-	return why == "" && ref.String() == f.Ref && f.Rev <= head && (len(f.Value) == 0 || json.Valid(f.Value)) && len(f.Triggers) > 0 &&
-		isSoundLineage(f.Lineage) && areSoundFiles(f.Attachments) && !slices.ContainsFunc(f.Triggers, func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) || t.Event == onSchedule })
+	if namesEvent := why == "" && ref.String() == f.Ref && f.Rev <= head; !namesEvent {
+		return false
+	}
+	hasSoundValue := len(f.Value) == 0 || json.Valid(f.Value)
+	if !hasSoundValue || !isSoundLineage(f.Lineage) || !areSoundFiles(f.Attachments) {
+		return false
+	}
+	cannotOweItem := func(t *boardpb.Trigger) bool { return !isSoundTrigger(t) || t.Event == onSchedule }
+	return len(f.Triggers) > 0 && !slices.ContainsFunc(f.Triggers, cannotOweItem)
 }
 
 // PutFiring stages a firing, or removes one that no trigger owes an item any more.

@@ -151,5 +151,7 @@ func hasSoundStall(t *boardpb.Trigger) bool {
 	if n := t.Stall.GetNotices(); proto.Size(n) > stall.MaxTextBytes || t.RoundsNoticeWallMs < 0 {
 		return false
 	}
-	return t.StalledForMs >= stall.GrainMs && t.StalledForMs <= MaxDelayMs && !t.CatchingUp && len(t.Stall.GetCause())+len(t.Stall.GetReason()) <= stall.MaxTextBytes
+	hasSoundTime := t.StalledForMs >= stall.GrainMs && t.StalledForMs <= MaxDelayMs
+	textsFit := len(t.Stall.GetCause())+len(t.Stall.GetReason()) <= stall.MaxTextBytes
+	return hasSoundTime && !t.CatchingUp && textsFit
 }

@@ -29,17 +29,40 @@ func (x *Txn) leasesOfStep() []stagedChange[*boardpb.Lease] {
 func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 	o, owner := step.GetComplete(), x.Loop(cmp.Or(step.Loop, loop))
 	switch {
-	case x.changed == 0 && !x.commitsOnlyStore(), x.mayFire(step),
-		owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE || len(owner.Untold) > 0,
-		!x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)): // only a commit prices what was staged
+	case x.changed == 0 && !x.commitHasNoSideEffects(): // only asked while nothing is staged
+		return false
+	case x.mayFire(step):
+		return false
+	case owner.GetState() != boardpb.LoopState_LOOP_STATE_ACTIVE, len(owner.Untold) > 0: // Untold lists lost leases that its answer must report
+		return false
+	case !x.HasRoom(uint64(len(o.GetResult()) + (x.earlier.count+2)*stepBytes)): // only a commit prices what was staged
 		return false
 	case o == nil: // a claim that joins a batch under a rule looks at the committed leases of its loop
 		return step.GetClaimNext() != nil && (!step.Joins || x.b.budgets == 0)
 	}
+	return x.isPlainCompletion(o) && !x.othersWaitFor(o.Key)
+}
+
+// isPlainCompletion tells whether a completion does no more than end a held item and store its result.
+func (x *Txn) isPlainCompletion(o *boardpb.Complete) bool {
 	l, k := x.Lease(o.Key), x.Key(o.Key)
-	return isHeld(l) && l.Generation == o.Generation && leaseTable.staged(x).lookup(o.Key) == nil && !hasLineage(l) &&
-		k.Live() && len(k.versions) < x.b.maxHistory() && len(o.Cites)+len(o.Attachments) == 0 && (o.ResultsKey == "" || x.Key(o.ResultsKey) == nil) &&
-		x.ItemReview(o.Key) == nil && !x.AwaitedByName(o.Key) && !x.anyAwaited(x.b.rulesOf(o.Key)) && !x.mayUnblock(o.Key, 1)
+	switch {
+	case !isHeld(l), l.Generation != o.Generation: // the caller does not hold the item
+	case leaseTable.staged(x).lookup(o.Key) != nil: // an earlier step has changed the item
+	case hasLineage(l): // the rules of lineage read indexes that only a commit updates
+	case !k.Live(), len(k.versions) >= x.b.maxHistory(): // the key is deleted, or the result may push a version out of its history
+	case len(o.Cites)+len(o.Attachments) > 0: // only a commit indexes citations and files
+	case o.ResultsKey != "" && x.Key(o.ResultsKey) != nil: // the result goes to another key that has a history
+	case x.ItemReview(o.Key) != nil: // the completion may be only an offer
+	default:
+		return true
+	}
+	return false
+}
+
+// othersWaitFor tells whether the completion of an item may serve a waiting claim, or unblock another item.
+func (x *Txn) othersWaitFor(key string) bool {
+	return x.AwaitedByName(key) || x.anyAwaited(x.b.rulesOf(key)) || x.mayUnblock(key, 1)
 }
 
 // mayUnblock tells whether ending an item may make another ready. ending is how many items end together, this one included.
@@ -52,13 +75,22 @@ func (x *Txn) mayUnblock(key string, ending int) bool {
 		slices.ContainsFunc(x.groupsMatching(key), func(g *afterGroup) bool { return g.followers > 0 && g.now().pending <= ending })
 }
 
-// commitsOnlyStore tells that nothing on the board goes on with each commit, or looks at each one's events.
-func (x *Txn) commitsOnlyStore() bool {
+// commitHasNoSideEffects tells whether a commit would only store what was staged. Otherwise the board has work that
+// goes on with each commit, or something on it looks at the events of each one.
+func (x *Txn) commitHasNoSideEffects() bool {
 	b := x.b
-	return x.AtLevel(Level5) && !x.AnyDue() && !x.Unsettled() && (b.retentionPutOff || !b.schema.Retains()) &&
-		(b.rules.empty() || x.T() >= x.s.cluster.GraceUntilMs) && // during the grace, a grant can make the deadline of a rate due
-		b.firingBytes+b.wanted.news.Len()+b.wanted.uneven+b.lineage.ancestry.unused.Len() == 0 &&
-		b.tombs.Len() <= b.maxTombstones() && b.lineage.runs.unused.Len() <= maxUnusedRuns
+	switch {
+	case !x.AtLevel(Level5):
+	case x.AnyDue(), x.Unsettled(): // a deadline has passed, or a follow-up has work left
+	case !b.retentionPutOff && b.schema.Retains(): // retention runs after each commit
+	case !b.rules.empty() && x.T() < x.s.cluster.GraceUntilMs: // during the grace after an election, a grant can make the deadline of a rate due
+	case b.firingBytes > 0: // triggers owe items
+	case b.wanted.news.Len()+b.wanted.uneven > 0: // somebody waits for news, for several keys, or for a takeover
+	case b.lineage.ancestry.unused.Len() > 0, b.tombs.Len() > b.maxTombstones(), b.lineage.runs.unused.Len() > maxUnusedRuns: // each commit drops some of these
+	default:
+		return true
+	}
+	return false
 }
 
 // mayFire tells whether a step may make a trigger post an item.
@@ -79,11 +111,8 @@ func (x *Txn) anyAwaited(rules []*ruleIndex) bool {
 // NextStep ends the running step without a commit, and tells whether it could. That step must have done no more than
 // complete one item and grant another, and both steps must have passed MayShare.
 func (x *Txn) NextStep() bool {
-	usual := tableSet(1<<entryTable.position | 1<<leaseTable.position | 1<<loopTable.position | 1<<windowTable.position |
-		1<<usageTable.position | 1<<logTable.position | 1<<ruleTable.position)
 	changes := x.leasesOfStep()
-	if x.changed&^usual != 0 || len(x.turns)+len(x.cited) > 0 || x.anyAwaited(x.rules) || len(x.FinishedRules()) > 0 ||
-		slices.ContainsFunc(changes, func(ch stagedChange[*boardpb.Lease]) bool { return !isHeld(ch.v) && !isDone(ch.v) || hasLineage(ch.v) }) {
+	if x.stepNeedsCommit(changes) {
 		return false
 	}
 	for _, ch := range changes {
@@ -96,6 +125,25 @@ func (x *Txn) NextStep() bool {
 	x.head.rev = x.PendingRev()
 	x.earlier = earlierSteps{x.earlier.count + 1, len(x.events), x.earlier.leases + len(changes)}
 	return true
+}
+
+// stepNeedsCommit tells whether the running step, which has staged these leases, has done something that the next step
+// could see only after a commit.
+func (x *Txn) stepNeedsCommit(changes []stagedChange[*boardpb.Lease]) bool {
+	usualTables := tableSet(1<<entryTable.position | 1<<leaseTable.position | 1<<loopTable.position | 1<<windowTable.position |
+		1<<usageTable.position | 1<<logTable.position | 1<<ruleTable.position)
+	switch {
+	case x.changed&^usualTables != 0:
+		return true
+	case len(x.turns)+len(x.cited) > 0: // it has moved a group under a fair rule, or has cited something
+		return true
+	case x.anyAwaited(x.rules), len(x.FinishedRules()) > 0: // a waiting claim may get room, or a queue has finished
+		return true
+	}
+	return slices.ContainsFunc(changes, func(ch stagedChange[*boardpb.Lease]) bool {
+		isGrantOrCompletion := isHeld(ch.v) || isDone(ch.v)
+		return !isGrantOrCompletion || hasLineage(ch.v)
+	})
 }
 
 // followQueues puts a ready item into its queues, or with sign -1 takes it out, and leaves all counts to the commit.
@@ -122,14 +170,19 @@ func (x *Txn) needsPromptRetention(steps []*boardpb.WorkStep) bool {
 	}
 	return x.AnyDue() || x.Unsettled() || slices.ContainsFunc(steps, func(step *boardpb.WorkStep) bool {
 		key := cmp.Or(step.GetComplete().GetKey(), step.GetFail().GetKey(), step.GetRelease().GetKey())
-		return x.mayFire(step) || followed && CheckKey(key) == "" && x.mayUnblock(key, len(steps))
+		if x.mayFire(step) {
+			return true
+		}
+		return followed && CheckKey(key) == "" && x.mayUnblock(key, len(steps))
 	})
 }
 
 // PutOffRetention runs some steps of a batch, and lets the done items that they push out become due only afterwards,
 // so that one commit removes them all. A board that may need their room removes them after each step.
 func (s *State) PutOffRetention(name string, steps []*boardpb.WorkStep, run func()) {
-	if b := s.boards[name]; b.schema.Retains() && s.AtLevel(Level5) && b.firingBytes == 0 && !s.RetentionDue(name) {
+	b := s.boards[name]
+	mayPutOff := b.schema.Retains() && s.AtLevel(Level5) && b.firingBytes == 0 // the items that triggers owe may need the room
+	if mayPutOff && !s.RetentionDue(name) {
 		need := 0
 		for _, step := range steps {
 			need += stepBytes + len(step.GetComplete().GetResult())

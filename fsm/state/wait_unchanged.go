@@ -87,7 +87,8 @@ func (c *sinceCheck) marksAreOld() bool {
 			return false
 		}
 		ref, _ := ParseRef(text)
-		old = c.look() && (r.newest().Rev <= c.rev || r.newest().Loop == c.loop || !c.names.Match(ref.Key))
+		isNews := r.newest().Rev > c.rev && r.newest().Loop != c.loop && c.names.Match(ref.Key)
+		old = c.look() && !isNews
 		return old
 	})
 	return old

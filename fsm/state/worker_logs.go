@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -116,7 +117,8 @@ func (s *State) TrimLogs() {
 		var oldest, board, id string
 		for name := range s.logging { // the least one does not depend on the order
 			age, first, _ := s.boards[name].logs.byAge.Min()
-			if !s.Paused(name) && (board == "" || age < oldest || age == oldest && name < board) {
+			isOldest := board == "" || cmp.Or(strings.Compare(age, oldest), strings.Compare(name, board)) < 0
+			if !s.Paused(name) && isOldest {
 				oldest, board, id = age, name, first
 			}
 		}
@@ -195,7 +197,8 @@ func (s *soundness) logs() {
 			s.must(piece.Offset >= ends[piece.Stdout] && piece.Offset < most, "the log of %q is not in order", v.Key)
 			ends[piece.Stdout] = piece.Offset + uint64(len(piece.Data))
 		}
-		return s.must(ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces && within(v.RetryTMs) &&
-			within(v.KeepsOutputTMs) && CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == ""), "the log of %q is not valid", v.Key)
+		outputFits := ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces
+		hasSoundNames := CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == "")
+		return s.must(outputFits && within(v.RetryTMs, v.KeepsOutputTMs) && hasSoundNames, "the log of %q is not valid", v.Key)
 	})
 }

@@ -216,7 +216,8 @@ func (x *Txn) hasNewerResults(l *boardpb.Lease) (newer bool) {
 		p, _ := ParsePattern(entry)
 		leaseTable.on(x.b).index.Ascend(p.Prefix(), func(key string, r *Record[storedLease]) bool {
 			x.s.budget.Spend(budget.Key)
-			if (r.newest().now.Rev > inputsRev || !x.leaseUnchanged(key)) && p.Match(key) && key != l.Key {
+			mayHaveChanged := r.newest().now.Rev > inputsRev || !x.leaseUnchanged(key)
+			if mayHaveChanged && p.Match(key) && key != l.Key {
 				source := x.Lease(key)
 				isInput := p.Literal() || Covers(p, source) && !x.CameDuringWaits(l, source)
 				newer = source.GetPosted() && isInput &&
