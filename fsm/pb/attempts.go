@@ -1,6 +1,6 @@
 package boardpb
 
-// StepsUse stands for the stored steps of jobs where the use of a board's room names a namespace.
+// StepsUse stands in the place of a namespace where a report on a board's room counts the stored steps of jobs.
 const StepsUse = "steps of jobs"
 
 // The limits of a job's steps.
@@ -25,7 +25,7 @@ const (
 	FieldLeftToOthers = "left_to_others" // the ready items wait for a worker that has not failed them
 	FieldBackingOff   = "backing_off"    // the worker has failed several items in a row, and must pause
 
-	// Only a worker whose WorkerPolicy asks for them gets these three.
+	// Only a worker whose WorkerPolicy asks for them gets these three. Each slot of a worker runs one job at a time.
 	FieldLeftToOtherSlots = "left_to_other_slots" // another slot of the worker may get an item
 	FieldRidingOut        = "riding_out"          // no job has succeeded since the ready items failed
 	FieldSlotPaused       = "slot_paused"         // this slot keeps failing, and pauses; another slot may get an item

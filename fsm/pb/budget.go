@@ -1,6 +1,6 @@
 package boardpb
 
-// From feature level 3 on, a new board that names no limits gets these.
+// From feature level 3 on, a new board that names no limits gets these as its limits on a value and on the whole board.
 const (
 	NewBoardValueBytes = 512 << 10
 	WholeBudget        = 1 << 40 // as max_board_bytes: only the cluster's memory budget limits the board

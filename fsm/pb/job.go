@@ -1,7 +1,8 @@
 package boardpb
 
-// FieldJob marks an answer of the code unavailable that only asks for patience. If it is unknown whether
-// the command was done, the command runs as a Job. Otherwise the command must wait for another one's.
+// FieldJob marks an answer of the code unavailable that only asks for patience, because of a Job: a long operation on a
+// whole board. If the answer's Proposed is unknown, the command itself runs as that Job. Otherwise the command must wait
+// for the Job of another one.
 const FieldJob = "job"
 
 // WaitsForJob tells whether the same command, sent again, gets its real answer once a Job has ended.

@@ -12,7 +12,7 @@ const LockPrefix = "lock:"
 // Human is the name under which agents reach a person.
 const Human = "human"
 
-// FieldDeadlock is the case of not_ready in which a lock's holder waits, directly or through others, for the caller.
+// FieldDeadlock marks a refusal of the code not_ready in which a lock's holder waits, directly or through others, for the caller.
 const FieldDeadlock = "deadlock"
 
 // LockKey is the key of the lease that locks a path. Spellings such as a/b, ./a/b and a//b/ give one key.

@@ -6,7 +6,7 @@ const (
 	FieldRunningLimit = "running_limit"
 	FieldRateLimit    = "rate_limit"
 	FieldAssigned     = "assigned"  // to another name
-	FieldCancelled    = "cancelled" // the item is
+	FieldCancelled    = "cancelled" // the item is cancelled
 	FieldFinished     = "finished"  // the queue was open, and its last item has ended
 )
 

@@ -8,7 +8,7 @@ const MaxWorkSteps = 256
 const FieldAnswerFull = "answer_full"
 
 // FieldRunsAlone is the field of a claim with WorkStep.Joins that was granted nothing, because a retried item would
-// have had company. The next item keeps its place in the queue.
+// have shared a batch with others. The next item keeps its place in the queue.
 const FieldRunsAlone = "runs_alone"
 
 // RunsAlone is the answer with that field to a claim of a pattern.

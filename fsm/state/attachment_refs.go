@@ -10,9 +10,11 @@ import (
 	"raftboard/internal/fsm/attachname"
 )
 
-// A board counts its references to each content. The counts are derived from its records, so a fork, a restore and
-// a deleted board need no bookkeeping, and a sweep can ask who uses a file at the moment when it is applied.
+// A board counts how often its records refer to each attached file. The counts are derived from the records, so a fork,
+// a restore and a deleted board need no bookkeeping. A sweep, which is the command that removes unused files, can
+// therefore ask who uses a file at the moment when it is applied.
 
+// areSoundFiles checks a list of files that was loaded. A stored record holds no tickets, which are secrets.
 func areSoundFiles(files []*boardpb.Attachment) bool {
 	return filelist.Check(files) == "" && !slices.ContainsFunc(files, func(a *boardpb.Attachment) bool { return a.Ticket != "" })
 }
@@ -48,7 +50,7 @@ func (t *totals) publish() *numberMap {
 	return t.shown
 }
 
-// refer counts references, or with sign -1 takes them away.
+// refer counts one reference to each of the files, or with sign -1 takes them away. A file counts by its hash and size.
 func (b *board) refer(files []*boardpb.Attachment, sign int) {
 	for _, a := range files {
 		b.meter.spend(2)
@@ -83,7 +85,7 @@ func editedFiles(f *boardpb.FollowUp) []*boardpb.Attachment {
 	return f.GetCommand().GetEditItems().GetAttachments().GetAttachments()
 }
 
-// referStaged follows the changes of a table, before they are committed.
+// referStaged updates the counts for the staged changes of a table. It must run before those are committed.
 func referStaged[V any](x *Txn, t *plainTable[V], files func(V) []*boardpb.Attachment) {
 	for _, ch := range t.staged(x).list {
 		old, _ := t.on(x.b).get(ch.key)
@@ -96,7 +98,7 @@ func referAll[V any](b *board, t *plainTable[V], files func(V) []*boardpb.Attach
 	t.on(b).scan(func(_ string, r *Record[V]) bool { b.refer(files(r.newest()), +1); return true })
 }
 
-// recountReferences leaves the histories of keys to recountCites, which walks them anyway.
+// recountReferences derives the counts anew. It leaves the histories of keys to recountCites, which walks them anyway.
 func (b *board) recountReferences() {
 	b.references, b.referredBytes = totals{}, 0
 	referAll(b, sparedTable, (*packed).attachments)
@@ -121,8 +123,8 @@ func (x *Txn) AttachmentCount(key string) (n int) {
 // HasAttachments tells whether the board refers to any file.
 func (b *Board) HasAttachments() bool { return treesOf(b).references != nil }
 
-// HoldsTickets tells that an edit with files is in progress. Its stored command is the only record of a board with tickets.
-// The board may be nil.
+// HoldsTickets tells that an edit with files is in progress. Its stored command is the only record of a board that
+// holds tickets, which are secrets. The board may be nil.
 func (b *Board) HoldsTickets() bool {
 	return b != nil && !followUpTable.all(b.published, func(f *boardpb.FollowUp) bool { return len(editedFiles(f)) == 0 })
 }

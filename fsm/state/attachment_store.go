@@ -11,21 +11,24 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The cluster's board has the records of what is in the store of attachments. Callers change only copies of them.
+// The bytes of attachments lie in a store outside the replicated state. This file has the records that say what that
+// store holds: one for each upload, and one for each distinct content. All boards share them, so they are on the
+// cluster's own board. Callers change only copies of them.
 
 var (
 	uploadTable     = new(plainTable[*boardpb.Upload])     // constant: by id
 	storedFileTable = new(plainTable[*boardpb.StoredFile]) // constant: by hash
 )
 
-// storedFileMemory is the price of both kinds of record, so that the end of an upload and a removal need no room.
+// storedFileMemory is the price of both kinds of record in the memory budget. With one price, a record of one kind can
+// replace one of the other kind, as at the end of an upload, even if the budget is used up.
 const storedFileMemory = 1024
 
-// storeIndex is derived from those records.
+// storeIndex is derived from the records of uploads and stored files.
 type storeIndex struct {
 	bytes    totals // by board, what counts against its limit; under ClusterBoard, the size of all files
-	arriving totals // the part of that which is not attached yet
-	uploads  totals // the ids of those that became files
+	arriving totals // the part of those bytes which is not attached yet
+	uploads  totals // the ids of the uploads that became files
 }
 
 func (e *encoder) upload(board string, v *boardpb.Upload) Sum {
@@ -183,7 +186,7 @@ func (s *State) FileUsers(hashes []string) (users map[string][]string, complete 
 	return users, s.Job() == nil && s.boards[ClusterBoard].newestPart() == nil
 }
 
-// FileUsers does the same for all contents.
+// FileUsers is State.FileUsers for all contents.
 func (v *View) FileUsers() (users map[string][]string, complete bool) {
 	users = map[string][]string{}
 	boardsOf(v).Scan(func(name string, p *published) bool {
@@ -212,7 +215,7 @@ func (v *View) StoredFile(sha string) *boardpb.StoredFile {
 	return f
 }
 
-// StoredFile is that of the board's View.
+// StoredFile is View.StoredFile of the board's View.
 func (b *Board) StoredFile(sha string) *boardpb.StoredFile { return b.view.StoredFile(sha) }
 
 // Upload returns the record of an upload, or nil.

@@ -8,6 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// An older client cannot read the records of newer feature levels, so its backup is converted down to its own level.
+//
 // docs/upgrade.md lists the losses of a converted backup that need an operator. A backup for level 1 or 2 has these smaller ones too:
 //   - It lacks the answers to the steps of a batch, so a retry of that batch is refused as expired_request, and runs nothing.
 //   - A cancelled item becomes a parked one, with its reason.
@@ -64,7 +66,7 @@ func (v *View) BackupAt(level uint32) (Backup, *boardpb.ClusterRecord, error) {
 	return backup, cluster, nil
 }
 
-// olderBackup takes each record down one feature level after the other.
+// olderBackup is a Backup for a lower feature level. It converts each record as it is exported, one level after the other.
 type olderBackup struct {
 	view    *View
 	source  Backup
@@ -81,7 +83,8 @@ type olderBackup struct {
 
 type keyOfBoard struct{ board, key string }
 
-// newOlderBackup reads and hashes only the records that change, because a digest is a sum over records.
+// newOlderBackup works out the digest of the converted backup. It reads and hashes only the records that change,
+// because a digest is a sum over records.
 func newOlderBackup(v *View, source Backup, level uint32, boards ...*published) (*olderBackup, error) {
 	digest := source.Digest()
 	b := &olderBackup{view: v, source: source, level: level,
@@ -117,7 +120,7 @@ func newOlderBackup(v *View, source Backup, level uint32, boards ...*published) 
 
 // convert returns r if it needs no change, nil if it is left out, and otherwise a copy.
 func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecord, error) {
-	if r.GetAttemptLog().GetLost() != nil { // its estimate stays in the sum of the budget
+	if r.GetAttemptLog().GetLost() != nil { // what was charged for the lost attempt stays in the sum of the budget
 		return nil, nil
 	}
 	if r.GetTrigger().GetSchedule() != nil {
@@ -150,7 +153,7 @@ func (b *olderBackup) convert(r *boardpb.SnapshotRecord) (*boardpb.SnapshotRecor
 	if e := cmp.Or(r.GetEntry(), r.GetSpared()); len(e.GetAttachments()) > 0 {
 		return nil, fmt.Errorf("board %s uses attachments (%s has files)", r.Board, e.Key)
 	}
-	if isOfJob(r) { // no restore continues one
+	if isOfJob(r) { // a restore never continues a long operation
 		return nil, nil
 	}
 	if r = b.stripLevel4(r); r == nil || b.level == Level3 {

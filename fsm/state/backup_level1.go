@@ -9,6 +9,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file converts the records of a backup from feature level 2 down to level 1. See backup.go.
+
 // Level1 is BackupAt for feature level 1.
 func (b *Board) Level1() (Backup, error) { return b.BackupAt(1) }
 

@@ -7,6 +7,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file converts the records of a backup from feature level 3 down to level 2. See backup.go.
+
 // level2BoardBytes is the highest max_board_bytes below feature level 3, where no memory budget guards the nodes.
 const level2BoardBytes = 1 << 30
 
@@ -49,7 +51,7 @@ func stripLevel3(level3 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.Snapsh
 // is most of a board.
 type fieldFilter struct {
 	is    func(protoreflect.FieldDescriptor) bool
-	leads map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor // the fields that are one, or can hold one
+	leads map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor // by message: its fields that match, or can hold one that does
 }
 
 func newFieldFilter(is func(protoreflect.FieldDescriptor) bool) *fieldFilter {

@@ -8,8 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// level2Items converts the steered items of one board for a backup of feature level 2. A cancelled item is a parked
-// one there. So is an item that the level would hand out too early or to the wrong name, and its reason says why.
+// level2Items converts the items of one board for a backup of feature level 2, which knows no cancelling, assignees,
+// after or edited needs. A cancelled item becomes a parked one. So does an item that level 2 would hand out too early
+// or to the wrong name, and its reason says why.
 type level2Items struct {
 	board      *Board
 	afterBytes uint64         // what the lists of after count for, which are left out
@@ -32,7 +33,8 @@ func newLevel2Items(b *Board) *level2Items {
 	return c
 }
 
-// eachNeed visits the needs of an item that the two levels may count differently, and says where each counts.
+// eachNeed visits the prerequisites of an item that the two levels may count differently. atLevel3 and atLevel2 say
+// whether each level counts the item among the dependents of that prerequisite.
 func (c *level2Items) eachNeed(l *boardpb.Lease, each func(need *boardpb.Lease, atLevel3, atLevel2 bool)) {
 	if isDone(l) || !l.Cancelled && l.NeedsPos == 0 {
 		return

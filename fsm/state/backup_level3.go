@@ -6,6 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file converts the records of a backup from feature level 4 down to level 3. See backup.go.
+
 // stripLevel4 returns r if it has nothing of level 4, nil if it has nothing else, and otherwise a copy without
 // the fields that firstLevel4Field lists. It never changes r, whose contents belong to the live state.
 func (b *olderBackup) stripLevel4(r *boardpb.SnapshotRecord) *boardpb.SnapshotRecord {

@@ -8,8 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Tally adds up the digests of saved boards as a Loader would, but keeps only their heads. So it checks a backup of
-// any size in little memory. Its zero value has taken nothing.
+// Tally adds up the digests of the boards in a backup as a Loader would, but keeps only the head record of each board.
+// So it checks a backup of any size in little memory. Its zero value is ready to use.
 type Tally struct{ taken *tallied }
 
 type tallied struct {
@@ -24,7 +24,7 @@ func (t *Tally) loader() *Loader {
 	return t.taken.heads
 }
 
-// Take takes one record.
+// Take adds one record to the digest of its board.
 func (t *Tally) Take(r *boardpb.SnapshotRecord) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil { // a file's checksum comes after its records
@@ -68,7 +68,7 @@ func (t *Tally) Take(r *boardpb.SnapshotRecord) (err error) {
 	return nil
 }
 
-// Digest is that of a board whose head it has taken.
+// Digest is the digest of a board, whose head record Take must have seen.
 func (t *Tally) Digest(name string) [16]byte {
 	b := t.loader().s.boards[name]
 	return b.sum.plus(b.headSum()).Bytes()

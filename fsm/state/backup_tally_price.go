@@ -5,8 +5,9 @@ import (
 	"raftboard/internal/fsm/values"
 )
 
-// savedPrice adds up what State.priced counts for the records that make a board large. It leaves out loops, remembered
-// answers and other rare records, so it errs on the low side.
+// savedPrice estimates what a board in a backup would count against the memory budget. It adds up what State.priced
+// counts for the records that make a board large. It leaves out loops, remembered answers and other rare records, so
+// it errs on the low side.
 type savedPrice struct {
 	records  int // their fixed prices
 	discount int // under a disk budget

@@ -8,10 +8,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// constant: what a new board gets at the newest feature level. Boards that keep these settings share them.
+// constant: the settings and the schema of a new board at the newest feature level. All boards that keep these settings
+// share this one copy.
 var newBoardSettings, newBoardSchema = compileNewBoard()
 
-var level3BoardSettings = NewBoardSettings(Level3) // constant: they have the same schema
+var level3BoardSettings = NewBoardSettings(Level3) // constant: they have the same schema as newBoardSettings
 
 func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
 	settings := NewBoardSettings(Level4)
@@ -24,9 +25,9 @@ func compileNewBoard() (*boardpb.BoardSettings, *Schema) {
 
 // NewBoardSettings are the settings of a board that is made without any at a feature level.
 //
-// From level 3 on, each namespace of one level has a twin for the keys nested below it. The twins are
-// namespaces of their own, at the end of the table, so that a program which names claims/* or counts on its
-// place finds what it always found.
+// From level 3 on, each namespace such as claims/* has a twin, claims/*/**, for the keys nested below it. The twins
+// are namespaces of their own, at the end of the table, so that a program which names claims/* or relies on its
+// position finds what it always found.
 func NewBoardSettings(level uint32) *boardpb.BoardSettings {
 	settings := DefaultSettings()
 	if level < Level3 {
@@ -46,7 +47,7 @@ func NewBoardSettings(level uint32) *boardpb.BoardSettings {
 	return settings
 }
 
-// unwrittenDefault is what "default" reads as before its first write.
+// unwrittenDefault is what readers see of the board "default" before its first write creates it.
 func (v *View) unwrittenDefault(cluster *published) (*boardpb.BoardSettings, *Schema, []*boardpb.NamespaceCounts) {
 	if v.cluster.Level < Level3 {
 		return cluster.settings, cluster.schema, cluster.counts

@@ -14,7 +14,7 @@ type Sum [2]uint64
 func (s Sum) plus(o Sum) Sum  { return Sum{s[0] + o[0], s[1] + o[1]} }
 func (s Sum) minus(o Sum) Sum { return Sum{s[0] - o[0], s[1] - o[1]} }
 
-// Bytes is the digest as it travels.
+// Bytes is the digest in the form that messages and files carry.
 func (s Sum) Bytes() [16]byte {
 	var b [16]byte
 	binary.BigEndian.PutUint64(b[:8], s[0])
@@ -37,8 +37,9 @@ func (e *encoder) start(kind byte, board string) {
 	e.header = len(e.b)
 }
 
-// encoding is the bytes of a record so far. The frequent records chain its methods, which keeps it in registers. Those are
-// not inlined: with a copy for each field, one record's code fills much of the processor's instruction cache.
+// encoding is the bytes of a record so far. The encoders of frequent records chain its methods, which keeps the slice in
+// registers. The methods are not inlined: with a copy for each field, the code for one record would fill much of the
+// processor's instruction cache.
 type encoding []byte
 
 //go:noinline
@@ -93,7 +94,7 @@ func (e *encoder) added(field, v uint64) {
 	}
 }
 
-// pair is apart so that the test for zero is inlined.
+// pair is a function of its own, so that added stays small enough to be inlined.
 //
 //go:noinline
 func (e *encoder) pair(field, v uint64) { e.b = e.b.u64(field).u64(v) }

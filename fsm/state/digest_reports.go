@@ -6,7 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A job that reports stores these two records, so they are written by hand. A test holds them to the bytes of encoder.message.
+// Every report of a job hashes an AttemptLog or an ItemCounts. For speed, these two have encoders that are written out
+// field by field. A test checks that they give the same bytes as encoder.message, which uses reflection.
 
 func (e *encoder) attemptLog(board string, v *boardpb.AttemptLog) Sum {
 	e.start('a', board)

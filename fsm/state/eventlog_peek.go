@@ -3,7 +3,7 @@ package state
 import boardpb "raftboard/fsm/pb"
 
 // PeekChangesBack calls each for the changes that the board still has, newest first. It uses one message for all and
-// allocates nothing else, so each must not keep the message. Its strings stay valid, but pin their block of the log.
+// allocates nothing else, so each must not keep the message. Its strings stay valid, but keep their block of the log in memory.
 func (b *Board) PeekChangesBack(each func(*boardpb.Event) bool) {
 	ev := new(boardpb.Event)
 	for o := b.changes.next; o > b.changes.first; o-- {

@@ -7,10 +7,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// wholeRecord reads a record with its value.
+// wholeRecord returns a record together with its value, which it may have to read from disk.
 type wholeRecord func() *boardpb.SnapshotRecord
 
-// outline visits the records that export gives, but reads nothing from the store. So r may lack its value.
+// outline visits the same records as export, but reads no large value from disk. So r may lack its value, and a
+// caller that needs the value calls whole.
 func (p *published) outline(each func(r *boardpb.SnapshotRecord, whole wholeRecord) error) error {
 	out := &exporter{board: p.name, each: func(r *boardpb.SnapshotRecord) error {
 		return each(r, func() *boardpb.SnapshotRecord { return r })

@@ -6,10 +6,13 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A long file of the board is read in parts. This file remembers how far each loop, which is a client's session, has
+// read such a file, and finds the range of a file that has changed since a version.
+
 const (
 	// maxFileParts is how many files a loop can be reading in parts at once.
 	maxFileParts = 8
-	// maxChangesBack bounds the steps of the history that ChangedSince looks through.
+	// maxChangesBack is how many changes of the files' history ChangedSince looks through at most.
 	maxChangesBack = 1000
 )
 

@@ -11,7 +11,12 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// While a change of many items lasts, other boards go on between its entries. On its own board:
+// One change can affect more items than a log entry may touch. Its commit then stores a follow-up: a record that says
+// what is left to do. Later commits do that work. Until the last one is done the board is unsettled: the statuses
+// of its items may be out of date, so it grants and removes none. Other changes go on meanwhile, and each kind
+// of follow-up allows for them.
+//
+// Other boards go on between the log entries of such a change. On its own board:
 //   - Renewals, completions, failures, plain posts and writes outside the queue go on.
 //   - Claims of items, waits of jobs, steering, queue open and finish, purges, deletions of items and results, and posts with --needs, --after or --child
 //     wait. So do forking, closing and changing settings. A call whose time is up first answers unavailable, and has done nothing.
@@ -21,13 +26,9 @@ import (
 //   - Reads of the queue wait for up to a second, and then show how far the change has got.
 //   - keep_done removes nothing.
 
-// One change can affect more items than a log entry may touch. Its commit then stores a follow-up, which says
-// what is left to do, and later commits do that. Until the last one is done the board is unsettled: the statuses
-// of its items may be out of date, so it grants and removes none. Other changes go on meanwhile, and each kind
-// of follow-up allows for them.
+var followUpTable = new(plainTable[*boardpb.FollowUp]) // constant: by kind and key, which is the order in which they run
 
-var followUpTable = new(plainTable[*boardpb.FollowUp]) // constant: by kind and key, which is the order of their turns
-
+// The kinds of follow-up. FollowUp in board.proto says what each has left to do.
 const (
 	steeringLeft  = boardpb.FollowUp_KIND_STEERING
 	countLeft     = boardpb.FollowUp_KIND_COUNT
@@ -65,16 +66,16 @@ func (x *Txn) commitFollowUps(at uint64) {
 	commitPlain(x, at, followUpTable, (*encoder).followUp)
 }
 
-// Budget is the work that the current log entry may still do.
+// Budget is the work budget of the current log entry: how much work it may still do.
 func (s *State) Budget() *budget.Entry { return &s.budget }
 
-// Budget is that of the State.
+// Budget is State.Budget.
 func (x *Txn) Budget() *budget.Entry { return &x.s.budget }
 
 // Unsettled tells whether the board has follow-ups, or gets one from this Txn.
 func (x *Txn) Unsettled() bool { return x.LeavesFollowUps() || x.s.Unsettled(x.b.name) }
 
-// LeavesFollowUps tells whether this Txn has stored or advanced one.
+// LeavesFollowUps tells whether this Txn has stored or advanced a follow-up.
 func (x *Txn) LeavesFollowUps() bool { return x.changed&(1<<followUpTable.position) != 0 }
 
 // Unsettled tells whether a board has follow-ups.
@@ -83,7 +84,7 @@ func (s *State) Unsettled(board string) bool { return s.unsettled[board] }
 // Unsettled tells whether the statuses of items may be out of date for a moment. The board may be nil.
 func (b *Board) Unsettled() bool { return b != nil && followUpTable.in(b.published).len() > 0 }
 
-// Unsettled tells whether any board is.
+// Unsettled tells whether any board has follow-ups.
 func (v *View) Unsettled() bool { return v.unsettled }
 
 // UnsettledBoards lists the boards whose follow-ups can go on, by name.
@@ -133,8 +134,8 @@ func (x *Txn) resumeAt(f *boardpb.FollowUp, from string) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: f.Kind, Key: f.Key, From: from, Matched: f.Matched, PostedPos: f.PostedPos, RemovedPos: f.RemovedPos, Recheck: f.Recheck})
 }
 
-// AdvanceFollowUps does some of the board's follow-ups, and at least one item even if the budget is spent. The Txn
-// must be new, and no steering command may be running.
+// AdvanceFollowUps does some of the board's follow-ups, and at least one item even if the work budget is spent. The Txn
+// must be new, and no cancel, retry or edit may be running.
 func (x *Txn) AdvanceFollowUps() {
 	var turn []*boardpb.FollowUp
 	followUpTable.on(x.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
@@ -170,7 +171,7 @@ func (x *Txn) AdvanceFollowUps() {
 		return
 	}
 	changed := leaseEdits{x: x, byKey: map[string]*boardpb.Lease{}}
-	// The one that is farthest behind chooses the items, so that all stay abreast.
+	// The follow-up that is farthest behind chooses the items, so that all of them work on the same items.
 	slices.SortStableFunc(turn, func(a, b *boardpb.FollowUp) int {
 		return cmp.Or(slices.Compare(a.Edges, b.Edges), strings.Compare(a.From, b.From))
 	})
@@ -185,7 +186,7 @@ func (x *Txn) AdvanceFollowUps() {
 		default:
 			x.advanceLost(f, &changed)
 		}
-		if x.s.budget.Spent() && f.Kind != unmetLeft && f.Kind != lostLeft { // those go on with the items that are paid for
+		if x.s.budget.Spent() && f.Kind != unmetLeft && f.Kind != lostLeft { // these two go on with the items that the budget has paid for
 			break
 		}
 	}
@@ -200,8 +201,8 @@ func (x *Txn) changeRev() uint64 {
 	return x.Rev()
 }
 
-// sweep offers each the keys that an index has under a head, from one on. It returns the first key that each
-// does not take, or "" at the end.
+// sweep calls each for the keys that an index has under a head, starting at from, until each returns false.
+// It returns the key that each has refused, or "" at the end.
 func (x *Txn) sweep(pairs *stringSet, head, from string, each func(key string) bool) (next string) {
 	prefix := head + "\x00"
 	pairs.Ascend(prefix+from, func(pair string) bool {
@@ -214,13 +215,13 @@ func (x *Txn) sweep(pairs *stringSet, head, from string, each func(key string) b
 	return next
 }
 
-// changePrice is what storing an item costs with its lists.
+// changePrice is how much of the work budget it costs to store an item with its needs and its after.
 func changePrice(l *boardpb.Lease) int {
 	return budget.Change + len(l.GetNeeds()) + 3*budget.Read*len(l.GetAfter())
 }
 
-// affords tells whether this commit can change all the items that visit shows, of which there are at least so many.
-// If it can, the budget has paid for them.
+// affords tells whether this commit can change all the items that visit shows, of which there are atLeast or more.
+// If it can, it has charged the work budget for them.
 func (x *Txn) affords(atLeast int, visit func(each func(*boardpb.Lease) bool)) bool {
 	left, price := x.s.budget.Left(), 0
 	if x.steering || atLeast*budget.Change > left {
@@ -246,7 +247,7 @@ type leaseEdits struct {
 	order []*boardpb.Lease
 }
 
-// hasRoom tells whether a commit that has taken so many items takes one more.
+// hasRoom tells whether a commit that has changed so many items may change one more.
 func (x *Txn) hasRoom(taken int) bool {
 	return taken == 0 || taken < itemsPerCommit && !x.s.budget.Spent()
 }

@@ -7,9 +7,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file has the follow-ups that keep the groups and the followers of queue_after.go.
+// An item can come after a pattern, and is then a follower of that pattern (see queue_after.go). This file has the
+// follow-ups for two tasks that may not fit into one log entry: counting the items of a new pattern, and blocking or
+// unblocking its followers.
 
-// newGroup counts the items of a pattern that nobody follows yet. If they are too many, it leaves that to a follow-up.
+// newGroup counts the items of a pattern that has no follower yet. If they are too many, it leaves that to a follow-up.
 func (x *Txn) newGroup(p Pattern) *afterGroup {
 	g := &afterGroup{pattern: p, partial: true}
 	x.b.after.groups.add(p, g)
@@ -26,8 +28,8 @@ func (x *Txn) newGroup(p Pattern) *afterGroup {
 	return g
 }
 
-// countFrom adds the items under a prefix to the groups that match shows, until the budget is spent. match returns
-// its own work. The result is the key to go on with, or "" at the end.
+// countFrom adds the items under a prefix to the groups that match shows, until the work budget is spent. match returns
+// how much work it has done. The result is the key to go on with, or "" at the end.
 func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*afterGroup)) int) (next string) {
 	var at *Record[storedLease]
 	l, unread := new(boardpb.Lease), false
@@ -56,8 +58,9 @@ func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*a
 	return next
 }
 
-// countGroups advances, in one pass, the counts that have got as far as the first of them. A node that has loaded
-// a snapshot has them whole already, and takes the same steps without counting.
+// countGroups advances, in one pass, the follow-ups that have counted up to the same key as the first one. A node that
+// has loaded a snapshot has complete counts already. It walks the same keys without counting, so that all nodes spend
+// the same work.
 func (x *Txn) countGroups(turn []*boardpb.FollowUp) {
 	first, _ := ParsePattern(turn[0].Key)
 	var groups patternMap[*afterGroup]
@@ -85,8 +88,8 @@ func (x *Txn) countGroups(turn []*boardpb.FollowUp) {
 	}
 }
 
-// postponesFollowers leaves the followers of an entry to a follow-up if need be. matched says that they no longer
-// wait for a first match.
+// postponesFollowers leaves the followers of an entry to a follow-up if this commit cannot afford to update them, and
+// tells whether it has. matched says that they no longer wait for a first item to match the entry.
 func (x *Txn) postponesFollowers(entry string, matched bool) bool {
 	if !x.AtLevel(Level4) {
 		return false
@@ -107,7 +110,7 @@ func (x *Txn) postponeFollowers(entry string, matched bool) {
 
 func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 	taken := 0
-	if x.AtLevel(Level5) { // one that came before it in this commit may have begun it again
+	if x.AtLevel(Level5) { // an earlier follow-up in this commit may have restarted this one
 		f = x.followUp(followersLeft, f.Key)
 	}
 	next := x.sweep(&x.b.followers.pairs, f.Key, f.From, func(key string) bool {

@@ -7,16 +7,19 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file has the follow-ups that keep the counts of queue_needs.go.
+// An item counts its unmet prerequisites, and each prerequisite counts its dependents (see queue_needs.go). This file has
+// the follow-ups that correct those counts when one log entry cannot reach all the items.
 
-// outdated tells whether a dependent still counts a prerequisite as the opposite of what it is. f may be nil.
+// outdated tells whether a dependent still counts a prerequisite as done although it is not, or the reverse. f is the
+// follow-up of that prerequisite, or nil. Its Edges are the starts and ends of the ranges of such dependents.
 func outdated(f *boardpb.FollowUp, dependent string) bool {
 	i, found := slices.BinarySearch(f.GetEdges(), dependent)
 	return found == (i%2 == 0)
 }
 
-// postponesUnmet leaves the dependents of an item that has become done, or no longer done, to a follow-up if need be.
-// If the item changes again halfway through one, the dependents that were out of date are right, and the others are not.
+// postponesUnmet runs when an item has become done, or no longer done. If this commit cannot afford to update its
+// dependents, it leaves them to a follow-up and returns true. If the item changes again halfway through that follow-up,
+// the dependents that were out of date are right, and the others are not. So it inverts the ranges.
 func (x *Txn) postponesUnmet(l *boardpb.Lease) bool {
 	f := x.followUp(unmetLeft, l.Key)
 	if f == nil && x.affords(int(l.Dependents), func(each func(*boardpb.Lease) bool) { x.Dependents(l, each) }) {
@@ -57,8 +60,8 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	}
 }
 
-// postponesUnlink lets the prerequisites of an item that has ended count it for a little longer, if need be.
-// A step of steering has counted those links against its own bound.
+// postponesUnlink runs when an item has ended. If this commit cannot afford to update its prerequisites, it leaves them to
+// a follow-up and returns true. A cancel, retry or edit has already counted those links against its own bound.
 func (x *Txn) postponesUnlink(old *boardpb.Lease) bool {
 	if x.steering || len(old.Needs)*budget.Change <= x.s.budget.Left() || x.followUp(unlinkLeft, old.Key) != nil {
 		return false
@@ -84,7 +87,7 @@ func (x *Txn) noteLost(old *boardpb.Lease) {
 	if !wasUnfinished || !x.AtLevel(Level4) || x.followUp(lostLeft, old.Key) != nil {
 		return
 	}
-	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) { // this Txn may have ended those of the latter
+	if x.b.onceNeededBy.has(old.Key) || x.b.neededBy.has(old.Key) { // this Txn may have ended the dependents in neededBy
 		x.putFollowUp(&boardpb.FollowUp{Kind: lostLeft, Key: old.Key, PostedPos: old.PostedPos, RemovedPos: x.NextQueuePos()})
 	}
 }

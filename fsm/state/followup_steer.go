@@ -6,15 +6,16 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A cancel, retry or edit that one step does not finish is a follow-up, which package steer advances. Its caller
-// fetches the counts from a record of their own, because that may outlast the command.
+// To steer is to cancel, retry or edit items. Such a command runs in rounds of one commit each. If one round does not
+// finish it, the board stores the next round as a follow-up, which package steer advances. The caller fetches the
+// counts of changed items from a record of their own, which may outlast the command.
 
 var steeredTable = new(plainTable[*boardpb.Steered]) // constant: by id
 
-// maxSteered bounds the counts that callers have not fetched.
+// maxSteered bounds the records of counts that callers have not fetched.
 const maxSteered = 64
 
-// callerWaitMs is how long claims wait for a step that only its caller can send.
+// callerWaitMs is how long claims wait for a round that only its caller can send, because hooks must see it.
 const callerWaitMs = 5000
 
 func (e *encoder) steered(board string, v *boardpb.Steered) Sum {
@@ -23,26 +24,26 @@ func (e *encoder) steered(board string, v *boardpb.Steered) Sum {
 	return e.sum()
 }
 
-// Steer makes this Txn leave the blocking and unblocking of other items to follow-ups. So each step of a command
-// selects by the statuses that the items had before its first one.
+// Steer makes this Txn leave the blocking and unblocking of other items to follow-ups. So each round of a command
+// selects by the statuses that the items had before its first round.
 func (x *Txn) Steer() { x.steering = true }
 
-// Steering is the next step of the command that a board carries on with, or nil. Callers must not change it.
+// Steering is the next round of the command that a board carries on with, or nil. Callers must not change it.
 func (s *State) Steering(board string) *boardpb.Command {
 	return s.steering(board).GetCommand()
 }
 
-// Steering is that of the Txn's board, as it was before the Txn.
+// Steering is State.Steering for the Txn's board, as it was before the Txn.
 func (x *Txn) Steering() *boardpb.Command { return x.s.Steering(x.b.name) }
 
-// AwaitsCaller tells that only its caller can send that step, and may still do so. A time too far ahead
-// has come with a restore.
+// AwaitsCaller tells that only the caller of the command can send its next round, and may still do so. A deadline that
+// is too far ahead has come with a restore, and does not count.
 func (s *State) AwaitsCaller(board string) bool {
 	until := s.steering(board).GetUntilTMs()
 	return until > 0 && until <= s.T()+callerWaitMs && !s.Passed(until)
 }
 
-// AwaitsCaller is that of the Txn's board.
+// AwaitsCaller is State.AwaitsCaller for the Txn's board.
 func (x *Txn) AwaitsCaller() bool { return x.s.AwaitsCaller(x.b.name) }
 
 func (s *State) steering(board string) *boardpb.FollowUp {
@@ -53,7 +54,7 @@ func (s *State) steering(board string) *boardpb.FollowUp {
 	return f
 }
 
-// PutSteering stores that step, or with nil ends the command.
+// PutSteering stores the next round of a command, or with nil ends the command.
 func (x *Txn) PutSteering(next *boardpb.Command) {
 	switch f := (&boardpb.FollowUp{Kind: steeringLeft, Command: next}); {
 	case next == nil:
@@ -65,7 +66,7 @@ func (x *Txn) PutSteering(next *boardpb.Command) {
 	}
 }
 
-// AwaitSteering stores a step that only its caller can send.
+// AwaitSteering stores a round that only its caller can send.
 func (x *Txn) AwaitSteering(next *boardpb.Command) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: steeringLeft, Command: next, UntilTMs: x.T() + callerWaitMs})
 }
@@ -76,7 +77,7 @@ func (x *Txn) Steered(id string) *boardpb.Steered {
 	return v
 }
 
-// PutSteered stores them. The oldest give way, since their callers have gone.
+// PutSteered stores the counts of a command. If there are too many, it drops the oldest, whose caller has gone.
 func (x *Txn) PutSteered(v *boardpb.Steered) {
 	if v.Rev = x.Head(); x.Steered(v.Id) == nil && steeredTable.on(x.b).len() >= maxSteered {
 		var oldest *boardpb.Steered
@@ -91,7 +92,7 @@ func (x *Txn) PutSteered(v *boardpb.Steered) {
 	steeredTable.put(x, v.Id, v, false)
 }
 
-// DropSteered forgets them.
+// DropSteered forgets the counts of a command.
 func (x *Txn) DropSteered(id string) { steeredTable.put(x, id, nil, true) }
 
 // HashOf is State.BodyHash.

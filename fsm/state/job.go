@@ -11,10 +11,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A job is a command whose work grows with a board, spread over many log entries. Only its record and its
-// input are replicated: the parts of a restore, the source of a fork as it was, or a paused board. Each node
-// prepares the new board from these in a scratch State that no View shows. The preparation is a coroutine
-// that ticks resume, so it never runs beside a command. One last entry adopts the board.
+// In this file, a job is a long operation, and not a worker's job: a command whose work grows with a board, spread over
+// many log entries. Only its record and its input are replicated: the parts of a restore, the source of a fork as it
+// was, or a paused board. Each node prepares the new board from these in a scratch State that no View shows. The
+// preparation is a coroutine, and each tick of the log resumes it for one step. So it never runs beside a command.
+// One last entry adopts the board.
 
 var jobTable = new(plainTable[*boardpb.Job]) // constant: one record at most, on the cluster's board
 
@@ -267,7 +268,7 @@ func (m *meter) spend(units int) {
 	}
 }
 
-// spendLittle is for round i of a loop that only moves a few words.
+// spendLittle is spend for iteration i of a loop that only moves a few words of memory.
 func (m *meter) spendLittle(i int) {
 	if i%32 == 0 {
 		m.spend(1)

@@ -6,7 +6,7 @@ import "strings"
 // share it, and each has an ordered index of its own. Only the apply goroutine uses it.
 type keyDirectory struct {
 	all    map[string]*keyRecords
-	recent [2]recentKey // the last first: a command asks many times for one key, or for a finished item and the next
+	recent [2]recentKey // the last two lookups, newest first: a command asks many times for one key, or for a finished item and the next
 	meter  *meter
 }
 
@@ -57,7 +57,7 @@ func (d *keyDirectory) find(key string) *keyRecords {
 	return d.recent[0].records
 }
 
-// recall spares the next find a lookup that the caller has made before.
+// recall puts the result of an earlier lookup back into the cache, so that the next find need not repeat it.
 func (d *keyDirectory) recall(found recentKey) { d.recent = [2]recentKey{found} }
 
 // findOrAdd is find for a caller that is about to give the key a value.
@@ -78,8 +78,8 @@ func (d *keyDirectory) dropIfEmpty(key string) {
 	}
 }
 
-// keptKey returns the copy of a key that the board keeps anyway. Another one may be part of a record or
-// of a command, which an index must not keep alive.
+// keptKey returns the board's own copy of a key. The caller's string may be part of a record or of a command, which an
+// index must not keep in memory.
 func (b *board) keptKey(key string) string {
 	if r := b.keys.find(key); r != nil {
 		return r.key
@@ -87,7 +87,7 @@ func (b *board) keptKey(key string) string {
 	return key
 }
 
-// keyRef is keptKey in half the room, for the orders that have several places for each item.
+// keyRef is keptKey as a pointer, which is half the size of a string. It is for the orders with several places for each item.
 func (b *board) keyRef(key string) *string {
 	if r := b.keys.find(key); r != nil {
 		return &r.key

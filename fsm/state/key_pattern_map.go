@@ -18,10 +18,10 @@ type patternEnds struct{ prefix, suffix string }
 // endLengths counts the patterns whose ends are that long.
 type endLengths struct {
 	prefix, suffix, patterns int
-	marks                    [4]uint64 // a bit for the mark of each that was ever added, which spares most keys the lookup
+	marks                    [4]uint64 // a Bloom filter: one bit for the hashByte of each pattern ever added, which saves most keys the lookup
 }
 
-// mark mixes the bytes in which patterns mostly differ.
+// hashByte is a cheap hash of the bytes in which patterns mostly differ.
 func (e patternEnds) mark() (m byte) {
 	if n := len(e.prefix); n > 0 {
 		m = e.prefix[n-1] + 31*e.prefix[n*3/4]

@@ -6,13 +6,13 @@ import boardpb "raftboard/fsm/pb"
 // reader makes messages only of those that it needs.
 type Entries struct{ list []*packed }
 
-// History is Versions without the messages.
+// History is Versions without decoding them into messages.
 func (k *Key) History() Entries {
 	k.look()
 	return Entries{k.versions}
 }
 
-// Items is Current without the messages.
+// Items is Current without decoding them into messages.
 func (k *Key) Items(space *Space) Entries { return Entries{currentOf(space, k)} }
 
 // SinceDelete are the retained versions since the key was last deleted.
@@ -27,8 +27,8 @@ func (s Entries) At(i int) *boardpb.Entry { return s.list[i].entry() }
 // Read is At for a walk that uses one message again and again.
 func (s Entries) Read(i int, e *boardpb.Entry) { s.list[i].readEntry(e) }
 
-// Prefetch loads their bytes into the processor's cache. They lie all over the heap, and a walk that reads them one by
-// one waits for each, while these loads overlap. The result only keeps the compiler from dropping them.
+// Prefetch loads the bytes of the entries into the processor's cache. They lie all over the heap, so a walk that reads them
+// one by one waits for each, while these loads overlap. The result only keeps the compiler from dropping the loads.
 //
 //go:noinline
 func (s Entries) Prefetch() (sum byte) {
@@ -44,15 +44,15 @@ func (s Entries) Prefetch() (sum byte) {
 	return sum
 }
 
-// Item is Space.Item of one of them, and leaves its Entry to Load.
+// Item is Space.Item for entry i. It does not decode the Entry, which Load does on demand.
 func (s Entries) Item(i int, space *Space) Current {
 	return Current{stored: s.list[i], Head: space.Head(s.list[i].key()), Space: int32(space.Number)}
 }
 
-// Find is the place of the first one whose version is n or above, or Len.
+// Find is the index of the first entry whose version is n or above, or Len.
 func (s Entries) Find(n uint64) int { return FindVersion(s.list, n) }
 
-// Slice is those from one place on and below another.
+// Slice is the entries from one index up to, but not including, another.
 func (s Entries) Slice(from, to int) Entries { return Entries{s.list[from:to]} }
 
 // Messages makes a message of each.

@@ -6,10 +6,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A full board makes room by giving up replaced versions, the one that was replaced first going first. This file keeps
+// them in that order. board.old has those that may go, and board.named those that an item still names as its input or
+// its result (see key_versions_retained.go).
+
 // leaseSource gives the committed lease of a key, or nil.
 type leaseSource func(key string) *boardpb.Lease
 
-// followVersions keeps the orders of replaced versions of set-like keys.
+// followVersions updates both orders after a key has changed from old to k. A key that has been appended to is in neither.
 func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 	known, lostTombstone := uint64(0), false
 	if old != nil && !old.HasAppended() {
@@ -42,7 +46,7 @@ func (b *board) followVersions(key string, old, k *Key, lease leaseSource) {
 			i = 0
 		}
 	}
-	if lostTombstone && len(k.versions) > 1 { // it told which version posted an item of feature level 1
+	if lostTombstone && len(k.versions) > 1 { // for an item of feature level 1, that tombstone told which version is its input
 		b.refile(key, k, 0, lease)
 	}
 }
@@ -71,8 +75,8 @@ func (b *board) followNames(item string, own *Key, old, l *boardpb.Lease) {
 	})
 }
 
-// oldestFirst calls each for what this Txn may give up, from x.oldFrom on. Below feature level 3 that
-// includes the versions that items name.
+// oldestFirst calls each for the versions and states that this Txn may give up, from x.oldFrom on. Below feature level 3
+// that includes the versions that items name.
 func (x *Txn) oldestFirst(each func(replaced) bool) {
 	if x.AtLevel(Level3) || x.b.named.Len() == 0 {
 		x.b.old.Ascend(x.oldFrom, each)

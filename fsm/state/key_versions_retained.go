@@ -12,9 +12,9 @@ import (
 // An item names versions: its input, its result, and while it is unfinished the partial work of its
 // attempts. From feature level 3 on the board keeps a version for as long as an item names it.
 //
-// A key's history has no gaps, because reads of earlier revs rest on that. So when a named version
-// has to leave the history, it moves to the table of spared versions and goes on counting against the cap.
-// Until then it stands in board.named instead of board.old, where making room does not look.
+// A key's history has no gaps, because reads of earlier revs rest on that. So when a named version has to leave the
+// history, it is spared: it moves to a table of its own, and goes on counting against the board's cap. Until then it
+// stands in board.named instead of board.old, so that making room does not find it.
 
 var sparedTable = new(plainTable[*packed]) // constant: by key and version; their digests are the table's
 
@@ -41,10 +41,9 @@ func (s *State) loadPackedSpared(b *board, p *packed) Sum {
 	return sum
 }
 
-// namedRefs are the refs of an item's result, or of its partial work and the result that was sent back, and of the
-// replaced inputs that these were made from.
-// A free key that nobody posted names nothing,
-// since a full board may forget its whole record. room saves an allocation.
+// namedRefs lists the versions that an item names beside its input. For a done item that is its result. For another one
+// it is its partial work and the result that was sent back. Both lists include the replaced inputs that these were made from.
+// A free key that nobody posted names nothing, since a full board may forget its whole record. room saves an allocation.
 func namedRefs(l *boardpb.Lease, room *[1]string) []string {
 	switch {
 	case l == nil, !l.Posted && l.State == boardpb.LeaseState_LEASE_STATE_FREE:
@@ -73,8 +72,8 @@ func splitRef(ref string) (key string, version uint64) {
 	return key, version
 }
 
-// isNamed tells whether an item names a version of k. Only two can: the item under the same key, and the
-// one that the version was written for. Whoever deletes a key gives up what it held.
+// isNamed tells whether an item names a version of k. Only two items can: the one under the same key, and the
+// one that the version was written for. No version from before the key's last delete is named.
 func isNamed(k *Key, key string, version uint64, writtenFor func() string, lease func(key string) *boardpb.Lease) bool {
 	// A restored input may have the number of a dropped tombstone, which a node that loaded a snapshot does not know.
 	if k == nil || version < k.deleted() {
@@ -139,7 +138,7 @@ func (x *Txn) recordPostedVersion(key string, k *Key) {
 	}
 }
 
-// RestoreInput gives an item the input back that it lost below feature level 3. The caller fills in
+// RestoreInput gives an item its input back, which the board has dropped below feature level 3. The caller fills in
 // what was written.
 func (x *Txn) RestoreInput(e *boardpb.Entry) {
 	k := x.Key(e.Key)
@@ -179,7 +178,7 @@ func (x *Txn) releaseSpared() {
 	}
 }
 
-// commitSpared also keeps what the versions cite, and the marks on them.
+// commitSpared also updates the indexes of citations and invalidations for the spared versions.
 func (x *Txn) commitSpared(at uint64) {
 	list := sparedTable.staged(x).list
 	var dropped []*boardpb.Entry
@@ -268,7 +267,7 @@ func (b *Board) sparedVersion(key string, version uint64) *packed {
 	return p
 }
 
-// spared carries the versions that the items of the fork name.
+// spared copies into a fork the spared versions that its items name.
 func (f *forking) spared() {
 	sparedTable.walk(f.then, func(p *packed) bool {
 		if isNamed(f.b.key(p.key()), p.key(), p.Version, p.writtenFor, f.b.lease) {

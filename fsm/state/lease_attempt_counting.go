@@ -2,9 +2,11 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-const attemptCountingTag = 14 // see attemptInputTag
+const attemptCountingTag = 14 // the tag of these fields in the encoding of a lease; see attemptInputTag
 
-// writeAttemptCounting writes the fields from which the numbers of the listed attempts follow.
+// writeAttemptCounting encodes two fields of a lease's earlier attempts, for its digest and its stored form: whether an
+// attempt was refunded, and how many attempts between it and the next one have left the list. The numbers of the
+// attempts follow from these.
 func (e *encoder) writeAttemptCounting(l *boardpb.Lease) {
 	for i, p := range l.Previous {
 		if p.Refunded || p.DroppedAfter > 0 {

@@ -6,7 +6,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// leaseDeadline is when a lease record is looked at without being asked for.
+// This file keeps the orders that are derived from leases: the deadlines of the cluster and of each board, and the
+// leases that each loop holds.
+
+// leaseDeadline is when the board must act on a lease record by itself: when a held lease runs out, or a delay ends.
 func leaseDeadline(b *board, l *boardpb.Lease) (Deadline, bool) {
 	switch {
 	case l.State == boardpb.LeaseState_LEASE_STATE_HELD:
@@ -45,11 +48,11 @@ func (s *State) forgetLease(b *board, l *boardpb.Lease) {
 }
 
 // newGrants are the held leases that rememberLease has yet to enter into its three orders. On a busy board most leases
-// end before anybody reads those, so whoever reads them calls sortGrants first.
+// end before anybody reads those orders, so the work is put off. Whoever reads the orders must call sortGrants first.
 type newGrants struct {
 	byRecord map[*packed]newGrant
-	floor    int64 // no deadline of theirs is earlier
-	exact    bool  // and one is just then
+	floor    int64 // no deadline of these grants is earlier
+	exact    bool  // one of them has its deadline exactly at floor
 }
 
 type newGrant struct {
@@ -71,7 +74,7 @@ func (g *newGrants) earliest() int64 {
 	return g.floor
 }
 
-// rememberLater is rememberLease for a commit.
+// rememberLater is rememberLease for a commit. For a held lease, it puts the work off until sortGrants.
 func (s *State) rememberLater(b *board, l *boardpb.Lease, stored *packed) {
 	if !isHeld(l) || s.isScratch {
 		s.rememberLease(b, l)

@@ -6,6 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A lease record says where an item stands, or who holds a key. It keeps its earlier states for reads of earlier revs.
+// This file stores, loads and decodes those records. record_folded.go has the compact form of most done items.
+
 var leaseTable = new(table[storedLease, *boardpb.Lease]) // constant: by key
 
 // storedLease is a lease record as its table holds it. Its zero value is no record.
@@ -67,7 +70,7 @@ func (s storedLease) eachReplacement(each func(by uint64)) {
 	}
 }
 
-// putLease stores the states of a lease. It copies a list of earlier states that would fit into Txn.shortPast.
+// putLease stores the states of a lease. It copies a short list of earlier states, because that may be in Txn.shortPast.
 func (b *board) putLease(at uint64, key string, rec leaseRecord) {
 	if len(rec.past.versions) == 0 {
 		leaseTable.on(b).link(key, &version[storedLease]{stamp: at, value: storedLease{now: rec.now}})
@@ -89,7 +92,7 @@ func (b *board) lease(key string) *boardpb.Lease { return b.packedLease(key).lea
 // unpackedLeases are the committed leases that the open Txn has read, as messages from the pool.
 type unpackedLeases struct {
 	list   []unpackedLease
-	places [4096]uint8 // in the list, by the digest of the record; they may be out of date
+	places [4096]uint8 // a hash table from the digest of a record to its index in list; an index may be out of date
 }
 
 type unpackedLease struct {
@@ -156,7 +159,7 @@ func (x *Txn) storeLease(at uint64, key string, l *boardpb.Lease) {
 
 // loadLease adds states of one lease, oldest first.
 func (s *State) loadLease(b *board, key string, states []*packed, peek *leasePeek) (sum Sum) {
-	was := b.storedLease(key) // of a forged file: there they may be anywhere
+	was := b.storedLease(key) // only a forged file has states of one lease that do not come in a row
 	rec := leaseStates(was, b.name)
 	if was.now != nil {
 		s.forgetLease(b, was.now.lease())
@@ -195,7 +198,7 @@ type leasePeek struct {
 	attempts attemptRoom
 }
 
-// of returns a lease, or nil of nil. The message and its attempts hold until the next call.
+// of decodes a lease, or returns nil if p is nil. The message and its attempts are valid until the next call.
 func (k *leasePeek) of(p *packed) *boardpb.Lease {
 	switch {
 	case p == nil:
@@ -217,7 +220,7 @@ func (k *leasePeek) of(p *packed) *boardpb.Lease {
 // attemptRoom is the memory for the earlier attempts of one lease.
 type attemptRoom []*boardpb.Previous
 
-// extend makes a list that it made before longer by one attempt, to be overwritten. A nil room allocates it.
+// extend adds one attempt, which the caller must overwrite, to a list that this room has made. A nil room allocates it.
 func (room *attemptRoom) extend(list []*boardpb.Previous) []*boardpb.Previous {
 	if room == nil {
 		return append(list, new(boardpb.Previous))

@@ -72,18 +72,18 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 	return isAddedField(d, firstLevel3Field) || isLevel4Field(d)
 }
 
-// isLevel4Field lists those that feature level 3 does not have.
+// isLevel4Field lists the fields that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
 	isBelowOperations := d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // so their numbers do not tell
 	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) || isBelowOperations
 }
 
-// isLevel5Field lists those that feature level 4 does not have.
+// isLevel5Field lists the fields that feature level 4 does not have.
 func isLevel5Field(d protoreflect.FieldDescriptor) bool {
 	return isAddedField(d, firstLevel5Field) || isLevel6Field(d)
 }
 
-// isLevel6Field lists those that feature level 5 does not have.
+// isLevel6Field lists the fields that feature level 5 does not have.
 func isLevel6Field(d protoreflect.FieldDescriptor) bool { return isAddedField(d, firstLevel6Field) }
 
 func isAddedField(d protoreflect.FieldDescriptor, firstAdded map[protoreflect.Name]protoreflect.FieldNumber) bool {
@@ -239,7 +239,7 @@ func RecordLevel(r *boardpb.SnapshotRecord) uint32 {
 	return 1
 }
 
-// hasField tells whether a message sets a field, at any depth, that is accepts.
+// hasField tells whether a message sets a field, at any depth, for which the function is returns true.
 func hasField(m protoreflect.Message, is func(protoreflect.FieldDescriptor) bool) (found bool) {
 	m.Range(func(d protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch found = is(d); {

@@ -9,17 +9,19 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file connects each change of an item with the rules that package lineage lists. All of them need feature level 5.
+// The lineage of an item is what it comes from: the items that it needs, those that it comes after, and the one whose
+// result made a trigger post it. This file connects each change of an item with the rules that package lineage lists.
+// All of them need feature level 5. In these files, a follower is an item that comes after others.
 
-// lineageIndex is what a board derives for those rules.
+// lineageIndex is what a board derives for the rules of lineage.
 type lineageIndex struct {
 	triggered links      // from an item to those that triggers have posted for its results
-	firings   links      // the same for firings, and also from the refs of their causes
+	firings   links      // the same for firings (see trigger_firing.go), and also from the refs of their causes
 	owed      totals     // how many items triggers owe, by the prefix of their keys
-	feeders   links      // from a feeder to the steps that wait for it
+	feeders   links      // from a feeder (see lineage_feeders.go) to the steps that wait for it
 	unmatched stepCounts // pending steps that wait for a first match, by pattern
 	held      stepCounts // steps that run, by pattern
-	parked    stepCounts // by entry of after
+	parked    stepCounts // steps that are parked, by entry of after
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
@@ -42,6 +44,7 @@ func hasLineage(l *boardpb.Lease) bool {
 	return l != nil && (l.Lineage != nil || len(l.Needs)+len(l.After) > 0)
 }
 
+// cameBack tells whether an item that had ended is pending again.
 func cameBack(old, l *boardpb.Lease) bool { return old.GetPosted() && !old.Pending() && l.Pending() }
 
 // keepsStatusAtNewRev tells whether a change, such as an edit or a checkpoint, gives an item a new rev but no new status.
@@ -120,12 +123,12 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 	return l
 }
 
-// noteRemoval runs when an item goes. It may be nil.
+// noteRemoval runs when an item is removed. l may be nil.
 func (x *Txn) noteRemoval(l *boardpb.Lease) {
 	if isDone(l) && x.AtLevel(Level5) {
 		x.countGone(l)
 		x.handDownCause(l)
-		if l.ResultRef != "" && hasLineage(l) { // the commit goes through these, and a purge must stop in time
+		if l.ResultRef != "" && hasLineage(l) { // the commit will walk these refs, and a purge must stop within its work budget
 			x.s.budget.Spend(5 * budget.Read * len(x.b.ancestryOf(keyRef(splitRef(l.ResultRef))).GetRefs()))
 		}
 	}
@@ -163,7 +166,8 @@ func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
 	})
 }
 
-// ItemsOf calls each for the items that a source of user stands for, in the order of their keys from one on. It uses one message for all.
+// ItemsOf calls each for the items that one source of the item user stands for, in the order of their keys, starting at
+// from. It uses one message for all.
 func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string, each func(*boardpb.Lease) bool) {
 	p, _ := ParsePattern(source.Name)
 	b.PeekLeases(max(p.Prefix(), from), func(key string, l *boardpb.Lease) bool {

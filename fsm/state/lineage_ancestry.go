@@ -13,19 +13,21 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// An invalidation reaches whatever rests on the record. Citations alone do not say what that is: a result also rests
-// on the results that its item began with, and a removed version takes its citations with it. An Ancestry stores both.
+// When a record is invalidated, whatever was made from it is flagged too. Citations alone do not say what that is: a
+// result also rests on the results that its item began with, and a removed version takes its citations with it.
+// An Ancestry is the record that stores both for one version.
 //
-// A version that goes leaves one if something cites it, or if an Ancestry names it and it rests on anything. So a
-// cited version without either record is unknown, and one that only an Ancestry names is known to be sound.
+// A version that is removed leaves an Ancestry behind in two cases: something cites it, or another Ancestry names it and
+// it rests on anything itself. So nothing is known of a cited version that is gone and has no Ancestry. One that only an
+// Ancestry names is known to be valid.
 
 var ancestryTable = new(plainTable[*boardpb.Ancestry]) // constant: by ref
 
 const (
-	maxListedInputs = 1024 // of the patterns of one step; a reader follows larger patterns through the items that remain
+	maxListedInputs = 1024 // items that an Ancestry lists for the patterns of one step; a reader follows larger patterns through the items that remain
 	maxListedLinks  = 4096 // the items of a pattern times its pending steps
 	maxListingScan  = 32 * maxListedInputs
-	maxInherited    = 512 // records that a version which goes looks through, beyond those that it names
+	maxInherited    = 512 // records that the removal of a version looks through, beyond those that the version names
 	ancestryMemory  = 384
 )
 
@@ -107,7 +109,8 @@ func isEmptyAncestry(v *boardpb.Ancestry) bool {
 	return len(v.Refs)+len(v.Patterns) == 0 && !v.Incomplete
 }
 
-// listInputs calls each for the items of a group if they are few, and tells whether it has met all.
+// listInputs calls each for the items of a group if they are few, and tells whether it has met all of them. room is how
+// many more items the Ancestry may list.
 func (x *Txn) listInputs(g *afterGroup, room *int, each func(*boardpb.Lease)) bool {
 	left, scanned := g.now().items, 0
 	if g.uncounted || left > *room {
@@ -139,7 +142,7 @@ func (x *Txn) commitAncestry(at uint64) {
 	}
 }
 
-// storeAncestry commits one record, or with nil its end.
+// storeAncestry commits one record, or drops it if v is nil.
 func (x *Txn) storeAncestry(at uint64, ref string, v *boardpb.Ancestry) {
 	b, old := x.b, x.b.ancestryOf(ref)
 	if v == nil {
@@ -178,7 +181,7 @@ func (b *board) indexAncestry(v *boardpb.Ancestry, sign int) {
 	b.followMark(v.Ref)
 }
 
-// keeps tells whether the board has the record of a ref that can be invalidated. Messages stay.
+// keeps tells whether the board still has the version or the message of a ref, so that it can be invalidated. Messages stay.
 func (b *board) keeps(ref string) bool {
 	at, why := ParseRef(ref)
 	if why != "" {

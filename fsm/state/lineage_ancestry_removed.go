@@ -13,7 +13,8 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file keeps what a version rested on when that version goes.
+// An invalidation must reach whatever was made from a record, even through versions that the board has removed since.
+// This file stores what a version rested on, as an Ancestry, when that version is removed. See lineage_ancestry.go.
 
 // droppedVersions lists the headers of the versions that this Txn gives up, by ref, if anything may rest on them.
 func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
@@ -41,7 +42,8 @@ func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
 	return dropped
 }
 
-// leaveAncestry runs when the tables of a Txn are committed. It stores what the dropped versions rested on, and gives up unused records.
+// leaveAncestry runs when the tables of a Txn are committed. It stores what the dropped versions rested on, and drops the
+// Ancestry records that nothing uses any more.
 func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 	b, index := x.b, &x.b.lineage.ancestry
 	if len(dropped) > 0 {
@@ -63,12 +65,13 @@ func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 	}
 }
 
-// inherit lists the nearest records below a dropped version that are invalidated, or still can be. It skips those in
-// between, so a chain of versions that each cite the last one leaves a single record.
+// inherit makes the Ancestry of a dropped version. Among the records that the version rests on, it lists the nearest
+// ones that are invalidated, or still can be. It skips the removed ones in between, so a chain of versions that each
+// cite the last one leaves a single record.
 func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boardpb.Ancestry {
 	b, v := x.b, &boardpb.Ancestry{Ref: EntryRef(e), Rev: e.Rev}
 	var todo []string
-	cited := map[string]bool{} // of each ref that was met
+	cited := map[string]bool{} // for each ref that was met: whether a citation led to it, and not an Ancestry
 	expand := func(ref string) {
 		cites, stored := dropped[ref].GetCites(), b.ancestryOf(ref)
 		v.Incomplete = v.Incomplete || stored.GetIncomplete() || len(stored.GetPatterns()) > 0
@@ -119,8 +122,9 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 	return x.b.isCited(ref.String())
 }
 
-// keepFlags runs when the result of an item goes. The results that rest on it only through a pattern take over the
-// invalidated records below it. Of later invalidations they can only say that their validity is not known.
+// keepFlags runs when the result of an item is removed. Some results rest on it only through a pattern, and would lose
+// their flags. So they take over the invalidated records that it rests on. Of later invalidations they can only say
+// that their validity is not known.
 func (x *Txn) keepFlags(l *boardpb.Lease, entry string) {
 	if l.ResultRef == "" || markTable.on(x.b).len() == 0 || !x.b.lineage.ancestry.byPattern.has(entry) {
 		return

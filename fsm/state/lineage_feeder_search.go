@@ -10,20 +10,25 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// maxStuckWork bounds the search for what a blocked feeder waits for. Beyond it the step waits, and reads report it as
-// stuck if it waits in vain.
+// This file searches for a feeder that a step must wait for: an unfinished item whose completion makes triggers post an
+// item that the step comes after (see lineage_feeders.go). The search passes over a feeder that is stuck, because it
+// waits for something that will not come by itself.
+
+// maxStuckWork bounds the search for what a blocked feeder waits for. Beyond it the step waits for that feeder, and
+// reads report the step as stuck if it waits in vain.
 const maxStuckWork = budget.PerEntry / 2
 
 // aboveAllKeys ends the range of a prefix.
 const aboveAllKeys = "\x7f"
 
-// feederSearch looks for a feeder that a step must wait for. It goes down the keys, because workers mostly go up:
-// the feeder that it finds then lasts. Pass 0 begins at the last one found, and pass 1 covers all.
+// feederSearch is the part of a search that one commit does. It walks the keys in descending order, because workers mostly
+// take them in ascending order: the feeder that it finds is then among the last to end. Pass 0 begins at the feeder
+// that was found last, and pass 1 covers all keys.
 type feederSearch struct {
 	x          *Txn
 	step       *boardpb.Lease
 	patterns   []Pattern
-	passedOver uint64
+	passedOver uint64 // feeders that cannot run, because they are parked, paused or stuck
 
 	inVain             map[obstacle]bool
 	scanned, stuckWork int
@@ -32,7 +37,7 @@ type feederSearch struct {
 // obstacle is an item or a pattern that a feeder waits for.
 type obstacle struct {
 	name      string
-	viaFeeder bool // another step on the way stops waiting by itself if this is stuck, so only a circle counts
+	viaFeeder bool // the way here leads through another step's feeder; that step stops waiting by itself if this is stuck, so only a cycle counts
 }
 
 // advanceFeeder must be the only work of its Txn, because it reads committed statuses.
@@ -70,6 +75,7 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	x.setFeeder(step, found, found == "" && pass > 0, s.passedOver)
 }
 
+// setFeeder stores the result of a search in a step. hasNone says that a search of all keys has found no feeder.
 func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool, passedOver uint64) {
 	if !hasNone || isHeld(step) {
 		passedOver = step.Lineage.GetGaps().GetFeeders()
@@ -88,8 +94,8 @@ func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool, passed
 	}
 }
 
-// waitsAnyway tells that the whole search can wait until the step could be claimed. One that lacks a first match
-// would count as stuck meanwhile.
+// waitsAnyway tells that a step cannot be claimed for other reasons, so that the search of all keys can be put off.
+// That is not so if it lacks a first match, because it would count as stuck meanwhile.
 func (s *feederSearch) waitsAnyway() bool {
 	alone := CloneLease(s.step)
 	alone.Lineage = nil
@@ -98,7 +104,7 @@ func (s *feederSearch) waitsAnyway() bool {
 	return unmatched == 0 && isUnclaimable
 }
 
-// scan goes down from a key. It returns a feeder, or the key to go on with if the budget is spent, or neither.
+// scan walks down from a key. It returns a feeder, or the key to go on with if the work budget is spent, or neither.
 func (s *feederSearch) scan(from string) (found, next string) {
 	var prefixes []string
 	for _, p := range s.patterns {
@@ -116,7 +122,7 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			if !strings.HasPrefix(key, ranges[i]) {
 				return false
 			}
-			// What it has learned about stuck items ends with this commit, so it makes use of that first.
+			// What the search has learned about stuck items is lost with this commit, so it makes use of that before it stops.
 			if s.scanned > s.stuckWork/budget.Read && s.x.s.budget.Spent() {
 				next = key
 				return false
@@ -124,7 +130,7 @@ func (s *feederSearch) scan(from string) (found, next string) {
 			s.scanned++
 			s.x.s.budget.Spend(budget.Key * len(s.patterns))
 			if workBefore := s.stuckWork; s.mustAwait(key, r.newest().now) {
-				if found = key; workBefore > 0 && s.stuckWork > maxStuckWork { // the next commit has all its work for this one
+				if found = key; workBefore > 0 && s.stuckWork > maxStuckWork { // the next commit judges this feeder again, with all of maxStuckWork
 					found, next = "", key
 				}
 			}
@@ -134,6 +140,7 @@ func (s *feederSearch) scan(from string) (found, next string) {
 	return found, next
 }
 
+// mustAwait tells whether the item under a key is a feeder that is older than the step, and that can run.
 func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	status := stored.status()
 	hasEnded := status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED

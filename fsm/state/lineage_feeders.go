@@ -8,6 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A step is an item that comes after a pattern. Triggers may still add items to that pattern, so it must wait for those too.
+//
 // A feeder of a pattern is an unfinished item whose completion makes triggers post an item of that pattern, directly
 // or through others. A step waits for the feeders that existed when it was posted and that can run, and for the items
 // that triggers owe. Counts cannot tell which feeders can run. So a step names one of them, and a follow-up looks for
@@ -15,7 +17,7 @@ import (
 
 const onDone = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
 
-// postsInto tells whether a trigger with a prefix can post an item of a pattern. Their keys go on with a number.
+// postsInto tells whether a trigger can post an item of a pattern. The keys that it posts are its prefix and a number.
 func postsInto(prefix string, p Pattern) bool {
 	if !strings.HasPrefix(prefix, p.Prefix()) && !strings.HasPrefix(p.Prefix(), prefix) {
 		return false
@@ -30,7 +32,7 @@ func postsIntoAny(prefix string, patterns []Pattern) bool {
 	return slices.ContainsFunc(patterns, func(p Pattern) bool { return postsInto(prefix, p) })
 }
 
-// feederPatterns lists the patterns of the feeders of some patterns. It uses the list of triggers up.
+// feederPatterns lists the patterns of the feeders of some patterns. It overwrites the list of triggers.
 func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
 	all := slices.Clone(fed)
 	for i := 0; i < len(all); i++ {
@@ -63,7 +65,7 @@ func (b *Board) OwedItems(patterns ...Pattern) (n uint64) {
 	return n
 }
 
-// OwedItems is the same for a claim. What this Txn staged does not show.
+// OwedItems is Board.OwedItems for the pattern of a claim. What this Txn staged does not show.
 func (x *Txn) OwedItems(p Pattern) (n uint64) {
 	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, items uint64) {
 		if x.AtLevel(Level5) && !p.Literal() && postsInto(prefix, p) {
@@ -206,6 +208,7 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 	}
 }
 
+// seekFeeder leaves a follow-up that searches for a feeder of the step with this key.
 func (x *Txn) seekFeeder(step string) { x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: step}) }
 
 // SeeksFeeder tells that a step may seem ready although it has to wait.

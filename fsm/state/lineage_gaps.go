@@ -9,6 +9,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
+// An item may run although some of its inputs are missing: they were removed, or are parked, or are outdated because
+// they were made from a result that was sent back. These are its gaps. Each grant records them, so that the worker is told.
+
 // noteGaps stores in an item that is being granted what its input lacks.
 func (x *Txn) noteGaps(l *boardpb.Lease) {
 	if len(l.Needs)+len(l.After) == 0 && l.Lineage.GetGaps() == nil {
@@ -20,7 +23,7 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
 		if gaps.Feeders = v.Gaps.Feeders; !lineage.CauseIsOutdated(v) {
-			v.OutdatedRev = 0 // this state begins with the mark
+			v.OutdatedRev = 0 // the item is outdated from this grant on, and not from a later rev
 		}
 		v.Gaps = gaps
 	})
@@ -36,7 +39,7 @@ func (x *Txn) withLateGaps(l *boardpb.Lease) (_ *boardpb.Lease, more bool) {
 	return l, more
 }
 
-// gapsOf looks at the sources of an item as they are now.
+// gapsOf works out the gaps of an item from its sources as they are now. It also notes the needs for DescribeNeeds.
 func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	gaps := &boardpb.InputGaps{}
 	x.needsOf, x.needs = l, slices.Grow([]*boardpb.Need(nil), len(l.Needs))
@@ -128,7 +131,7 @@ func (x *Txn) lostResult(l *boardpb.Lease) bool {
 	return !k.Retains(version) && !x.b.spares(key, version)
 }
 
-// NoteLostResults runs before a key goes that may hold the results of items which stay.
+// NoteLostResults runs before a key is deleted or purged. It counts the results under that key as gone, although their items stay.
 func (x *Txn) NoteLostResults(key string) {
 	if x.b.lineage.runs.patterns.empty() {
 		return

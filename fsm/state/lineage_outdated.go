@@ -13,8 +13,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// When a result is sent back, everything that was made from it is marked as outdated, directly or through others. The
-// marks are stored, so they outlast the items in between. A later attempt inherits the mark of its input in gapsOf.
+// When a result is sent back, everything that was made from it is marked as outdated, directly or through others. An
+// item that has used a result is called its user here. The marks are stored, so they outlast the removal of the items in
+// between. A later attempt inherits the mark of its input in gapsOf.
 
 // outdate leaves follow-ups that mark the users of a done item.
 func (x *Txn) outdate(l *boardpb.Lease) {
@@ -38,8 +39,8 @@ func endedEarlier(l *boardpb.Lease, other *boardpb.Previous) bool {
 	return l.EndedWallMs < other.EndedWallMs || l.EndedWallMs == other.EndedWallMs && l.EndedTMs < other.EndedTMs
 }
 
-// outdateVersion begins the key of its follow-up with the rev. Older versions then go first, so each has one turn,
-// however many ways lead to it.
+// outdateVersion leaves a follow-up that marks the users of one version. Its key begins with the rev, so that older
+// versions go first. Each version is then visited once, however many ways lead to it.
 func (x *Txn) outdateVersion(ref string, rev uint64) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: fmt.Sprintf("%s%016x %s", aboveAllKeys, rev, ref)})
 }
@@ -84,7 +85,8 @@ func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*bo
 	return n
 }
 
-// handDownCause runs when a done item goes. The items that it has triggered get its own cause, so a retry of that still finds them.
+// handDownCause runs when a done item is removed. The items that it has triggered take over its cause, so that a retry of
+// that cause still finds them.
 func (x *Txn) handDownCause(l *boardpb.Lease) {
 	if l.Lineage.GetCauseItem() == "" || x.Lease(l.Lineage.CauseItem) == nil {
 		return
@@ -103,7 +105,7 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 			x.PutLease(user)
 		}
 	}
-	for _, ch := range leaseTable.staged(x).list { // this Txn may have handed l down to them
+	for _, ch := range leaseTable.staged(x).list { // this Txn may have made l their cause, which the index does not show yet
 		change(ch.v)
 	}
 	eachPair(&x.b.lineage.triggered.pairs, l.Key+"\x00", func(_, key string) bool { change(x.Lease(key)); return true })
@@ -139,13 +141,14 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.endFollowUp(f)
 }
 
+// userPass is one index from a source to its users, and what to do with each user.
 type userPass struct {
 	pairs *stringSet
 	visit func(string)
 }
 
-// passesOverUsers goes from a source to its users. The links of removed items are gone, so from the ref of a result it goes
-// through their ancestries instead.
+// passesOverUsers lists the passes of a follow-up, which lead from a source to its users. The links of removed items are
+// gone, so a follow-up for the ref of a result goes through the Ancestry records instead.
 func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	if _, ref, isVersion := strings.Cut(f.Key, " "); isVersion {
 		return x.passesOverAncestry(ref)
@@ -160,7 +163,8 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	return passes
 }
 
-// passesOverAncestry marks the few firings of a removed version at once.
+// passesOverAncestry lists the passes for the ref of a result. If that version is removed, it also marks its firings,
+// which are few, at once.
 func (x *Txn) passesOverAncestry(ref string) []userPass {
 	removed := !x.b.keeps(ref)
 	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(by string) {
@@ -189,7 +193,7 @@ func (x *Txn) passesOverAncestry(ref string) []userPass {
 	}}}
 }
 
-// lacksMark tells whether an item has used the result that an attempt at its source made, and does not say so yet.
+// lacksMark tells whether an item has used the result of the attempt made at its source, and is not marked as outdated yet.
 func (x *Txn) lacksMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
 	if source.Link == lineage.Trigger {
 		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
@@ -211,7 +215,7 @@ func (x *Txn) markOutdated(user *boardpb.Lease, by string) {
 	}
 }
 
-// lineageThen takes back a mark that came after the fork's rev.
+// lineageThen is a lineage as a fork gets it: not outdated, if that happened only after the fork's rev.
 func (f *forking) lineageThen(v *boardpb.Lineage) *boardpb.Lineage {
 	if v.GetOutdatedRev() <= f.then.Rev() {
 		return v

@@ -5,6 +5,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file encodes and decodes the lineage of an item, for its digest and its stored form, and gives its price in the
+// memory budget. Two flags of the item's earlier attempts are encoded with it.
+
 const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13 // see attemptInputTag
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {

@@ -11,8 +11,11 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A step must learn exactly how many of its inputs are gone, which the groups of removed items cannot tell. So each
-// pattern that a step comes after counts for itself, run by run.
+// A step, which is an item that comes after a pattern, must learn exactly how many of its inputs were removed. The board's
+// general counts of removed items cannot tell that, so each such pattern has a record with counts of its own.
+//
+// A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
+// pending step of the pattern is completed. A step is told only of its own run and of later ones.
 
 var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: by pattern
 
@@ -83,7 +86,7 @@ func (b *board) countSteps(l *boardpb.Lease, sign int) {
 	})
 }
 
-// trimRuns drops some of the oldest records that no step uses.
+// trimRuns drops some of the oldest records whose pattern no step has.
 func (x *Txn) trimRuns() {
 	surplus := min(x.b.lineage.runs.unused.Len()-maxUnusedRuns, PurgePerStep)
 	if surplus <= 0 {
@@ -99,7 +102,7 @@ func (x *Txn) trimRuns() {
 	})
 }
 
-// runs returns the record of a pattern. A new one begins with what the groups of removed items know.
+// runs returns the record of a pattern. A new one begins with what the board's general counts of removed items know.
 func (x *Txn) runs(entry string) *boardpb.PatternRuns {
 	if v, found := lookup(x, runsTable, entry); found {
 		return v
@@ -132,7 +135,7 @@ func (x *Txn) editRuns(entry string) *boardpb.PatternRuns {
 	return v
 }
 
-// lastRun is the index of the newest run that passes a test, or else of the first.
+// lastRun is the index of the newest run that passes a test, or 0 if none does.
 func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
 	i := len(v.Runs) - 1
 	for i > 0 && !test(v.Runs[i]) {
@@ -141,7 +144,7 @@ func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
 	return i
 }
 
-// joinRuns runs when a step is posted, edited or retried.
+// joinRuns runs when a step is posted, edited or retried. It makes retention spare the items of the step's run.
 func (x *Txn) joinRuns(step *boardpb.Lease) {
 	Patterns(step.After, func(entry string, _ uint32) {
 		v := x.editRuns(entry)
@@ -173,7 +176,7 @@ func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
 	}
 }
 
-// beginRuns runs when an item is completed.
+// beginRuns runs when an item is completed. It notes that the newest run of each of its patterns has begun.
 func (x *Txn) beginRuns(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
 		if last := len(x.runs(entry).Runs) - 1; !x.runs(entry).Runs[last].Begun {
@@ -182,10 +185,11 @@ func (x *Txn) beginRuns(l *boardpb.Lease) {
 	})
 }
 
-// endRuns runs when a held step is completed. It has seen the items that were done by its grant.
+// endRuns runs when a held step is completed, and ends the run of each pattern that has no other pending step. The items
+// that were done by the step's grant belong to the run that ends.
 func (x *Txn) endRuns(step *boardpb.Lease) {
 	Patterns(step.After, func(entry string, _ uint32) {
-		if x.FollowerCount(entry) > 1 { // a parked step does not count, or one that is forgotten would join all later runs
+		if x.FollowerCount(entry) > 1 { // parked steps do not count here, or a forgotten one would merge all later runs
 			return
 		}
 		v := x.editRuns(entry)
@@ -200,7 +204,7 @@ func (x *Txn) endRuns(step *boardpb.Lease) {
 	})
 }
 
-// countGone runs when an item or its result goes. The item may be nil.
+// countGone counts an item whose record or result is being removed. l may be nil.
 func (x *Txn) countGone(l *boardpb.Lease) {
 	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // that was counted already
 		return
@@ -212,7 +216,7 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	})
 }
 
-// patternRuns leaves out the runs that began after the fork's rev. No fork reaches back before a removal.
+// patternRuns copies the records into a fork, without the runs that began after its rev. No fork reaches back before a removal.
 func (f *forking) patternRuns() {
 	runsTable.walk(f.then, func(v *boardpb.PatternRuns) bool {
 		v = proto.CloneOf(v)

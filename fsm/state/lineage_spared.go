@@ -10,11 +10,12 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A step gets the files of the results that it comes after, so retention spares those until the step is done or cancelled. A
-// user who sets keep_done relies on the room, so they go all the same before any limit comes near.
+// A step, which is an item that comes after others, gets the files of their results. So retention spares those items until
+// the step is done or cancelled. But a user who sets keep_done relies on the room, so they go all the same before any
+// limit comes near.
 
-// How much of a limit may be used; warnings begin at 80 %. A step that runs has been told what it gets, so its own
-// claim and log must not push out more.
+// Items are spared only while less than this percentage of each limit is used; warnings begin at 80 %. A step that runs
+// has been told which files it gets, so the percentage is then higher: its own claim and log must not push out more.
 const sparedPercent, sparedPercentWhileHeld = 75, 79
 
 type sparedItems struct {
@@ -101,7 +102,7 @@ func (x *Txn) ReturnSpared() {
 	})
 }
 
-// isCrowded tells whether a board is too near a limit to spare the items of an entry, with so many more bytes of files.
+// isCrowded tells whether a board is too near a limit to spare the items of an entry, if an upload adds so many bytes of files.
 func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	percent := uint64(sparedPercent)
 	if b.lineage.held[entry] > 0 {
@@ -112,7 +113,7 @@ func (s *State) isCrowded(b *board, entry string, upload uint64) bool {
 	if upload > min(fileLimit, cmp.Or(b.settings.GetMaxAttachmentBytes(), boardpb.DefaultAttachmentBytes)) {
 		upload = 0 // it is refused in any case
 	}
-	// What counts against that limit falls only with the next sweep, so it cannot tell when enough has gone.
+	// The bytes that count against the file limit fall only when unused files are next swept, so they cannot tell when enough has gone.
 	files := b.referredBytes + s.boards[ClusterBoard].store.arriving.of(b.name) + upload
 	nearBudget := near(s.memory, BudgetOf(s.cluster).Bytes) || s.hasDiskBudget() && near(s.disk, s.diskBudget)
 	return near(b.head.liveBytes, b.maxBytes()) || nearBudget || near(files, fileLimit)

@@ -9,9 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// sharing lets loaded records share what live records share. The states of a lease or a phase share their lists
-// and texts, the items of one edit share their value, and a fork shares records with its source. A snapshot spells
-// out every copy, so the Loader keeps only the first of equal ones. No result or digest depends on this.
+// sharing removes duplicates among the records of a snapshot that is being loaded. In a live state, the states of a lease
+// or a phase share their lists and texts, the items of one edit share their value, and a fork shares records with its
+// source. A snapshot spells out every copy, so the Loader keeps only the first of equal ones. No result or digest depends on this.
 type sharing struct {
 	seed     maphash.Seed
 	texts    map[string]string
@@ -30,8 +30,8 @@ func newSharing() *sharing {
 		expected: map[*boardpb.ExpectedKey][]*boardpb.ExpectedKey{}, inputs: map[*boardpb.PhaseInput][]*boardpb.PhaseInput{}}
 }
 
-// large changes a record that nobody else has seen yet. It replaces lists and never writes into one, because
-// they may belong to a live state.
+// large removes the duplicates in a large record that nobody else has seen yet. It replaces lists and never writes into
+// one, because they may belong to a live state.
 func (s *sharing) large(record *large) {
 	if e := record.entry; e != nil {
 		s.text(&e.Key, &e.Author, &e.Loop, &e.Source, &e.Summary, &e.Execution)

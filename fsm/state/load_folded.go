@@ -6,10 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A snapshot spells out the three states of a finished item, and the state keeps one folded record of them. A page
-// makes that record from its bytes, so the three are never allocated, and other cores do the work.
+// A snapshot spells out the three states of a finished item: ready, held and done. The state keeps one folded record of
+// them (see record_folded.go). A page of the snapshot makes that record straight from its bytes. So the three states are
+// never allocated, and the work is done on the cores that decode pages.
 
-// foldRoom is the memory that a page uses for each item again.
+// foldRoom is the scratch memory that a page reuses for each item.
 type foldRoom struct {
 	states [foldedStates]boardpb.Lease
 	past   [foldedStates - 1]*packed // of largeLeaseBytes each; they never enter a state, so they may change
@@ -51,7 +52,7 @@ func (p *Page) foldFirst(texts [][]byte) *packed {
 	return e.fold(room.past[:], held, done, sum)
 }
 
-// loadFolded takes a record of foldFirst.
+// loadFolded loads a record that foldFirst has made.
 func (l *Loader) loadFolded(p *packed) {
 	key := l.peek.of(p).Key
 	if len(l.gathered) > 0 && l.gathered[0].key() != key {

@@ -1,13 +1,14 @@
 package state
 
-// A recount collects what belongs into the large orders of a board, sorts it, and builds each order from its beginning
-// to its end. That needs nothing else of the board, so it can run on another core.
+// A recount derives a board's indexes from its records. It collects what belongs into each large order, sorts it, and
+// builds the order from its beginning to its end. That needs nothing else of the board, so it can run on another core.
 
 // asideFrom is how many records are worth a goroutine.
 const asideFrom = 4096
 
-// aside starts work on so many records, and returns a function that waits for its end. The work may share only
-// stored records with its caller. A job does it at once, because only the job's coroutine can be suspended.
+// aside starts work on so many records in another goroutine, and returns a function that waits for its end. The work may
+// share only stored records with its caller. Within a long operation (see job.go) it runs at once, because only that
+// operation's coroutine can be suspended.
 func (m *meter) aside(records int, work func(*meter)) (wait func()) {
 	if records < asideFrom || m.until != 0 {
 		work(m)
@@ -99,14 +100,13 @@ func (l *replacedList) order(m *meter) (sorted replacedOrder) {
 	return sorted
 }
 
-// atRev has the rev of a value beside it: a look at a million records costs more than their order.
+// atRev keeps a rev beside its value, because reading the revs from a million records would cost more than sorting them.
 type atRev[V any] struct {
 	rev   uint64
 	value V
 }
 
-// byRev puts values in the order of their revs, by some bits of them at a time, and leaves those of one
-// rev as they are. It uses the slice.
+// byRev sorts values by their revs, with a stable radix sort. It overwrites the slice.
 func byRev[V any](all []atRev[V], m *meter) []atRev[V] {
 	const bits = 11     // in one pass
 	differ := uint64(0) // the bits that are not the same in all revs

@@ -4,8 +4,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// recount derives the counts and queues of a table that changed. Linear in the board: an
-// operator's act, or a restore.
+// recount derives all counts, queues and indexes of a board from its records. It is linear in the size of the board, so it
+// runs only on rare occasions, such as a restore or an operator's change of the namespaces.
 func (b *board) recount() {
 	b.unpublished = 1<<len(tables) - 1
 	b.last.key, b.last.space, b.claimedLast = "", nil, nil

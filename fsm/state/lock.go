@@ -58,7 +58,7 @@ func belowLock(key string) string {
 	return strings.TrimSuffix(key, "/") + "/"
 }
 
-// LocksAbove calls each for the locks that cover a key, until it answers false. It tells whether it got through.
+// LocksAbove calls each for the locks that cover a key, until it answers false. It tells whether it has visited them all.
 func LocksAbove(records interface{ Lease(string) *boardpb.Lease }, key string, each func(*boardpb.Lease) bool) bool {
 	for _, above := range LocksCovering(key) {
 		if l := records.Lease(above); l != nil && !each(l) {

@@ -8,8 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Requests for locks wait as claims do. A commit notes which of them it may have let through, and the machine
-// then tries each in a commit of its own, so that a grant is always judged against committed locks.
+// Requests for locks wait in line, as claims do. A commit notes which of them it may have let through, which is called
+// stirring them. The machine then tries each in a commit of its own, so that a grant is always judged against committed locks.
 
 // LockWait names a waiting request for locks.
 type LockWait struct {
@@ -28,7 +28,7 @@ func (s *State) followLockWait(b *board, w *boardpb.Wait, there bool) {
 	}
 }
 
-// lockWaitsAround calls each for the waits that name a key on, above or below a key, until it answers false.
+// lockWaitsAround calls each for the waits that want a key, or a key above or below it, until each answers false.
 // A wait comes once for each such key.
 func (b *board) lockWaitsAround(key string, each func(wanted string, number uint64) bool) {
 	if b.wanted.locks.pairs.Len() == 0 {
@@ -48,7 +48,7 @@ func (b *board) lockWaitsAround(key string, each func(wanted string, number uint
 	eachPair(&b.wanted.locks.pairs, belowLock(key), func(wanted, number string) bool { return wanted == key || visit(wanted, number) })
 }
 
-// LockWaitsAround calls each for the requests that wait for a key on, above or below a key, until it answers false.
+// LockWaitsAround calls each for the requests that want a key, or a key above or below it, until each answers false.
 func (x *Txn) LockWaitsAround(key string, each func(wanted string, w *boardpb.Wait) bool) {
 	x.b.lockWaitsAround(key, func(wanted string, number uint64) bool {
 		w := x.Wait(number)
@@ -77,7 +77,7 @@ func (s *State) stir(b *board, number uint64) {
 func (s *State) lockChanged(b *board, key string, old, l *boardpb.Lease) {
 	if l == nil {
 		s.stirLocks(b, key)
-	} else if old == nil { // a holder need not stand in line
+	} else if old == nil { // a loop that holds a lock need not stand in line, so its other requests may go through now
 		for _, number := range b.wanted.loops[l.Loop] {
 			s.stir(b, number)
 		}

@@ -7,11 +7,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A loop is a client's session on a board. When it waits for changes with resume, the board remembers for each watched
+// pattern how far the loop was told. That record is a cursor, and the next wait goes on from it.
+
 // maxCursors bounds the patterns that a loop remembers. A forgotten one counts from the loop's start
 // again, so a change may be told twice but is never skipped.
 const maxCursors = 2 * MaxWatched
 
-// Cursors are the spans that a wait with resume must look through now, one for each pattern.
+// Cursors are the ranges of revs that a wait with resume must look through now, one for each pattern.
 func (x *Txn) Cursors(loop string, o *boardpb.FileWait) (spans []*boardpb.WatchCursor) {
 	for _, pattern := range o.Watch {
 		if _, typed, _ := ParseWatched(pattern); !typed {
@@ -28,7 +31,7 @@ func (x *Txn) Cursors(loop string, o *boardpb.FileWait) (spans []*boardpb.WatchC
 	return spans
 }
 
-// Cursor is the span of a loop's last wait for a pattern, or nil.
+// Cursor is the range of revs that a loop's last wait for a pattern covered, or nil.
 func (x *Txn) Cursor(loop, pattern string) *boardpb.WatchCursor {
 	for _, c := range x.FileSeen(loop).GetCursors() {
 		if c.Pattern == pattern {
@@ -72,7 +75,7 @@ func (x *Txn) ChangesIn(spans []*boardpb.WatchCursor, o *boardpb.FileWait, loop 
 	return refs[:min(len(refs), ListedFiles)], all && len(refs) <= ListedFiles
 }
 
-// hasRead reports whether a receipt shows that a loop read the version that an event wrote, or a newer one.
+// hasRead tells whether the records of readers show that a loop has read the version that an event wrote, or a newer one.
 func (x *Txn) hasRead(loop string, ev *boardpb.Event, changed string) bool {
 	switch ev.Kind {
 	case boardpb.Kind_KIND_SET, boardpb.Kind_KIND_APPEND, boardpb.Kind_KIND_PHASE_WRITE, boardpb.Kind_KIND_MESSAGE:

@@ -7,7 +7,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// SeenBeforeEndWallMs is the last sign of life of an ended loop. Closing it is one, but falling silent is not.
+// A loop is a client's session on a board. This file indexes the loops by the name of their principal, so that readers
+// find the latest ones of each name without a walk over all.
+
+// SeenBeforeEndWallMs is the last sign of life of an ended loop. To be closed counts as such a sign, but to expire does not.
 func SeenBeforeEndWallMs(l *boardpb.Loop) int64 {
 	if l.EndedWhy == "closed" {
 		return l.EndedWallMs
@@ -23,10 +26,10 @@ func placeAmongLoops(l *boardpb.Loop) uint64 {
 	return uint64(max(0, SeenBeforeEndWallMs(l)))
 }
 
-// nameInIndex holds no NUL, which ends a name there. An imported board may have one.
+// nameInIndex is a loop's principal without NULs, because a NUL ends a name in the index. Only an imported board may have one.
 func nameInIndex(l *boardpb.Loop) string { return strings.ReplaceAll(l.Principal, "\x00", "\x01") }
 
-// followLoopName leaves the index alone for the commands and keepalives of a living loop.
+// followLoopName updates the index after a change of a loop. The commands and keepalives of a living loop leave it as it is.
 func (b *board) followLoopName(old, l *boardpb.Loop) {
 	if old != nil && l != nil && placeAmongLoops(old) == placeAmongLoops(l) {
 		return
@@ -40,7 +43,7 @@ func (b *board) followLoopName(old, l *boardpb.Loop) {
 }
 
 // LatestLoops calls each for the loops that have not ended, and for the ended loop of each name that was seen last.
-// It looks at no others, of which single commands leave thousands.
+// It looks at no other loops, because there may be thousands: each single command leaves an ended one.
 func (b *Board) LatestLoops(each func(*boardpb.Loop)) {
 	if treesOf(b).loopsByName == nil {
 		return
@@ -58,8 +61,8 @@ func (b *Board) LatestLoops(each func(*boardpb.Loop)) {
 	}
 }
 
-// GuestAtWork tells whether somebody who never registered as a member has an active loop that is not
-// among those that wait. Only a role that may write can open a loop.
+// GuestAtWork tells whether somebody who never registered as a member has an active loop whose id is not in waits.
+// Such a guest may still write, because only a role that may write can open a loop.
 func (x *Txn) GuestAtWork(waits map[string]bool) (found bool) {
 	works := func(l *boardpb.Loop) bool {
 		return l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE && !waits[l.Id] &&

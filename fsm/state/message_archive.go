@@ -9,15 +9,18 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Archiving runs in steps of one commit each. A step removes most of its messages and reduces the
+// Archiving frees the messages that a summary covers. That summary is a message too, and is called a digest here.
+// A desk is one of a board's channels of messages.
+//
+// Archiving runs in rounds of one commit each. A round removes most of its messages and reduces the
 // others to stubs without text. Its last message always stays as a stub and lists the removed numbers,
-// so that they still resolve to the digest. That stub is called the step's record.
+// so that they still resolve to the digest. That stub is called the round's record.
 // A removed message counts for 8 bytes against its board, and a stub for about 330.
 
-// stepOrder holds the records of a desk's steps.
+// stepOrder is the prefix, in the index board.said, of the records of a desk's rounds.
 func stepOrder(desk string) string { return "a" + desk + "\x00" }
 
-// removalOrder holds the records of the steps that removed a message near this number.
+// removalOrder is the prefix, in the same index, of the records of the rounds that removed a message near this number.
 func removalOrder(sequence uint64) string { return "b" + numberKey(sequence>>10) }
 
 // ascendNumbers calls each for the numbers in an order, starting at from, until it returns false.
@@ -58,7 +61,7 @@ func (x *Txn) ArchiveMessages(digest *boardpb.Posted, messages []*boardpb.Posted
 	}
 }
 
-// withoutText keeps what threads, marks and standings need of a message.
+// withoutText makes a stub: it keeps only what threads, invalidations and standings need of a message.
 func withoutText(p *boardpb.Posted) *boardpb.Posted {
 	stub := proto.CloneOf(&boardpb.Posted{Message: p.Message, Sidecar: &boardpb.Sidecar{Traces: p.Sidecar.GetTraces()}})
 	stub.Message.Content, stub.Message.ToItems = "", nil
@@ -68,10 +71,10 @@ func withoutText(p *boardpb.Posted) *boardpb.Posted {
 	return stub
 }
 
-// removable finds the messages of a step that need no stub.
+// removable finds the messages of a round that need no stub.
 func (x *Txn) removable(d *boardpb.Digest, messages []*boardpb.Posted) map[uint64]bool {
 	removable := map[uint64]bool{}
-	// The step's last message in each conversation stays. It shows readers where messages are
+	// The round's last message in each conversation stays. It shows readers where messages are
 	// missing, and it holds the number of replies so far.
 	lastReply, lastInChannel := map[uint64]uint64{}, uint64(0)
 	for _, p := range messages {
@@ -114,7 +117,7 @@ func isEndOf(d *boardpb.Digest, m *boardpb.Message) bool {
 	return m.Sequence == d.GetFrom() || m.Sequence == d.GetThrough()
 }
 
-// isNeeded tells whether a mark, a citation, a retraction or the digest of its thread depends on a message.
+// isNeeded tells whether an invalidation, a citation, a retraction or the digest of its thread depends on a message.
 func (x *Txn) isNeeded(p *boardpb.Posted) bool {
 	m := p.Message
 	ref := MessageKey(m.Sequence)
@@ -142,7 +145,7 @@ func (b *board) unindexMessage(m *boardpb.Message) {
 	b.cite(messageEntry(m), false)
 }
 
-// indexStep adds a step's record to the orders. It does nothing for any other message.
+// indexStep adds a round's record to the orders. It does nothing for any other message.
 func (b *board) indexStep(p *boardpb.Posted) {
 	removed := p.Archived.GetRemoved()
 	if len(removed) == 0 {
@@ -165,12 +168,12 @@ func removalOf(said *stringSet, sequence uint64, message func(uint64) *boardpb.P
 	return found
 }
 
-// RemovalOf is the record of the step that removed a message, or nil. It names the desk and the digest.
+// RemovalOf is the record of the round that removed a message, or nil. It names the desk and the digest.
 func (x *Txn) RemovalOf(sequence uint64) *boardpb.Posted {
 	return removalOf(&x.b.said, sequence, x.b.message)
 }
 
-// RemovalOf is the record of the step that removed a message, or nil. It names the desk and the digest.
+// RemovalOf is the record of the round that removed a message, or nil. It names the desk and the digest.
 func (b *Board) RemovalOf(sequence uint64) *boardpb.Posted {
 	p := removalOf(treesOf(b).said, sequence, b.Today().Message)
 	b.NeedText(p)
@@ -192,7 +195,7 @@ func (b *Board) NeedMessages(desk string, from uint64) {
 	}
 }
 
-// steps calls each for the records of the steps that removed messages of a desk from a number on.
+// steps calls each for the records of the rounds that removed messages of a desk from a number on.
 func (b *Board) steps(desk string, from uint64, each func(record *boardpb.Posted)) {
 	today := b.Today()
 	ascendNumbers(treesOf(b).said, stepOrder(desk), from, func(n uint64) bool {
@@ -241,7 +244,7 @@ func (x *Txn) Forward(desk string, thread, from uint64, each func(p *boardpb.Pos
 	forward(&x.b.said, desk, thread, from, x.b.message, each)
 }
 
-// Forward is that of a Txn.
+// Forward is Txn.Forward for a reader.
 func (b *Board) Forward(desk string, thread, from uint64, each func(p *boardpb.Posted) bool) {
 	forward(treesOf(b).said, desk, thread, from, b.Message, each)
 }

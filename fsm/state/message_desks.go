@@ -2,7 +2,8 @@ package state
 
 import "strings"
 
-// Desks calls each for the desks that have messages, in the order of their names and behind after.
+// Desks calls each for the desks, which are the channels of a board, that have messages. It goes in the order of their
+// names, and begins behind the name after.
 func (b *Board) Desks(after string, each func(desk string) bool) {
 	for found := treesOf(b).said != nil; found; {
 		found = false

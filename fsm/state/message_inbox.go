@@ -8,8 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// An inbox stores nothing: it is one more order of the messages. Its read position, and that of the news, are
-// watermarks of two participants that no name can be, with the reader's name in the place of the desk.
+// The inbox of a name has the messages that mention it or reply to it. An inbox stores nothing: it is one more index of
+// the messages. How far a name has read its inbox, and its news, is stored as a watermark. Those watermarks belong to two
+// reserved participants that no name can be, and have the reader's name in the field Desk.
 
 const (
 	inboxReader = "@inbox"
@@ -52,7 +53,7 @@ func Reaches(reply, parent *boardpb.Message) bool {
 	return isFromOutsideJob && !isFromJobsSession
 }
 
-// inboxPlaces lists where a message stands in inboxes and among the questions. An archived one stands nowhere.
+// inboxPlaces lists the index keys of a message in inboxes and among the open questions. An archived one has none.
 func (b *board) inboxPlaces(p *boardpb.Posted) (places []string) {
 	m := p.Message
 	if p.Archived != nil {
@@ -100,7 +101,7 @@ func (b *board) parentOf(m *boardpb.Message) *boardpb.Message {
 	return b.message(m.Parent).GetMessage()
 }
 
-// closes tells whether a reply closes a question. That of an agent does not, or the person would never see the question.
+// closes tells whether a reply closes a question. An agent's reply does not, or the person would never see the question.
 func closes(reply, question *boardpb.Message) bool {
 	return reply.Author.GetKind() != boardpb.AuthorKind_AUTHOR_KIND_AGENT && Answers(reply, question)
 }
@@ -174,7 +175,7 @@ func (b *Board) ReadAhead(name string) []uint64 {
 	return inbox.GetPresentAbove()
 }
 
-// ReadAheadWith is what that list becomes if the name reads through one message, and reads some others.
+// ReadAheadWith is what ReadAhead becomes if the name reads all messages up to through, and some others.
 func (x *Txn) ReadAheadWith(name string, through uint64, others []uint64) []uint64 {
 	return readAheadWith(x.Watermark(inboxReader, name, 0), through, others)
 }
@@ -185,7 +186,7 @@ func readAheadWith(inbox *boardpb.Watermark, through uint64, others []uint64) []
 	return slices.Compact(ahead)
 }
 
-// PutReadAhead replaces that list.
+// PutReadAhead replaces the list that ReadAhead returns.
 func (x *Txn) PutReadAhead(name string, ahead []uint64) {
 	if inbox := x.Watermark(inboxReader, name, 0); !slices.Equal(inbox.GetPresentAbove(), ahead) {
 		x.PutWatermark(&boardpb.Watermark{Principal: inboxReader, Desk: name, Sequence: inbox.GetSequence(), PresentAbove: slices.Clone(ahead)})

@@ -7,8 +7,8 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// An item has an inbox too. Each attempt reads it from the start, because it knows nothing of what earlier ones were
-// told. Its read position is a watermark with the key in the place of the desk, and the generation in that of the thread.
+// An item has an inbox, as a name does. Each attempt reads it from the start, because it knows nothing of what earlier
+// attempts were told. Its read position is a watermark with the item's key in the field Desk, and the generation in Thread.
 
 const (
 	attemptReader = "@attempt"
@@ -51,14 +51,15 @@ func (b *Board) AttemptPosition(l *boardpb.Lease) *boardpb.Watermark {
 	return w
 }
 
-// AttemptPositionWith is what that position becomes if the attempt reads through one message, and reads some others.
+// AttemptPositionWith is what AttemptPosition becomes if the attempt reads all messages up to through, and some others.
 func (x *Txn) AttemptPositionWith(a *boardpb.AttemptRef, through uint64, others []uint64) (_ *boardpb.Watermark, isNew bool) {
 	old := x.Watermark(attemptReader, a.Key, a.Generation)
 	return &boardpb.Watermark{Principal: attemptReader, Desk: a.Key, Thread: a.Generation, Sequence: max(through, old.GetSequence()),
 		PresentAbove: readAheadWith(old, through, others)}, old == nil
 }
 
-// ReadByJob is how far a name's own position can follow a job that has read through a message, without passing one that the job did not get.
+// ReadByJob is how far the read position of a worker's name can move when its job has read up to through. The position
+// must not pass a message that the job did not get.
 func (x *Txn) ReadByJob(name string, l *boardpb.Lease, through uint64) (position uint64) {
 	left := leaseinfo.MaxMarkedAttempts
 	ascendNumbers(&x.b.said, inboxOrder(name), x.Watermark(inboxReader, name, 0).GetSequence()+1, func(n uint64) bool {
@@ -79,7 +80,8 @@ func jobGetsByName(l *boardpb.Lease, m *boardpb.Message) bool {
 	return m.Parent == 0 && m.FromItem.GetKey() != l.Key && leaseinfo.SentSinceGrant(l, m)
 }
 
-// forgetAttemptPosition keeps a position beyond the end of its lease, because a job may go on after it has completed its item.
+// forgetAttemptPosition drops the read position of an attempt when the item is granted again or removed. The position
+// outlasts the end of the lease, because a job may go on after it has completed its item.
 func (x *Txn) forgetAttemptPosition(old, l *boardpb.Lease) {
 	if old.GetGeneration() == 0 {
 		return

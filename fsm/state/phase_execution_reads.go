@@ -6,6 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// An execution is one run of a board's phases, and a reader may ask for the board as one execution saw it. The board may
+// have dropped some of that history. This file notices such a read, so that it fails instead of showing too little.
+
 // executionScope records whether a read of one execution needed something that the board no longer keeps.
 type executionScope struct {
 	ran     bool   // false if the execution is known never to have run
@@ -51,7 +54,7 @@ func (s *executionScope) trimmedKey(k *Key) *Key {
 }
 
 // checkPastPhases fails the read if the ended execution left a wanted phase that has been dropped.
-// Phases are never deleted, so it left every phase of today that existed when it ended.
+// Phases are never deleted, so that execution left each present phase that existed when it ended.
 func (b *Board) checkPastPhases(wanted func(id string) bool) {
 	firstKept := b.firstPastPhase()
 	end := b.executionEnd(firstKept)

@@ -2,8 +2,8 @@ package state
 
 import "strings"
 
-// Texts makes short strings that live for one command, several to an allocation. A string that is kept for
-// longer keeps the others of its block alive, so the blocks are small. A Texts must not be copied.
+// Texts makes short strings that live for one command, and puts several into one allocation. A string that lives
+// longer keeps the others of its block in memory, so the blocks are small. A Texts must not be copied.
 type Texts struct{ block strings.Builder }
 
 const textBlock = 256

@@ -8,6 +8,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// An item is a posted key with a lease record. This file counts items by status, enters them into the board's indexes,
+// and gives a ready item its position in the queue.
+
 func isReady(l *boardpb.Lease) bool   { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_READY }
 func isDelayed(l *boardpb.Lease) bool { return l.Status() == boardpb.ItemStatus_ITEM_STATUS_DELAYED }
 func isHeld(l *boardpb.Lease) bool    { return l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD }
@@ -195,8 +198,8 @@ func (x *Txn) takeQueuePos() uint64 {
 	return x.head.nextQueuePos - 1
 }
 
-// PostedVersion is the version of a key that posted its item. An item from feature level 1 does not
-// record it: there it is the first version since the key was last deleted, or one that is no longer kept.
+// PostedVersion is the version of a key that posted its item. An item from feature level 1 does not record it. For such
+// an item it is the first version since the key was last deleted, or one that the history has already dropped.
 func PostedVersion(l *boardpb.Lease, k *Key) uint64 {
 	isFromLevel1 := l.GetPosted() && l.PostedVersion == 0
 	if !isFromLevel1 || k == nil || k.newest().Deleted {

@@ -9,9 +9,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// An item may come after others, which it names by keys and patterns. It is then their follower. The board counts
-// the items of each such entry, and PutLease blocks or unblocks the followers in the commit that changes a count
-// from or to zero, or leaves a follow-up that does.
+// An item may come after others. Its field After lists keys and patterns, which are called entries, and the item is a
+// follower of each. The board counts the items of each entry. When a commit changes the count of pending ones from or to
+// zero, PutLease blocks or unblocks the followers, or leaves a follow-up that does. A follower of a pattern also waits for
+// a first match, which is the first item of that pattern.
 
 // afterGroup counts the items that one entry of after covers.
 type afterGroup struct {
@@ -109,7 +110,7 @@ func (x *Txn) afterGroup(entry string) *afterGroup {
 	return g
 }
 
-// findGroup is board.afterGroup within the budget of the entry.
+// findGroup is board.afterGroup within the work budget of the log entry.
 func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
 	if !x.AtLevel(Level4) || !strings.Contains(entry, "*") {
 		return x.b.afterGroup(entry)
@@ -118,7 +119,7 @@ func (x *Txn) findGroup(entry string) (g *afterGroup, made bool) {
 	if g = x.b.after.groups.get(p); g != nil && (g.followers > 0 || g.touched) {
 		return g, false
 	}
-	if g != nil { // a node that has loaded a snapshot lacks it, and all must spend the same
+	if g != nil { // a node that has loaded a snapshot lacks this unused group, and all nodes must spend the same work
 		x.b.after.groups.remove(p)
 	}
 	return x.newGroup(p), true
@@ -200,7 +201,7 @@ func Patterns(after []string, each func(entry string, bit uint32)) {
 	}
 }
 
-// neverMatched marks the patterns that no removed item matches. awaits unmarks those that have one.
+// neverMatched sets the bits of the patterns that no removed item matches. awaits then clears those that a present item matches.
 func (x *Txn) neverMatched(after []string) (bits uint32) {
 	Patterns(after, func(entry string, bit uint32) {
 		if !x.matchesRemoved(x.afterGroup(entry).pattern) {
@@ -210,7 +211,7 @@ func (x *Txn) neverMatched(after []string) (bits uint32) {
 	return bits
 }
 
-// matchedBefore marks the patterns of an edited list that no longer waited for a first match in the old one.
+// matchedBefore sets the bits of the patterns of an edited list that no longer waited for a first match in the old list.
 func matchedBefore(old *boardpb.Lease, after []string) (bits uint32) {
 	Patterns(old.GetAfter(), func(was string, oldBit uint32) {
 		Patterns(after, func(entry string, bit uint32) {
@@ -222,7 +223,7 @@ func matchedBefore(old *boardpb.Lease, after []string) (bits uint32) {
 	return bits
 }
 
-// awaits is what Awaiting and Unmatched of an item have to be.
+// awaits works out what the fields Awaiting and Unmatched of an item have to be.
 func (x *Txn) awaits(l *boardpb.Lease) (awaiting bool, unmatched uint32) {
 	if unmatched = l.Unmatched; len(activeAfter(l)) == 0 {
 		return false, unmatched
@@ -251,7 +252,7 @@ func (x *Txn) updateFollowers(entries []string) {
 	}
 }
 
-// updateFollower keeps at most the given bits of Unmatched.
+// updateFollower stages a follower if its Awaiting or Unmatched must change. unmatched has the bits that may stay set.
 func (x *Txn) updateFollower(l *boardpb.Lease, unmatched uint32) {
 	next := CloneLease(l)
 	next.Unmatched = unmatched

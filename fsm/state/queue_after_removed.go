@@ -9,9 +9,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// An item that comes after a pattern waits for a first match. Items that retention has removed still count as one,
-// because their last step may simply be late. From feature level 4 on they stop counting when their run is over,
-// so that the next run under the same keys begins as the first one did.
+// An item that comes after a pattern waits for a first match: an item of that pattern. Items that retention has removed
+// still count as a match, because the item that comes after them may simply have been posted late.
+//
+// A pipeline may run again under the same keys. So from feature level 4 on, removed items stop counting when their run is
+// over, and the next run begins as the first one did.
 
 // matchesRemoved tells whether a removed item counts as the first match of a pattern.
 func (x *Txn) matchesRemoved(p Pattern) bool {
@@ -27,7 +29,7 @@ func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 	one, isMatch := removedKeyGroup(l.Key), byRetention && l.Posted && x.AtLevel(Level4)
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
-		isMatch = isMatch && !p.Match(l.Key) // it would be the first match of its own successor
+		isMatch = isMatch && !p.Match(l.Key) // otherwise it would be the first match of the same item in the next run
 	})
 	removed, _ := lookup(x, removedTable, removedKey)
 	for _, run := range removed.GetRuns() {
@@ -50,8 +52,8 @@ func (x *Txn) CountRemovedItem(l *boardpb.Lease, byRetention bool) {
 // maxEndedRuns bounds the patterns whose runs a board remembers as over.
 const maxEndedRuns = 16
 
-// endRunsOf runs when an item goes. A last step that was done takes its run with it, also those items of the run
-// that retention removes later.
+// endRunsOf runs when an item is removed. If the item was done, this ends the run of each pattern that it came after.
+// That includes the items of the run which retention removes later.
 func (x *Txn) endRunsOf(l *boardpb.Lease) {
 	if !isDone(l) || !x.AtLevel(Level4) {
 		return
@@ -72,7 +74,7 @@ func (x *Txn) endRunsOf(l *boardpb.Lease) {
 
 // EndRun stops the removed items of a pattern that had ended by a wall time from counting as a first match: the
 // cancelled ones, and with done also the others. Where the pattern cuts through a group it takes the whole group,
-// because a step that waits in vain is reported, and one that runs early is not.
+// because an item that waits in vain is reported, and one that runs early is not.
 func (x *Txn) EndRun(p Pattern, byWallMs int64, done bool) {
 	removed, _ := lookup(x, removedTable, removedKey)
 	over := func(wallMs int64) bool { return wallMs != 0 && wallMs <= max(1, byWallMs) }

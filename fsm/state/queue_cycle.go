@@ -12,7 +12,7 @@ import (
 type CycleSearch struct {
 	// ThroughParked also follows the needs of parked items, which otherwise count when those are retried.
 	ThroughParked bool
-	// SameWaits says that all items of this search get the same new needs, so what is clear for one is for all.
+	// SameWaits says that all items of this search get the same new needs, so an item that was cleared once need not be visited again.
 	SameWaits bool
 	// Work counts the items that the search has looked at.
 	Work int
@@ -80,7 +80,7 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 			break
 		}
 		if Covers(g.pattern, l) && !s.entered[g.pattern.text] {
-			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a step ends
+			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a commit ends, so older levels must count as they did
 			x.followersOf(g.pattern.text, visit)
 		}
 	}
@@ -97,7 +97,7 @@ func WaitsForItems(l *boardpb.Lease) bool {
 	return len(activeNeeds(l))+len(activeAfter(l)) > 0 || l.GetWait() != "" && !l.Sleeping
 }
 
-// waitsForWaiters tells whether an item may wait for one that waits in its turn, as each item of a cycle does.
+// waitsForWaiters tells whether an item may wait for another that waits too, as each item of a cycle does.
 func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
 	waits := func(entry string) bool {
 		return strings.Contains(entry, "*") || WaitsForItems(x.Lease(entry))

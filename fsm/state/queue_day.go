@@ -9,17 +9,19 @@ import (
 	"raftboard/internal/fsm/dayhistory"
 )
 
-// The series of package dayhistory are usage records, because a table of their own would make every board larger. Each has a small
-// record that commits change in place, and one with its earlier minutes. No namespace has a pattern like their names.
+// A board keeps a day of history of its queues, minute by minute, with one series for each prefix of keys (see package
+// dayhistory). The series are stored in the table of usage, because a table of their own would make every board larger.
+// Their names cannot collide with the pattern of a namespace. Each series has a small record for the present minute, which
+// commits change in place, and one with its earlier minutes.
 const (
-	sharedSeries  = "/" // any other is named after the prefix of its keys, such as claims/monday/
+	sharedSeries  = "/" // for keys without a series of their own; any other is named after its prefix, such as claims/monday/
 	earlierSuffix = " earlier"
 
 	// A clock that is set back by up to so many minutes counts in the newest row. Beyond that, the rows of its future go.
 	clockSlackMinutes = 60
 )
 
-// daySize is derived from those records.
+// daySize is how many series a board has, and their price in the memory budget.
 type daySize struct{ series, memory int32 }
 
 func (size *daySize) add(u *boardpb.Usage, sign int32) {
@@ -77,7 +79,7 @@ func (x *Txn) daySeries(key string) *boardpb.DaySeries {
 	return last.series
 }
 
-// openSeries spares the commits of one log entry the search for their series. It holds until the digest is taken.
+// openSeries caches the series that was used last, for the commits of one log entry. It is valid until the digest is taken.
 type openSeries struct {
 	b      *board
 	name   string

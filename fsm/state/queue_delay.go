@@ -6,9 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The grace after an election protects holders who could not renew. From feature level 2 on it does not
-// hold up the delays of items or the ends of waits, which nobody renews. These may then end before
-// deadlines that stand in front of them, so they are also in an order of their own.
+// After an election, deadlines are extended by a grace period, which protects holders who could not renew. From feature
+// level 2 on, the grace does not hold up the delays of items or the ends of waits, because nobody renews those. They may
+// then end before deadlines that stand in front of them, so they are also in an order of their own.
 
 // DelayEnd is the board time at which the delay of an item is over.
 func DelayEnd(c *boardpb.ClusterRecord, l *boardpb.Lease) int64 {

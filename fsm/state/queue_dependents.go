@@ -8,8 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// links leads from what items wait for to those items: from a prerequisite to its dependents, or from an entry of
-// after to its followers.
+// links is an index from a string, the head, to a set of keys. Mostly it leads from what items wait for to those items:
+// from a prerequisite to its dependents, or from an entry of after to its followers.
 type links struct {
 	pairs     stringSet  // head NUL key
 	published *stringSet // the copy that Views hold; nil after a change
@@ -115,7 +115,7 @@ func (n *newLinks) index() {
 	n.unindexed = n.unindexed[:0]
 }
 
-// rewire notes that this Txn has linked an item.
+// rewire notes that this Txn has given an item needs or an after, so that linked finds it before the commit.
 func (x *Txn) rewire(l *boardpb.Lease) {
 	if x.AtLevel(Level3) {
 		x.newLinks.unindexed = append(x.newLinks.unindexed, itemLinks{l.Key, l.Needs, l.After})

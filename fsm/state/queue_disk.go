@@ -8,8 +8,11 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// sectionsWithDiskLimits calls each for the sections of items that some disks cannot hold, as far as a claimant may have them.
-// They have sections of their own, so that any number of them costs the workers with those disks nothing.
+// A worker gives an item back if its disk cannot hold the item's files. The item then records that limit, and is left to
+// workers whose disks do not have it.
+
+// sectionsWithDiskLimits calls each for the sections of the ready queue that hold such items, as far as a claimant may have
+// them. These items have sections of their own, so that any number of them costs the workers that cannot take them nothing.
 func (q *readyQueue) sectionsWithDiskLimits(claimant string, each func(*section)) {
 	q.steered.Ascend(leaseinfo.DiskMark, func(name string, s *section) bool {
 		audience, _, _ := strings.Cut(name, "\x00")

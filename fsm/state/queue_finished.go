@@ -7,8 +7,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// Work that only has to be stored or landed is paid for, so no budget holds it back. The queues hold back whole
-// sections, which is why the ready items with such work have an index of their own.
+// An attempt may have finished its work without being able to store the result, or to land it in a repository. That
+// work is paid for, so no budget holds the item back. But a budget holds back whole sections of the ready queue, which is
+// why the ready items with finished work have an index of their own.
 
 const finishedOnTag, finishOnlyTag = 60, 61 // the numbers of the fields in a Lease
 
@@ -44,7 +45,7 @@ func (x *Txn) FirstPastBudget(p Pattern, claimant string) (first string) {
 			}
 			if l := x.Lease(key); p.Match(key) && x.PassesBudget(l, worker, claimant) {
 				first = key
-			} else if isReady(l) { // an earlier step of this commit may have taken it
+			} else if isReady(l) { // otherwise an earlier claim in this commit may have taken it
 				skipped++
 			}
 			return skipped < maxFinishedSkipped
@@ -88,7 +89,8 @@ func (r *reader) finished(l *boardpb.Lease) {
 	l.FinishOnly = r.added(finishOnlyTag) != 0
 }
 
-// finishedMemory is the price of the host in a lease, which may be nil, in so many of its earlier states and in the index.
+// finishedMemory is the price of the field FinishedOn: in a lease, which may be nil, in so many of its earlier states,
+// and in the index.
 func finishedMemory(l *boardpb.Lease, earlierStates int) int {
 	const indexEntryBytes = 64
 	if l.GetFinishedOn() == "" {

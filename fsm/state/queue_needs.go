@@ -46,7 +46,8 @@ func NeedsBytes(needs []string) uint64 { return uint64(textBytes(needs) + needOv
 // listBytes is what the needs and the after of an item count for.
 func listBytes(l *boardpb.Lease) uint64 { return NeedsBytes(l.GetNeeds()) + NeedsBytes(l.GetAfter()) }
 
-// sameNeeds relies on each edit of the needs taking a position of its own.
+// sameNeeds tells whether list gives the same needs for two states of an item. It need not compare the keys, because each
+// edit of the needs takes a new NeedsPos.
 func sameNeeds(old, l *boardpb.Lease, list func(*boardpb.Lease) []string) bool {
 	return len(list(old)) == len(list(l)) && old.GetNeedsPos() == l.GetNeedsPos()
 }

@@ -13,7 +13,7 @@ import (
 // To hash that list each time would cost the square of its length. Only the count behind the list changes,
 // so the record keeps the state of the hash at the end of the list. No digest depends on this.
 
-// manyNeeds is the length from which that is worth its memory.
+// manyNeeds is the number of needs from which a saved state of the hash is worth its memory.
 const manyNeeds = 32
 
 // needsHash is the hash of a lease up to the end of its needs. It never changes.
@@ -23,7 +23,8 @@ type needsHash struct {
 	state hash.Cloner
 }
 
-// covers compares lists by identity: the states of a lease share theirs.
+// covers tells whether h is the hash of this head and these needs. It compares the lists by identity, because the states
+// of a lease share theirs. h may be nil.
 func (h *needsHash) covers(head []byte, needs []string) bool {
 	isSameList := h != nil && len(h.needs) == len(needs) && &h.needs[0] == &needs[0]
 	return isSameList && bytes.Equal(h.head, head)

@@ -101,7 +101,7 @@ func (c *patternQueues) sweep(b *board) {
 		}
 		c.add(q)
 	}
-	for _, q := range all[len(c.all):] { // or the groups would keep them
+	for _, q := range all[len(c.all):] { // otherwise the groups of fair rules would keep the dropped queues in memory
 		q.ready.steered.Ascend("", func(_ string, s *section) bool { s.dropLanes(); return true })
 	}
 }
@@ -109,7 +109,7 @@ func (c *patternQueues) sweep(b *board) {
 // claimedPattern is the pattern of the last claim, which the next one mostly has too.
 type claimedPattern struct {
 	pattern Pattern
-	schema  *Schema // that spaces are of; nil: they are not known
+	schema  *Schema // the one that spaces belong to; nil: they are not known
 	spaces  []*Space
 }
 

@@ -7,11 +7,11 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// readyQueue holds the keys of ready items. Items with the same assignee and the same rules form a section, which
-// a claim may take from or not as a whole. So a claim never looks at an item that it cannot have.
+// readyQueue holds the keys of ready items. Items with the same assignee and the same queue rules form a section. A claim
+// may take either any item of a section or none, so it never looks at an item that it cannot have.
 type readyQueue struct {
 	plain   section    // without an assignee or a rule
-	steered sectionMap // by name
+	steered sectionMap // all other sections, by name
 }
 
 // queueOf makes a namespace's queue when it is first needed, because most namespaces never have an item.
@@ -33,8 +33,8 @@ type section struct {
 	rules      []*ruleIndex
 	byPriority []lineList // nil until the first item: most namespaces never have one
 	size       int
-	fair       *ruleIndex // whose groups have lanes here, or nil
-	turns      turnList   // those groups
+	fair       *ruleIndex // the fair rule whose groups take turns here, or nil; see queue_turns_order.go
+	turns      turnList   // those groups, the next one first
 }
 
 // inLine is an item among those of its priority.
@@ -126,7 +126,7 @@ func (s *section) first(after uint64, skip func(key string) bool) (item queued) 
 	return item
 }
 
-// sectionsFor calls each for the steered sections whose items are open to all or assigned to a principal.
+// sectionsFor calls each for the sections, apart from the plain one, whose items are open to all or assigned to a principal.
 func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	if q.steered.Len() == 0 {
 		return
@@ -149,7 +149,8 @@ func (q *readyQueue) sectionsFor(principal string, each func(*section)) {
 	}
 }
 
-// offers adds the items behind a position among which the next claim of a principal chooses.
+// offers appends the candidates for the next claim of a principal: the first items, behind a position, of the sections
+// that it may take from.
 func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint64, skip func(key string) bool) []offer {
 	if q.plain.size > 0 && x.fitsBatch(nil) {
 		x.b.claimedLast = &q.plain
@@ -168,7 +169,7 @@ func (q *readyQueue) offers(x *Txn, offers []offer, principal string, after uint
 	return offers
 }
 
-// hold is what keeps a principal from the ready items of a queue in which first found none.
+// hold is the rule that keeps a principal from the ready items of a queue that has offered none.
 func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 	if q.plain.size > 0 {
 		h = x.holdOf(nil, 1, 1)
@@ -181,7 +182,7 @@ func (q *readyQueue) hold(x *Txn, principal string) (h Hold) {
 	return h
 }
 
-// regroup moves the items of a pattern to their new sections after its rule has come or gone, or its turns have.
+// regroup moves the items of a pattern to their new sections after its rule was added or removed, or has begun or ceased to be fair.
 func (q *readyQueue) regroup(b *board, p Pattern) {
 	for _, name := range append([]string{""}, q.steered.Keys()...) {
 		from := sectionName{text: name}
@@ -307,7 +308,7 @@ func (x *Txn) StagedClaimable(principal string, each func(*boardpb.Lease)) {
 // A worker that does not know attachments would run an item without its files. The queues therefore treat files as
 // a part of the assignee, which keeps such items in sections that this worker never looks at.
 
-// Claimant stands wherever the queues take a principal. A bare principal gets no item with files.
+// Claimant is the name to pass wherever the queues take a principal. A bare principal gets no item with files.
 func (x *Txn) Claimant(principal string, takesAttachments bool) string {
 	if takesAttachments && x.HasAttachments() {
 		return principal + leaseinfo.WithFiles

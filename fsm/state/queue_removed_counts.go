@@ -16,7 +16,7 @@ var removedTable = new(plainTable[*boardpb.Removed]) // constant: one record at 
 
 const removedKey = "removed"
 
-// maxRemovedGroups bounds that record. It is hashed again at every removal.
+// maxRemovedGroups bounds the record of those counts, because it is hashed again at every removal.
 const maxRemovedGroups = 64
 
 func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
@@ -174,7 +174,7 @@ func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
 	return atLeast, atMost, removed.GetIncomplete() || forgotUncounted
 }
 
-// removed needs no rev, because no fork reaches back before a removal.
+// removed copies the counts into a fork. It ignores the fork's rev, because no fork reaches back before a removal.
 func (f *forking) removed() {
 	removedTable.walk(f.then, func(v *boardpb.Removed) bool { return f.carry("removed", v, 0) })
 }

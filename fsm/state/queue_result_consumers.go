@@ -8,7 +8,7 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file finds the items that may have used the result of another one.
+// This file finds the items that may have used the result of another item, so that a retry of that item can mark or redo them.
 
 func doneAfter(l *boardpb.Lease) []string {
 	if !isDone(l) {
@@ -30,9 +30,9 @@ func (b *board) followDoneAfter(key string, old, l *boardpb.Lease) {
 	}
 }
 
-// Waiters walks through items that had one source before this Txn.
+// Waiters iterates over the items that needed one item, came after one entry, or were triggered by one item, before this Txn.
 type Waiters struct {
-	Head    string // the item's key, or the entry
+	Head    string // the key of that item, or the entry of after
 	IsAfter bool
 	Link    lineage.Link
 	index   *links
@@ -50,12 +50,12 @@ func (w *Waiters) Next() (key string) {
 	return key
 }
 
-// Rewound is the walk as it began, which is equal for all items that its entry covers.
+// Rewound is the iterator at its start. It is equal for all items that its entry covers, so it can serve as a map key.
 func (w *Waiters) Rewound() Waiters {
 	return Waiters{Head: w.Head, IsAfter: w.IsAfter, Link: w.Link, index: w.index}
 }
 
-// userIndex leads from the sources with one link to the items that have them.
+// userIndex leads from sources to the items that come from them by one kind of link.
 type userIndex struct {
 	*links
 	link lineage.Link
@@ -66,7 +66,7 @@ func (b *board) userIndexes() [5]userIndex {
 		{&b.followers, lineage.After}, {&b.doneFollowers, lineage.After}, {&b.lineage.triggered, lineage.Trigger}}
 }
 
-// WaitersOf lists walks that together pass all done, held and triggered items which have l as a source, among others.
+// WaitersOf lists iterators that together pass all done, held and triggered items which have l as a source. They may pass others too.
 func (x *Txn) WaitersOf(l *boardpb.Lease) (walks []Waiters) {
 	for _, index := range x.b.userIndexes() {
 		if index.pairs.Len() == 0 {

@@ -6,6 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// Retention removes done and cancelled items by itself, once a namespace has more of them, or older ones, than its
+// settings keep. This file orders those items, keeps the deadline for the next removal, and removes a key.
+
 // overdue is a deadline that has always passed, even during the grace after an election.
 const overdue = -GraceCapMs
 

@@ -9,7 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Reviews and pointers count against the memory budget, but not against a board's cap. They take no rev.
+// While an item is under review, a completion only offers its result. An ItemReview holds that offer, the notes of its
+// reviews, and the files of a failed attempt. A pointer is a small named value that stands for something outside the board.
+// Both count against the memory budget, but not against a board's cap. A change of either takes no rev.
 
 var (
 	reviewTable  = new(plainTable[*boardpb.ItemReview]) // constant: by key
@@ -80,7 +82,7 @@ func (x *Txn) ItemReview(key string) (v *boardpb.ItemReview) {
 	return v
 }
 
-// ItemReview is that of a View.
+// ItemReview is Txn.ItemReview for a reader.
 func (b *Board) ItemReview(key string) *boardpb.ItemReview {
 	v, _ := reviewTable.in(b.published).get(key, b.at)
 	return v
@@ -141,7 +143,7 @@ func (x *Txn) Pointer(name string) *boardpb.Pointer {
 	return v
 }
 
-// Pointer is that of a View.
+// Pointer is Txn.Pointer for a reader.
 func (b *Board) Pointer(name string) *boardpb.Pointer {
 	v, _ := pointerTable.in(b.published).get(name, b.at)
 	return v
@@ -159,8 +161,8 @@ func (x *Txn) PutPointer(v *boardpb.Pointer) {
 	}
 }
 
-// reviews have no history. If an item has moved on since the fork's rev, its offer and the note of the attempt
-// that ran then may tell of what the fork has not seen, so they stay behind.
+// reviews copies the reviews into a fork. They have no history. If an item has moved on since the fork's rev, its offer
+// and the note of the attempt that ran then may tell of what the fork has not seen, so they stay behind.
 func (f *forking) reviews() {
 	reviewTable.walk(f.then, func(v *boardpb.ItemReview) bool {
 		if stored, _ := leaseTable.in(f.then.published).get(v.Key, f.then.at); stored.now.Rev <= f.then.Rev() {
@@ -174,7 +176,7 @@ func (f *forking) reviews() {
 	})
 }
 
-// pointers stand for something outside the board, which a fork does not turn back. So it gets their newest values.
+// pointers gives a fork the newest values, because a pointer stands for something outside the board, which a fork does not turn back.
 func (f *forking) pointers() {
 	pointerTable.walk(f.then, func(v *boardpb.Pointer) bool { return f.carry("pointer", v, 0) })
 }

@@ -2,6 +2,9 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
+// Rounds says how often jobs have sent an item's result back since a person last retried it. This file encodes, prices
+// and checks that field of a lease.
+
 const roundsTag = 56 // the number of the field in a Lease
 
 func (e *encoder) writeRounds(v *boardpb.Rounds) {

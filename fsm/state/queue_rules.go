@@ -44,14 +44,14 @@ func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 // ruleIndex is what a board derives for one rule.
 type ruleIndex struct {
 	pattern Pattern
-	alone   sectionName // of the unassigned items that no other rule matches
+	alone   sectionName // the section of the unassigned items that no other rule matches
 	counts  ruleCounts
 	staged  ruleCounts // what the Txn adds to them
 	touched bool       // it is in Txn.rules
 
 	groups  map[string]*turnGroup // by name; nil unless the rule is fair
-	groupAt int                   // where a key has that name
-	recent  *turnGroup            // which was asked for last: a claim asks several times
+	groupAt int                   // the offset in a key at which the name of its group begins
+	recent  *turnGroup            // the group that was asked for last: a claim asks several times
 }
 
 type ruleCounts struct{ running, pending int }
@@ -121,7 +121,7 @@ func (b *board) indexRules() {
 	})
 }
 
-// countForRule counts the leases of a new rule. The status alone tells all but held and delayed ones, which may be locks.
+// countForRule counts the leases of a new rule. It decodes only the held and delayed ones, whose status does not tell whether they are posted.
 func (b *board) countForRule(r *ruleIndex) {
 	prefix := r.pattern.Prefix()
 	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[storedLease]) bool {
@@ -217,7 +217,7 @@ func (x *Txn) Rule(pattern string) *boardpb.QueueRule {
 // RuleCount is how many rules the board had before this Txn.
 func (x *Txn) RuleCount() int { return ruleTable.on(x.b).len() }
 
-// PutRule stages a rule, or removes one that says nothing.
+// PutRule stages a rule, or removes one that has no effect.
 func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	p, _ := ParsePattern(r.Pattern)
 	if index := x.b.rules.get(p); index != nil {

@@ -9,7 +9,9 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// A rule stores the sums of its budgets itself, so they outlive the items. QueueBudget in board.proto says what counts.
+// A budget limits what the jobs under a queue rule may spend, such as money or tokens. This file adds their reports to the
+// sums, and decides when a budget holds items back. The rule stores the sums itself, so they outlive the items.
+// QueueBudget in board.proto says what counts.
 
 const recentEnded = 1024 // at this many attempts, those so far lose half their weight in Spending.ended_cost
 
@@ -51,8 +53,8 @@ func (x *Txn) changeBudgets(key string, change func(pattern string, s *boardpb.S
 	}
 }
 
-// Spend adds the rise of an attempt's total to the budgets of its key, and returns the total that now stands.
-// first says that the item did not have this count.
+// Spend adds the rise of an attempt's total, from before to c, to the budgets of its key. It returns the total that now
+// stands. first says that the item had no count of this name yet.
 func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before float64, first bool) (total float64) {
 	counts := func(s *boardpb.Spending) bool { return s.Budget.Name == c.Name }
 	if !slices.ContainsFunc(x.b.rulesOf(key), func(r *ruleIndex) bool { return slices.ContainsFunc(x.Rule(r.pattern.text).GetBudgets(), counts) }) {
@@ -77,7 +79,7 @@ func (x *Txn) Spend(key string, p *boardpb.Previous, c *boardpb.Count, before fl
 		if x.AtLevel(Level6) {
 			priceLateReport(s, before, c.Value, completed)
 		}
-		switch seen := completed && p.EndedWallMs >= s.SinceWallMs; { // by endSpending, as a job that cost nothing
+		switch seen := completed && p.EndedWallMs >= s.SinceWallMs; { // endSpending has counted it, as a job that cost nothing
 		case seen && first:
 			s.Unreported -= min(s.Unreported-s.UnreportedLost, 1)
 		case !seen && before == 0 && c.Value > 0:

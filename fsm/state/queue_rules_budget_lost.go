@@ -10,9 +10,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A job that crashes or reaches its time limit has probably spent something, and had no chance to say so. Each budget
-// charges its estimate for such a lost attempt, or else counts it as unreported. A record in the table of logs lets a
-// late report undo that, whatever has become of the item.
+// A job that crashes or reaches its time limit has probably spent something, and had no chance to say so. Its attempt is
+// called lost. Each budget charges its estimate for such an attempt, or else counts it as unreported. A record in the
+// table of logs lets a late report undo that, whatever has become of the item.
 
 const lostSuffix = "l"
 
@@ -38,7 +38,8 @@ func failOf(c *boardpb.Command, key string) *boardpb.Fail {
 	return c.GetFail()
 }
 
-// onlyLands tells that the work of a held item is finished. A worker drops the offer before it starts another job.
+// onlyLands tells that the work of a held item is finished, so that its attempt spends nothing more. An offer shows that,
+// because a worker drops the offer before it starts another job.
 func (x *Txn) onlyLands(held *boardpb.Lease) bool {
 	v := x.ItemReview(held.Key)
 	betweenJobs := v.GetRefundIfLost() && v.Generation == held.Generation
@@ -59,7 +60,7 @@ func (x *Txn) hasReported(key string, generation uint64, name string) bool {
 	return slices.ContainsFunc(counts, func(c *boardpb.Count) bool { return c.Name == name && c.Value > 0 })
 }
 
-// batchHasReported asks the first item of an attempt's batch, which may report for all.
+// batchHasReported tells whether the first item of an attempt's batch has reported a count. That item may report for all.
 func (x *Txn) batchHasReported(v *boardpb.AttemptLog, name string) bool {
 	return v.GetSharesKey() != "" && x.hasReported(v.SharesKey, v.SharesGeneration, name)
 }

@@ -2,10 +2,11 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// A budget without an estimate reserves the mean cost of recent items. Only a job that reports makes the earlier ones
-// fade. Otherwise the many items of a batch would push out the one that reported for them all.
+// A budget without an estimate for each job reserves the mean cost of recent items. This file keeps that moving average.
+// Only a job that reports its cost makes the earlier costs fade. Otherwise the many items of a batch would push out
+// the one that reported for them all.
 
-// priceFade leaves an old price 3% of its weight after ten jobs.
+// priceFade is the weight that earlier costs keep at each report. It leaves them 3% after ten jobs.
 const priceFade = 0.7
 
 // priceEnding adds an attempt that ends to the mean.

@@ -7,7 +7,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The sum of a budget is a list of parts, one for each slot of its window. Copies of a rule share both the list and its parts.
+// The sum of a budget is a list of parts, one for each time slot of its sliding window. The amounts are fixed-point numbers,
+// so sums are exact. Copies of a rule share both the list and its parts, so a change must copy what it touches.
 
 const nanosPerUnit = 1_000_000_000
 

@@ -8,6 +8,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// This file decides whether the queue rules hold a grant back: by a pause, a limit on running items, a rate or a budget.
+
 // RuleState is a rule with the number of leases that are held under it.
 type RuleState struct {
 	*boardpb.QueueRule
@@ -49,7 +51,7 @@ func (h Hold) Stops() bool {
 	return h.Why == boardpb.FieldPaused || h.Why == boardpb.FieldBudget && h.Until == 0
 }
 
-// or prefers what does not end by itself, and then the budget that stays spent for longest.
+// or chooses which of two holds to report. It prefers one that does not end by itself, and then the budget that stays spent for longest.
 func (h Hold) or(other Hold) Hold {
 	switch {
 	case h.Why == "":
@@ -120,8 +122,8 @@ func (b *Board) HoldOn(key string) (h Hold) {
 	return h
 }
 
-// EasedRules lists the patterns of the rules that allow more after this Txn than before, if a waiting claim may
-// be waiting for that.
+// EasedRules lists the patterns of the rules that allow more after this Txn than before, as far as a waiting claim may
+// profit from that.
 func (x *Txn) EasedRules() (eased []Pattern) {
 	if len(x.rules) == 0 || waitTable.on(x.b).len() == 0 {
 		return nil
@@ -161,7 +163,7 @@ func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
 	})
 }
 
-// isUneven tells whether a claim asks a rule for something else than one grant that adds one lease.
+// isUneven tells whether a claim differs from the usual one, which takes one grant and adds one lease.
 func isUneven(o *boardpb.Claim) bool { return len(o.GetKeys()) > 1 || o.GetTakeover() }
 
 // awaited tells whether a waiting claim may take a key of a pattern.

@@ -73,7 +73,7 @@ func (x *Txn) SlideWindow(pattern string) {
 	}
 }
 
-// SlideWindows does that for all rules, so that a claim need not wait behind other deadlines.
+// SlideWindows is SlideWindow for all rules, so that a claim need not wait behind other deadlines.
 func (x *Txn) SlideWindows() {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
 		x.SlideWindow(pattern)

@@ -2,7 +2,8 @@ package state
 
 import "sort"
 
-// A sample has the first items of each line, and some that are spread over its rest.
+// A sample of the ready items takes from each line, which is the items of one priority in one section of the queue. It has
+// the first sampledHead items of the line, and sampledRest more that are spread over its rest.
 const sampledHead, sampledRest = 64, 32
 
 // SampleClaimable calls each for a bounded sample of the items that FirstClaimable chooses from. The last one of a line is among them.

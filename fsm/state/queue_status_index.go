@@ -7,9 +7,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
-// few among many ready and done ones. The slot triedSlot holds the items that are parked, being retried or often sent back,
-// and diskSlot the ready ones that some disks cannot hold.
+// statusIndex holds five sets of items by key, so that reads find them without a walk over the many ready and done ones.
+// The first three sets have the held, parked and delayed items. The set at triedSlot has the items that are parked, being
+// retried or often sent back. The one at diskSlot has the ready items that some workers' disks cannot hold.
 type statusIndex [5]struct {
 	items     packedMap
 	published *packedMap // the copy that Views hold; nil after a change
@@ -95,7 +95,8 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	}
 }
 
-// TriedItems is PeekLeases for the items of triedSlot, and looks at no others. It always shows the present.
+// TriedItems is PeekLeases for the items that are parked, being retried or often sent back, and looks at no others.
+// It always shows the present.
 func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		tried.Ascend(from, peeking(each, false))

@@ -7,9 +7,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Under a fair rule, the groups of keys take turns. A group has a record only while it has a ready item. The record
-// says since when the group waits: since its last grant, or else since its first item became ready. The rest follows
-// from the leases. A group without a record, as in a fork of an earlier rev, has waited longest.
+// Under a fair rule, groups of keys take turns at being claimed. A key's group is the segment in which the rule's pattern
+// has its first star. A group has a record only while it has a ready item. The record says since when the group waits:
+// since its last grant, or else since its first item became ready. The rest follows from the leases. A group without a
+// record, as in a fork of an earlier rev, has waited longest.
 
 var turnTable = new(plainTable[*boardpb.GroupTurn]) // constant: by id
 
@@ -32,11 +33,12 @@ type turnGroup struct {
 	committed standing
 	touched   bool // it is in Txn.turns
 	rule      *ruleIndex
-	lanes     []lane
-	room      [1]lane                     // for those: most groups have one, and a claim then follows no pointer to it
-	record    *summed[*boardpb.GroupTurn] // if it is known, which saves a grant the search
+	lanes     []lane                      // its ready items, by section of the queue
+	room      [1]lane                     // the memory for lanes: most groups have one, and a claim then follows no pointer to it
+	record    *summed[*boardpb.GroupTurn] // its stored record if that is known, which saves a grant the search
 }
 
+// standing is what decides when it is a group's turn.
 type standing struct {
 	running, ready int32
 	since          uint64 // a queue position

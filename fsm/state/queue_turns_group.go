@@ -2,6 +2,8 @@ package state
 
 import "strings"
 
+// Under a fair rule, groups of keys take turns at being claimed (see queue_turns.go). This file names the group of a key.
+
 // FairGroup is the prefix that a key shares with its group under the innermost fair rule, or "" if it is under none.
 func (x *Txn) FairGroup(key string) (prefix string) {
 	if x.b.fairRules == 0 {
@@ -15,7 +17,7 @@ func (x *Txn) FairGroup(key string) (prefix string) {
 	return prefix
 }
 
-// FairGroup is that of a View.
+// FairGroup is Txn.FairGroup for a reader.
 func (b *Board) FairGroup(key string) (prefix string) {
 	for _, r := range b.RuleStates() {
 		if r.Fair && r.Matcher.Match(key) {

@@ -2,9 +2,12 @@ package state
 
 import "slices"
 
-// A section under a fair rule holds its items a second time, in a lane for each group. Its first claim builds the
-// lanes, which give the same answers whenever they were built. Only the innermost fair rule needs them, because
-// all items of the section are in one group of each rule further out.
+// Under a fair rule, groups of keys take turns (see queue_turns.go). This file chooses the next item: it comes from the
+// group with the fewest running items, and among those from the one that has waited longest.
+
+// lane holds the ready items of one group in one section of the queue. So a section under a fair rule holds its items
+// a second time. Its first claim builds the lanes, which give the same answers whenever they were built. Only the
+// innermost fair rule needs them, because all items of the section are in one group of each rule further out.
 type lane struct {
 	section *section
 	items   queuedList
@@ -41,7 +44,7 @@ func (g *turnGroup) move(to standing) {
 	}
 }
 
-// lane returns that of a group, which it makes if need be.
+// lane returns the lane of a group, which it makes if need be.
 func (s *section) lane(g *turnGroup) *lane {
 	i := slices.IndexFunc(g.lanes, func(l lane) bool { return l.section == s })
 	if i < 0 {
@@ -65,7 +68,7 @@ func (s *section) removeFromLane(item queued) {
 	}
 }
 
-// buildLanes tells whether the section is under a fair rule.
+// buildLanes builds the lanes of a section that needs and lacks them. It tells whether the section is under a fair rule.
 func (s *section) buildLanes() bool {
 	if s.fair != nil {
 		return true
@@ -88,7 +91,7 @@ func (s *section) dropLanes() {
 	s.fair, s.turns = nil, turnList{}
 }
 
-// firstInTurn is first within the group whose turn it is. A group whose items are passed over gives way to the next.
+// firstInTurn is section.first within the group whose turn it is. A group whose items are passed over gives way to the next.
 func (s *section) firstInTurn(after uint64, skip func(key string) bool) (item queued) {
 	groups := 0
 	s.turns.Scan(func(t turn) bool {

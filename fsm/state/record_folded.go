@@ -63,6 +63,7 @@ func (p *packed) readDone(l *boardpb.Lease, room *attemptRoom) beforeDone {
 	return was
 }
 
+// repeatsLease tells whether an attempt says nothing beyond the fields of its lease, so that readDone can make it again.
 func repeatsLease(p *boardpb.Previous, l *boardpb.Lease) bool {
 	sameGrant := p.Owner == l.Owner && p.Loop == l.Loop && p.Generation == l.Generation
 	sameEnding := p.EndedBy == l.EndedBy && p.EndedTMs == l.EndedTMs && p.EndedWallMs == l.EndedWallMs

@@ -1,8 +1,8 @@
 package state
 
-// Nearly every command changes its loop, and every completion the usage of its namespace. The same ones
-// change many times in one log entry. So each gets one message for the entry, which commits change in place,
-// and its digest is put off until somebody asks for the state's.
+// Nearly every command changes the record of its loop, which is its client's session. Every completion also changes the
+// usage of its namespace. The same records change many times in one log entry. So each gets one message for the entry,
+// which commits change in place, and hashing it is put off until somebody asks for the digest of the state.
 
 // unhashed is a record whose newest value is in no digest yet. It has the zero Sum meanwhile.
 type unhashed[T any] struct {

@@ -8,7 +8,7 @@ import (
 	"raftboard/internal/fsm/values"
 )
 
-// packed is one stored entry, lease or kept result: this header, and behind it in the same allocation
+// packed is one stored entry, lease or remembered result: this header, and behind it in the same allocation
 // the bytes that its digest covers and that a snapshot copies. It holds no pointer, so the garbage
 // collector never reads it, and it is freed on its own, so it pins no other record. It never changes.
 //
@@ -17,7 +17,7 @@ type packed struct {
 	sum     Sum
 	Rev     uint64
 	Version uint64 // of an entry; a lease has its status here, and foldedFlag
-	size    uint32 // of the bytes; 0: this is the header of a large or of an apart
+	size    uint32 // of the bytes; 0: this is the header of a value of the type large or apart
 
 	Deleted, Appended, First bool
 	lists                    uint8 // which lists of an entry are not empty; a fifth bool would make every record larger
@@ -26,7 +26,7 @@ type packed struct {
 const (
 	listsCites = 1 << iota
 	listsFiles
-	isApart      // the value is in the store
+	isApart      // the value is in the store of large values
 	copiedReason // see Board.Copied
 	copiedValue
 )
@@ -79,7 +79,7 @@ func (p *packed) large() *large {
 	return (*large)(unsafe.Pointer(p))
 }
 
-// apart is an entry whose value is in the store.
+// apart is an entry whose value lies apart from it, in the store of large values.
 type apart struct {
 	packed
 	rest  string // the bytes of the entry with an empty value
@@ -93,7 +93,7 @@ func (p *packed) apart() *apart {
 	return (*apart)(unsafe.Pointer(p))
 }
 
-// packApart takes the header of the whole entry, and removes the value from v.
+// packApart makes an apart. It takes the header of the whole entry, and removes the value from v.
 func (e *encoder) packApart(header packed, v *boardpb.Entry, value *values.Ref) *packed {
 	header.noteCopied(v)
 	v.Value = nil
@@ -111,7 +111,7 @@ func (e *encoder) writeApart(board string, a *apart) {
 	e.b = append(a.value.Store.Read(a.value, e.b), a.rest[r.at:]...)
 }
 
-// forked is an entry for another board, whose name its digest covers. The two share a large value.
+// forked copies an entry for another board. It hashes it anew, because a digest covers the board's name. The two share a large value.
 func (e *encoder) forked(board string, p *packed) *packed {
 	if a := p.apart(); a != nil {
 		e.writeApart(board, a)
@@ -156,7 +156,7 @@ func (p *packed) isDeleted() bool    { return p.Deleted }
 
 func (p *packed) status() boardpb.ItemStatus { return boardpb.ItemStatus(p.Version &^ foldedFlag) }
 
-// packEntry and packLease keep the strings, lists and value of a large record, and nothing of another.
+// packEntry and packLease return a record that shares the strings, lists and value of v if it is large. A smaller one shares nothing.
 func (e *encoder) packEntry(board string, v *boardpb.Entry) *packed {
 	header := packed{sum: e.entry(board, v), Rev: v.Rev, Version: v.Version,
 		Deleted: v.Deleted, Appended: v.Appended, First: v.First, lists: uint8(listsCites*min(len(v.Cites), 1) | listsFiles*min(len(v.Attachments), 1))}
@@ -201,7 +201,7 @@ func (p *packed) author() string {
 	return r.str()
 }
 
-// hasExpired tells a lease that is free because it ran out.
+// hasExpired tells whether a lease is free because it ran out.
 func (p *packed) hasExpired() bool {
 	if p.leaseState() != boardpb.LeaseState_LEASE_STATE_FREE {
 		return false
@@ -249,7 +249,7 @@ func (p *packed) valueLength() int {
 	return len(r.bytes())
 }
 
-// entry, lease and kept make a new message at each call, or nil of nil.
+// entry, lease and kept make a new message at each call. They return nil if p is nil.
 // A walk over many records should use Key.History, Board.PeekLeases or Board.NewestFirstLazily instead.
 func (p *packed) entry() *boardpb.Entry {
 	if p == nil {

@@ -6,10 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on.
+// timeShift turns the board times of a saved board into those of this cluster, from feature level 4 on. Board time is a
+// clock of each cluster's own, so a restored deadline would mean nothing without it.
 type timeShift struct{ by, now int64 }
 
-// shiftFrom connects the two clusters by wall time. The newest event of the saved board has both of its clocks.
+// shiftFrom relates the board times of the two clusters through wall time. The newest event of the saved board has both times.
 func (s *State) shiftFrom(saved *Board) timeShift {
 	if saved.changes.len() == 0 {
 		return timeShift{now: s.T()} // nothing has happened on it
@@ -19,7 +20,7 @@ func (s *State) shiftFrom(saved *Board) timeShift {
 	return timeShift{by: s.T() - elapsed - newest.TMs, now: s.T()}
 }
 
-// deadline shifts a time that is at most so far ahead. 0 stands for none, so one that passed long ago becomes 1.
+// deadline shifts a deadline, and keeps it at most mostMs ahead. 0 stands for none, so one that passed long ago becomes 1.
 func (c timeShift) deadline(t, mostMs int64) int64 {
 	if t == 0 {
 		return 0

@@ -15,13 +15,14 @@ import (
 	"raftboard/internal/fsm/values"
 )
 
-// A backup spells out the lists and texts that the states of a lease or a phase share in memory, so it can be many
-// times as large as its board. From feature level 4 on, the cluster therefore stores an upload in a compact form.
+// A restore uploads a backup in parts, which the cluster stores until the last one has come. A backup spells out the lists
+// and texts that the states of a lease or a phase share in memory, so it can be many times as large as its board. From
+// feature level 4 on, the cluster therefore stores an upload in a compact form.
 //
 // Each stored part holds the records that end in it. A record is a list of pieces and then a 0. A piece is 2n and
-// n bytes, or 2n+1 and the offset of n bytes in the record before; all numbers are uvarints. Part 0 holds the last
-// whole record as it came, and behind it the beginning of the next one. The budget counts these bytes and the digest
-// covers them, so this form is a rule of the log, which a compression library could not promise to keep.
+// n bytes, or 2n+1 and the offset of n bytes in the record before; all numbers are uvarints. Part 0, the carry, holds the
+// last whole record as it came, and behind it the beginning of the next one. The memory budget counts these bytes and the
+// digest covers them, so this form is a rule of the log, which a compression library could not promise to keep.
 const (
 	carryPart        = 0
 	maxRecordBytes   = 8 << 20
@@ -62,7 +63,7 @@ func (b *board) carry() *boardpb.RestorePart {
 	return p.RestorePart
 }
 
-// uploadBytes is what all parts up to this one count against a budget: never more than was sent.
+// uploadBytes is what all parts up to this one count against the memory or the disk budget: never more than was sent.
 func uploadBytes(p *boardpb.RestorePart) uint64 {
 	return min(cmp.Or(p.GetStoredBytes(), p.GetTotal()), p.GetTotal())
 }
@@ -142,7 +143,7 @@ func firstRecord(stream []byte) []byte {
 type uploadedKind int
 
 const (
-	contentRecord     uploadedKind = iota // the budget counts its bytes
+	contentRecord     uploadedKind = iota // the memory budget counts its bytes
 	bookkeepingRecord                     // it may have more bytes than it counts for
 	sharingRecord                         // the same, and it shares most of them with the record before
 )

@@ -10,9 +10,9 @@ const (
 	maxShortcuts = 4096
 )
 
-// shortcuts remembers what some records rest on, for all Views of a board that have the same invalidations. Without
-// them, each step of a long pipeline would walk through all steps before it. What a version was made from never
-// changes, so a shortcut stays true, even when the records below it go. Only readers use them.
+// shortcuts is a cache for the readers that look for the invalidated records which a record rests on. All Views of a board
+// that have the same invalidations share it. Without it, each stage of a long pipeline would walk through all stages
+// before it. What a version was made from never changes, so a shortcut stays true, even when its sources are removed.
 type shortcuts struct {
 	byRef atomic.Pointer[map[string]*resting] // neither the map nor its values change
 }
@@ -24,7 +24,8 @@ func (s *shortcuts) load() map[string]*resting {
 	return *s.byRef.Load()
 }
 
-// add takes the map over. If two readers add at once, one of them may have to walk again.
+// add stores the shortcuts that a reader has found, and takes the map over. If two readers add at once, one of them may
+// have to walk again.
 func (s *shortcuts) add(found map[string]*resting) {
 	if s == nil || len(found) == 0 {
 		return
@@ -43,7 +44,7 @@ func (b *board) publishShortcuts() *shortcuts {
 	return index.shortcuts
 }
 
-// shortcutsOf is nil for the past, which may have had other invalidations.
+// shortcutsOf is nil for a read of an earlier rev, which may have had other invalidations.
 func shortcutsOf(b *Board) *shortcuts {
 	if b.Past() {
 		return nil

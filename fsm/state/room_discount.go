@@ -5,8 +5,9 @@ import (
 	"raftboard/internal/fsm/values"
 )
 
-// A cluster with a disk budget has lower prices in its memory budget. Large values lie on disk, and once they do, the
-// generous prices of an item would decide how many fit. These are rules of feature level 6.
+// The memory budget counts fixed prices for records (see room_memory.go), and a cluster with a disk budget has lower ones.
+// Its large values lie on disk, so the generous prices of an item would otherwise decide how many items fit.
+// These are rules of feature level 6.
 const (
 	referenceMemory = 160  // a large value: its place in the file, and the runtime's record that frees that place
 	partMemory      = 2048 // a part of an upload, whose data stays in memory only if it is short
@@ -29,13 +30,13 @@ const (
 	retrySurcharge = 128 // on retryMemory, because the discount on events leaves such a state no margin
 )
 
-// leaseTotals is what the leases of a board add up to under a disk budget. It is kept without one too, so that a
-// change of the prices needs no walk.
+// leaseTotals is what the leases of a board add up to under a disk budget. A board maintains it without a disk budget too,
+// so that a change of the prices needs no walk.
 type leaseTotals struct {
 	discount     int
 	surcharge    int // for long names, and for states with several attempts
-	lostDiscount int // by items that were sent back, which is never refused
-	lastStates   int // earlier states that the leases keep even at a budget
+	lostDiscount int // the discounts that items have lost by being sent back, which the cluster never refuses
+	lastStates   int // earlier states that the leases keep even when the cluster has used a budget up
 }
 
 // follow adds a lease, whose newest state l may be nil, or with sign -1 takes it out.
@@ -83,7 +84,8 @@ func (s *State) liveMemory(liveBytes uint64, large values.Totals) uint64 {
 	return allocated(liveBytes-min(liveBytes, large.Bytes)) + referenceMemory*large.Count
 }
 
-// uploadMemory is the price of all parts up to p, which may be nil. Only the carry stays in memory under a disk budget.
+// uploadMemory is the price of all parts of a restore up to p, which may be nil. Under a disk budget, only the data of
+// the carry (see restore_upload.go) stays in memory.
 func (s *State) uploadMemory(p, carry *boardpb.RestorePart) uint64 {
 	if !s.hasDiskBudget() {
 		return uploadBytes(p)

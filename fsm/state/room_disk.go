@@ -15,8 +15,8 @@ func SafeDiskBudget(n *boardpb.Node) uint64 {
 }
 
 // DiskBudgetOf derives the disk budget from the cluster's record. Smallest is the member whose volume holds the least.
-// Without a disk budget Bytes is 0, and Smallest is a member that has told its memory but no volume, or nil.
-// A new member that has told neither changes nothing, even if it has replaced all others.
+// Without a disk budget Bytes is 0, and Smallest is a member that has reported its memory but no volume, or nil.
+// A new member that has reported neither changes nothing, even if it has replaced all others.
 func DiskBudgetOf(c *boardpb.ClusterRecord) Budget {
 	b := Budget{Source: boardpb.BudgetFromNone}
 	if c.Level < Level6 {

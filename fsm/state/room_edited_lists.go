@@ -6,9 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The price of an earlier state assumes that it shares its needs and its after with the next one. That is untrue
-// after an edit of these lists. From feature level 4 on, each state therefore carries the total size of the lists that
-// were replaced before it. The difference between two states is the size of the lists that lie between them.
+// In the memory budget, the price of an earlier state of a lease assumes that it shares its needs and its after with the
+// next state. That is untrue after an edit of these lists. From feature level 4 on, each state therefore carries the total
+// size of the lists that were replaced before it. The difference between two states is the size of the lists between them.
 const (
 	stringHeaderBytes = 16
 	freeListBytes     = 128     // the price of an earlier state covers a list of this size

@@ -9,7 +9,7 @@ import (
 
 // The memory budget bounds what all boards together take on a node. Every node must refuse the same
 // command, so nothing is measured: a board's memory follows from its records by the prices below. They are
-// rules of feature level 3, and a test holds them at or above what the heap really grows by.
+// rules of feature level 3, and a test checks that they are at or above what the heap really grows by.
 // room_discount.go has what differs under a disk budget.
 const (
 	boardMemory     = 16 << 10 // an empty board with its tables
@@ -23,14 +23,14 @@ const (
 	loopMemory      = 2048 // with the answers that it remembers
 	recordMemory    = 640  // a message, a remembered answer, an audit record and the like
 	readersMemory   = 1024 // the readers of one record
-	turnMemory      = 1024 // a group that waits for its turn
+	turnMemory      = 1024 // a group of keys that waits for its turn under a fair rule
 	stepByteMemory  = 4    // a byte of the remembered answer to a work batch: a window may have that much room to spare
 
 	postEventBytes = 256 // the text of the event of a post, for an estimate
 
 	itemMemory = keyMemory + leaseMemory + finishMemory + eventMemory + postEventBytes
 
-	// ItemBytes is what the budget counts for a posted item beside its live bytes, in the unit of those.
+	// ItemBytes is what the memory budget counts for a posted item beside its live bytes, converted into live bytes.
 	ItemBytes = itemMemory * 4 / 5
 
 	// MinMemoryBudget is the least that an operator may set, MaxMemoryBudget the most.
@@ -39,7 +39,7 @@ const (
 
 	assumedMemory  = 4 << 30   // of a member, until one has told its own
 	processMemory  = 192 << 20 // what a node needs without any board: the program, Raft's cache, calls in flight
-	reserveShare   = 4         // results of finished items may go beyond the budget by this fraction of it
+	reserveShare   = 4         // the reserve is 1/4 of the budget: results of finished items may go so far beyond it
 	statesAtBudget = 2         // earlier states that a lease keeps while the cluster is at its budget
 	eventsAtBudget = 1024      // events that a feed may still grow to then
 )
@@ -92,7 +92,7 @@ func BudgetOf(c *boardpb.ClusterRecord) Budget {
 	return b
 }
 
-// share is what a board, or all of them, count against the budgets.
+// share is what a board, or all boards together, count against the memory and the disk budget.
 type share struct {
 	memory, disk       uint64
 	exempt, diskExempt uint64 // the parts of those which are exempt from the reserves
@@ -150,7 +150,7 @@ func tableMemory[V any](b *board, t *plainTable[V], price func(V) int) (memory i
 	return memory
 }
 
-// stagedMemory is how much a Txn adds to that.
+// stagedMemory is how much a Txn adds to tableMemory.
 func stagedMemory[V any](x *Txn, t *plainTable[V], price func(V) int) (memory int) {
 	for _, ch := range t.staged(x).list {
 		old, _ := t.on(x.b).get(ch.key)
@@ -211,13 +211,13 @@ func (s *State) MemoryCeiling() uint64 {
 	return b.Bytes + b.Reserve()
 }
 
-// atBudget tells whether the cluster has used one of its budgets up. Histories then stop growing.
+// atBudget tells whether the cluster has used up its memory budget or its disk budget. Histories then stop growing.
 func (s *State) atBudget() bool {
 	return s.memoryLoad(s.memory, 0) > withinBudget || s.diskLoad(s.disk, 0) > withinBudget
 }
 
-// MemoryWith is what the cluster would count if this Txn committed with need more live bytes. It takes
-// them for a new item, which is the dearest record. A large value among them counts whole until it is staged.
+// MemoryWith is what the cluster would count if this Txn committed with need more live bytes. It assumes that they are
+// a new item, which is the most expensive record. A large value among them counts in full until it is staged.
 func (x *Txn) MemoryWith(need uint64) uint64 {
 	item := itemMemory
 	if x.s.hasDiskBudget() {
@@ -241,7 +241,7 @@ func (x *Txn) fitsWithin(need uint64, most load) bool {
 // that room, because another board may be the one that took it.
 func (x *Txn) FitsBudget(need uint64) bool { return x.fitsWithin(need, withinBudget) }
 
-// FitsBudgetReserve is FitsBudget for what a full cluster still takes.
+// FitsBudgetReserve is FitsBudget for what a full cluster still takes, so the reserves count as room.
 func (x *Txn) FitsBudgetReserve(need uint64) bool { return x.fitsWithin(need, withinReserve) }
 
 // Shortage names the budget that has refused need more live bytes, which is the one that they go further into.

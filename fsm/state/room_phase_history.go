@@ -21,7 +21,7 @@ func (x *Txn) dropPhaseHistory(full func() bool) (highest uint64) {
 }
 
 // dropOldPhaseData drops replaced versions of phase data while more accepts the rev that replaced them,
-// and returns the highest such rev. The phases take turns, so each keeps its recent versions for merges.
+// and returns the highest such rev. It drops one version of each phase in turn, so each keeps its recent versions for merges.
 func (x *Txn) dropOldPhaseData(more func(replacedRev uint64) bool) (highest uint64) {
 	var turns []*dataRecord
 	phaseDataTable.on(x.b).index.Scan(func(id string, _ *Record[*dataRecord]) bool {

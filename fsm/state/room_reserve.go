@@ -2,14 +2,17 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// What the cluster never refuses does not use up the reserve: the last states of leases, items that were sent back, deletes,
-// loops, remembered answers, and the newest events. At the budget, a feed keeps its length, the history of files its size, and a
-// lease that changes keeps two earlier states.
-
+// The reserve is how far the results of finished items may go beyond the memory or the disk budget. This file decides
+// what counts against it, and how far a restore may go.
+//
 // A cluster at its budget still takes claims, failures, loops and deletes, and these can carry it beyond any ceiling.
-// From feature level 4 on they are exempt from the reserve. Otherwise failed attempts would leave no room for results,
-// and a cluster could hold what no equal cluster restores. That allows no larger state than before, because the
+// From feature level 4 on, what it never refuses is exempt from the reserve: the last states of leases, items that were
+// sent back, deletes, loops, remembered answers, and the newest events. Otherwise failed attempts would leave no room for
+// results, and a cluster could hold what no equal cluster restores. That allows no larger state than before, because the
 // cluster would have taken the same records in another order.
+//
+// At the budget, a feed keeps its length, the history of files its size, and a lease that changes keeps two earlier states.
+
 const (
 	stateMemory      = historyMemory + pastOverhead*5/4 // an earlier state of a lease, with its live bytes
 	tombstoneMemory  = historyMemory                    // a delete adds only a replaced version, because a tombstone has no live bytes
@@ -34,7 +37,7 @@ func exemptOfLease(rec storedLease, l *boardpb.Lease) int {
 	return exempt
 }
 
-// exemptOfFeed is the same for a log of events.
+// exemptOfFeed is exemptOfLease for a log of events.
 func exemptOfFeed(log *eventLog) uint64 {
 	price := eventMemory*log.len() + allocated(log.bytes)
 	return price - min(price, shortEventMemory*(log.len()-min(log.len(), eventsAtBudget)))
@@ -111,7 +114,7 @@ func (s *State) uploadFits(last, p, carry *boardpb.RestorePart) error {
 	return s.restoreAllows(total)
 }
 
-// restoreFits refuses a board, whole or still being folded, that the budgets and their reserves have no room for.
+// restoreFits refuses a board, whole or still being loaded, that the budgets and their reserves have no room for.
 func (s *State) restoreFits(b *board) error {
 	if b == nil {
 		return nil

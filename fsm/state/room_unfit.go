@@ -2,6 +2,9 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
+// When the board refuses a result or a job's step for lack of room, it leaves a note in its feed. This file finds those
+// notes, so that no further job runs only to be refused in the same way.
+
 // unfitNotesRead bounds the search. If later notes hide a refusal, one more job runs in vain and leaves a new note.
 const unfitNotesRead = 1024
 

@@ -9,10 +9,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// TranscriptUse stands for the messages of a board where a RoomUse names a namespace.
+// TranscriptUse is the Namespace of a RoomUse that counts the messages of a board.
 const TranscriptUse = "transcript"
 
-// RoomUse is what one principal has written in one namespace, with the versions that are kept.
+// RoomUse is what one principal has written in one namespace, with the replaced versions that the board still has.
 type RoomUse struct {
 	Principal, Namespace string
 	Mode                 boardpb.Mode

@@ -8,7 +8,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// From feature level 2 on, a snapshot holds entries, leases, events and kept results as they are stored,
+// From feature level 2 on, a snapshot holds entries, leases, events and remembered results as they are stored,
 // in pages. A page is a zero byte, with which no protobuf message begins, the kind of its records, the
 // name of their board, and the records. The name and each record have their length before them.
 type recordKind byte

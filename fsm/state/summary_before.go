@@ -6,8 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// SummariesBefore calls each for the widest summaries of a conversation that end before a message, the
-// last first, until it returns false. A read of an earlier rev gets those that were the widest then.
+// SummariesBefore calls each for the summaries of a conversation that end before a message, the last first, until each
+// returns false. It leaves out those that a wider summary has replaced. A read of an earlier rev gets those that had not
+// been replaced then.
 func (b *Board) SummariesBefore(desk string, thread, before uint64, each func(p *boardpb.Posted) bool) {
 	var visit func(n uint64) bool
 	visit = func(n uint64) bool {

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
+// A job may wait for other items or for the clock. Its item is then suspended: nobody holds it or can claim it until the
+// wait is over, and the job then runs again. This file begins, ends and drops such waits. suspend_records.go has their records.
+//
 // A wait is active exactly while it keeps its item from being claimed. Whatever else happens to that item, such as a
 // cancel or a fork, only interrupts the wait. That is always safe: the job runs from the top, asks again, and the
 // board then looks at all items of the wait anew.
@@ -81,7 +84,7 @@ func (x *Txn) UnreadWaits(key string) (count int) {
 	return count
 }
 
-// ensureJobRecord makes the record without a name.
+// ensureJobRecord makes the JobWait without a name, which holds what all waits of a job have in common.
 func (x *Txn) ensureJobRecord(l *boardpb.Lease) {
 	if x.JobWait(l.Key, "") == nil {
 		x.putJobWait(&boardpb.JobWait{Key: strings.Clone(l.Key), Generation: l.Generation, Rev: x.Head(), InputsRev: lineage.StatusRev(l)})
@@ -109,7 +112,8 @@ func (x *Txn) settleWait(w *boardpb.JobWait) {
 	}
 }
 
-// followOwnWait keeps an item that is about to be staged in step with its wait.
+// followOwnWait keeps an item that is about to be staged consistent with its wait. It interrupts or adjusts the wait, and
+// wakes the item once the wait is no longer active.
 func (x *Txn) followOwnWait(old, l *boardpb.Lease) {
 	if l.Wait == "" {
 		if !isEmpty(x, jobWaitTable) && cameBack(old, l) {
@@ -154,14 +158,14 @@ func (x *Txn) noteFirstAssignee(old, l *boardpb.Lease) {
 	}
 }
 
-// CameDuringWaits tells an item that was posted after a job with waits had begun, such as its child. If that counted as a
-// new input, the job could start afresh after every wait.
+// CameDuringWaits tells whether an item was posted after a job with waits had begun, as the job's child is. If that counted
+// as a new input, the job could start afresh after every wait.
 func (x *Txn) CameDuringWaits(job, item *boardpb.Lease) bool {
 	w := x.JobWait(job.Key, "")
 	return w != nil && item.PostedPos > job.PostedPos && x.HeaderAt(item.Key, item.PostedVersion).GetRev() > w.InputsRev
 }
 
-// forgetWaits drops the waits of an item, and the marks of its children.
+// forgetWaits drops the waits of an item, and its records of its children.
 func (x *Txn) forgetWaits(l *boardpb.Lease) {
 	if x.JobWait(l.Key, "") != nil {
 		x.dropWaits(&boardpb.FollowUp{Kind: waitsLeft, Key: l.Key, Made: &boardpb.Previous{Generation: l.Generation}})
@@ -213,8 +217,8 @@ func (x *Txn) dropWaits(f *boardpb.FollowUp) {
 	x.cancelQuestionsOf(f.Key, questions)
 }
 
-// allowance says how many records a walk may take. It gets a few even if the entry's budget is spent, because a
-// follow-up holds up all claims.
+// allowance says how many records a walk may take. It gets a few even if the work budget of the log entry is spent,
+// because a follow-up holds up all claims.
 type allowance struct {
 	x        *Txn
 	free     int

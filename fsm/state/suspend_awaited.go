@@ -14,14 +14,15 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// This file passes each change of an item on to the waits for it.
+// A job may wait for other items (see suspend.go). This file passes each change of an item on to the waits for it. Each wait
+// keeps an Awaited record of how the item stands. That record pins the item's result and input, so the board does not drop them.
 
 const (
 	awaitedPending = boardpb.Awaited_STATUS_UNSPECIFIED
 	awaitedDone    = boardpb.Awaited_STATUS_DONE
 )
 
-// endingOf is how an item, which may be nil, stands for a wait.
+// endingOf is the status that a wait records for an item, which may be nil.
 func endingOf(l *boardpb.Lease) boardpb.Awaited_Status {
 	switch {
 	case !l.GetPosted():
@@ -49,7 +50,8 @@ func (x *Txn) tellWaits(old, l *boardpb.Lease) {
 	}
 }
 
-// tellWaitsFrom goes on at a pair of the index. To tell a wait twice does no harm, so each change begins at the first.
+// tellWaitsFrom updates the waits for an item, starting at the pair from of their index, and leaves the rest to a follow-up.
+// To tell a wait twice does no harm, so each change begins at the first pair.
 func (x *Txn) tellWaitsFrom(key, from string) {
 	room, next := x.newAllowance(), ""
 	x.eachWaitFor(key, from, func(pair string, w *boardpb.JobWait) bool {
@@ -71,7 +73,7 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	if !x.noteAwaited(w, key) {
 		return
 	}
-	// A txn may go on to post an item, or a follow-up may be bringing one to this wait. Those have their turn first.
+	// A txn command may go on to post an item, or a follow-up may be bringing one to this wait. The wait must not end before those.
 	mayGetMore := len(openPatterns(w)) > 0 && (x.Unsettled() || x.cmd.GetTxn() != nil)
 	if w.State == waitWaiting && w.Pending == 0 && mayGetMore {
 		w.State = waitGathering
@@ -80,8 +82,9 @@ func (x *Txn) tellWait(w *boardpb.JobWait, key string) {
 	x.settleWait(w)
 }
 
-// isOthersChild tells the items that an open pattern leaves out. A job that has no children tonight must not get those
-// of last night. A child that is newer than the wait counts, because it may come from one of the wait's items.
+// isOthersChild tells whether an item is an older child of some job. A pattern that stands for more than the job's own
+// children leaves those out: a job that has no children tonight must not get those of last night. A child that is newer
+// than the wait counts, because it may come from one of the wait's items.
 func isOthersChild(w *boardpb.JobWait, l *boardpb.Lease) bool {
 	return l.GetChildOf() != 0 && l.PostedPos < w.GetBeganPos()
 }
@@ -116,7 +119,7 @@ func (x *Txn) suspendedFor(key string, each func(*boardpb.Lease) bool) {
 	}
 }
 
-// noteAwaited records how an item stands, counts it in a copy of a wait, and tells whether that was news.
+// noteAwaited records how an item stands, and counts it in w, which must be a copy. It tells whether the record has changed.
 func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 	l, old := x.Lease(key), x.Awaited(w.Key, w.Name, key)
 	a := x.newAwaited(w, key, endingOf(l))
@@ -169,7 +172,7 @@ func countOf(w *boardpb.JobWait, status boardpb.Awaited_Status) *uint64 {
 
 func pinOf(key string, version uint64) string { return key + "@" + strconv.FormatUint(version, 10) }
 
-// isPinned tells whether a wait keeps a version of k. One that this Txn pins is still named by its item.
+// isPinned tells whether a wait keeps a version of k. It misses the pins of this Txn, whose versions their items still name.
 func (x *Txn) isPinned(k *Key, key string, version uint64) (pinned bool) {
 	if x.b.suspend.pins.pairs.Len() == 0 || k == nil || version < k.deleted() {
 		return false

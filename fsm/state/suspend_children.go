@@ -10,8 +10,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A job marks the items that it posts as its children. Each run must post the same ones, or skip the step that has
-// posted them. This file keeps the marks, and finds the runs that differ.
+// The items that a job posts are its children. For each, the board keeps a mark: an Awaited record without the name of a wait.
+// A job runs again from the top after a wait, and each run must post the same children, or skip the step that has posted
+// them. This file keeps the marks, and finds the runs that differ.
 
 // MarkChild makes an item a child of a held one. The mark must have its Item, Assignee, InputSum and Step.
 func (x *Txn) MarkChild(parent *boardpb.Lease, mark *boardpb.Awaited) {
@@ -58,7 +59,7 @@ func (x *Txn) hasChildMatching(key, pattern string) (found bool) {
 
 // HasNewChildFor tells whether an attempt, on its way to a finished wait, has posted a child that the wait would have covered.
 // The job then differs from the run that began the wait, and would take the old child's result for that of the new one.
-// An attempt that got the answer may post more children of the pattern, as a loop does.
+// An attempt that got the answer may post more children of the pattern, as a job that waits in a for loop does.
 func (x *Txn) HasNewChildFor(w *boardpb.JobWait, generation uint64) (found bool) {
 	for _, pattern := range w.Patterns {
 		x.eachChild(w.Key, pattern, func(mark *boardpb.Awaited) bool {
@@ -96,7 +97,7 @@ func (x *Txn) SupersededChild(job *boardpb.Lease, pattern string) string {
 // stepGenerations has the attempt that stored each step of a job, or 0. It saves a read for each of a step's many children.
 type stepGenerations map[string]uint64
 
-// skips tells whether later runs skip the post of a child with its step.
+// skips tells whether later runs do not post a child again, because they skip the stored step that posted it.
 func (s stepGenerations) skips(x *Txn, mark *boardpb.Awaited) bool {
 	if mark.Step == leaseinfo.OwnCheckpoint {
 		return true
@@ -122,7 +123,8 @@ func (x *Txn) anyFinishedWait(job, item string, test func(*boardpb.JobWait) bool
 	return found
 }
 
-// hasFinishedWaitFor excuses a child that is left out, because that wait refuses a run which differs.
+// hasFinishedWaitFor tells whether a wait for a child is over. SupersededChild can then ignore the child, because that wait
+// refuses a run which differs.
 func (x *Txn) hasFinishedWaitFor(mark *boardpb.Awaited) bool {
 	return x.anyFinishedWait(mark.Key, mark.Item, func(*boardpb.JobWait) bool { return true })
 }

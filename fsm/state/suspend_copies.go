@@ -10,7 +10,7 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// This file takes waits into a fork, and checks those of a restored board.
+// This file copies the waits of jobs (see suspend.go) into a fork, and checks those of a restored board.
 
 func (f *forking) isOfThePast() bool { return f.then.Rev() < f.then.Today().Rev() }
 
@@ -43,7 +43,7 @@ func (f *forking) awaited() {
 		if w == nil || mayBeNewer && a.Rev > f.then.Rev() {
 			return true
 		}
-		if mayBeNewer { // the next round finds out how the item stands
+		if mayBeNewer { // the wait finds out how the item stands when the job asks again
 			a = &boardpb.Awaited{Key: a.Key, Name: a.Name, Item: a.Item, Generation: a.Generation, Rev: a.Rev, Assignee: a.Assignee,
 				InputSum: a.InputSum, RepeatedGeneration: a.RepeatedGeneration, Step: a.Step}
 		}
@@ -54,7 +54,7 @@ func (f *forking) awaited() {
 	})
 }
 
-// pinned carries a spared version that only waits keep.
+// pinned copies into the fork a version that has left its key's history, and that only waits still name.
 func (f *forking) pinned(key string, version uint64) {
 	p := f.then.sparedVersion(key, version)
 	if p != nil && f.b.key(key) != nil && !f.b.spares(key, version) {
@@ -63,7 +63,7 @@ func (f *forking) pinned(key string, version uint64) {
 	}
 }
 
-// WakeInterrupted puts the items of a fork into the queue whose waits it has interrupted or left behind.
+// WakeInterrupted runs on a new fork. It puts the items back into the queue whose waits the fork has interrupted or left behind.
 func (x *Txn) WakeInterrupted() {
 	if !x.AtLevel(Level6) {
 		return

@@ -9,12 +9,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A failed wait that begins anew deletes no step or child. The board cannot tell a report that lacks a result from the paid work of
-// a parallel branch, so it keeps both, and marks the job's result. A job that waits for a marked result gets a mark too.
+// A job may go on after one of its waits has failed, and a retry may later let that wait begin anew. The steps and children
+// that the job has made meanwhile then stay. The board cannot tell whether they lack the missing results, or are the paid
+// work of a parallel branch. So it keeps them, and flags the job's result as doubtful. A job that waits for a doubtful
+// result is flagged too.
 
 const maxWorkNameBytes = max(boardpb.MaxStepNameBytes, MaxKeyBytes)
 
-// noteNewestWork takes the name of a step or the key of a child.
+// noteNewestWork remembers the name of a step, or the key of a child, that a job has made after it went on from a failed wait.
 func (x *Txn) noteNewestWork(key, name string) {
 	if job := x.JobWait(key, ""); job.GetTimesGoneOn() > 0 {
 		job = proto.CloneOf(job)
@@ -23,7 +25,7 @@ func (x *Txn) noteNewestWork(key, name string) {
 	}
 }
 
-// noteKeptWork runs when a failed wait is to begin anew, although the job has gone on from it.
+// noteKeptWork runs when a failed wait is to begin anew, although the job has gone on from it. It flags the job's newest work.
 func (x *Txn) noteKeptWork(key string) {
 	if job := x.JobWait(key, ""); job.KeptWork != job.NewestWork {
 		job = proto.CloneOf(job)
@@ -36,7 +38,7 @@ func hasDoubtfulResult(l *boardpb.Lease) bool {
 	return cmp.Or(l.RepeatedStep, l.KeptWork, l.DoubtfulWait) != ""
 }
 
-// noteDoubtsOf runs when a wait is over.
+// noteDoubtsOf runs when a wait is over. It flags the job if one of the results that it has waited for is doubtful.
 func (x *Txn) noteDoubtsOf(w *boardpb.JobWait) {
 	if w.Doubtful > 0 {
 		x.setDoubtfulWait(w.Key, w.Name)
@@ -63,7 +65,8 @@ func (x *Txn) setDoubtfulWait(key, name string) {
 	x.putJobWait(job)
 }
 
-// markDoubtfulResult runs when the record of an item changes from old to l, before its waits are dropped.
+// markDoubtfulResult copies the flags of a job into its item when that becomes done. It runs when the record of the item
+// changes from old to l, before its waits are dropped.
 func (x *Txn) markDoubtfulResult(old, l *boardpb.Lease) {
 	switch {
 	case l == nil:

@@ -7,8 +7,10 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A retry of a job lets its failed waits begin anew. If the job has stored something since, that may rest on the failure. The
-// wait then keeps its answer, unless the job has given up at it, or one of the items that it lacks has been mended.
+// A wait of a job fails if it lacks some results. A retry of the job lets its failed waits begin anew. But if the job has
+// stored a step or posted a child since, it has gone on from the failure, and that work may rest on it. The wait then keeps
+// its answer, with two exceptions: the failure of the wait has ended the job, or one of the items that it lacks has been
+// mended, which means retried or finished late.
 
 // NoteAnswer notes that an attempt gets the answer of a wait.
 func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
@@ -27,6 +29,7 @@ func (x *Txn) NoteAnswer(w *boardpb.JobWait, o *boardpb.WaitFor) {
 	}
 }
 
+// isUnusedFailure tells whether a wait has failed, and the job has not gone on from it.
 func isUnusedFailure(w *boardpb.JobWait) bool { return leaseinfo.LacksResults(w) && w.GoneOnAt == 0 }
 
 // noteProgress runs when a job stores a step or posts a child. That may rest on the failures which the job has seen, so the job
@@ -102,7 +105,7 @@ func (x *Txn) noteMendedItem(w *boardpb.JobWait, key string) {
 	x.reopenIfDue(w)
 }
 
-// reopenIfDue stores a changed copy of a failed wait.
+// reopenIfDue stores a changed copy of a failed wait. It lets the wait begin anew if the job was retried and the answer may change.
 func (x *Txn) reopenIfDue(w *boardpb.JobWait) {
 	mayChange := !leaseinfo.KeepsAnswer(w) || w.Mended && leaseinfo.MayBeginAnew(w)
 	if w.JobRetried && mayChange {

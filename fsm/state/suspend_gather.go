@@ -10,19 +10,20 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A wait that begins has to find its items, which may take several log entries. It does so in these passes.
+// When a job begins a wait (see suspend.go), the board has to find the items of that wait. This is called gathering, and may
+// take several log entries. It goes through these passes.
 const (
-	passOfKeys = iota
-	passOfEarlierRound
+	passOfKeys         = iota
+	passOfEarlierRound // the items that the wait had before it was interrupted
 	passOfFirstPattern // and one more for each further pattern
 )
 
 func passesOf(w *boardpb.JobWait) uint32 { return passOfFirstPattern + uint32(len(w.Patterns)) }
 
-// maxCircleKeys bounds what a wait stores of a circle.
+// maxCircleKeys bounds what a wait stores of a circle, which is a cycle of items that would each wait for the next.
 const maxCircleKeys = 16
 
-// gatherer is the part of that work which one commit does. It changes its wait and its follow-up.
+// gatherer is the part of the gathering that one commit does. It changes its wait and its follow-up.
 type gatherer struct {
 	x    *Txn
 	wait *boardpb.JobWait
@@ -213,9 +214,9 @@ func (x *Txn) WaitGrowth(o *boardpb.WaitFor) uint64 {
 	return need
 }
 
-// mayHaveRemoved tells whether a job may expect items of a pattern that are gone. Those are the ones that retention has
-// taken from a run which nobody has purged, and any that went after the job was posted. The board counts removed items
-// only by groups of keys, and errs towards yes.
+// mayHaveRemoved tells whether a job may expect items of a pattern that are gone. Those are the items that retention has
+// taken from a run which nobody has purged, and any that were removed after the job was posted. The board counts removed
+// items only by groups of keys, so it answers yes when in doubt.
 func (x *Txn) mayHaveRemoved(p Pattern, job *boardpb.Lease) bool {
 	removed, _ := lookup(x, removedTable, removedKey)
 	return slices.ContainsFunc(removed.GetGroups(), func(g *boardpb.RemovedGroup) bool {

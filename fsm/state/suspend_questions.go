@@ -8,8 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// No worker takes a question, and people see it only while a job waits for it. So one that its job has left behind
-// would stay ready for ever, and hold up whoever waits for its queue to end.
+// A question is an item that a job posts for a person. No worker takes it, and people see it only while a job waits for it.
+// So a question that its job has left behind would stay ready for ever, and hold up whoever waits for its queue to end.
+// This file cancels such questions.
 
 const abandonedReason = "cancelled by the board: its job has ended"
 

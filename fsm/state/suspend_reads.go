@@ -6,6 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file lets readers see the waits of jobs, and the items that these wait for. suspend_records.go has the records.
+
 // keepsWaitsOf is false for the records of a generation that a follow-up has yet to drop.
 func (b *Board) keepsWaitsOf(key string, generation uint64) bool {
 	f, _ := followUpTable.in(b.published).get(followUpID(waitsLeft, key), b.at)
@@ -20,7 +22,7 @@ func (b *Board) JobWait(key, name string) *boardpb.JobWait {
 	return nil
 }
 
-// Awaited returns what a wait knows of an item, or nil. Without a name, it is the mark of a child.
+// Awaited returns what a wait knows of an item, or nil. Without a name, it is the job's record of a child.
 func (b *Board) Awaited(key, name, item string) *boardpb.Awaited {
 	if a, _ := awaitedTable.in(b.published).get(awaitedID(key, name, item), b.at); b.keepsWaitsOf(key, a.GetGeneration()) {
 		return a
@@ -43,7 +45,7 @@ func (b *Board) AwaitedItems(key, name, after string, each func(*boardpb.Awaited
 	})
 }
 
-// AllAwaited visits the marks and the awaited items of all jobs, by the key of the item, from one key on.
+// AllAwaited visits the children and the awaited items of all jobs, by the key of the item, from one key on.
 func (b *Board) AllAwaited(from string, each func(*boardpb.Awaited) bool) {
 	awaitedIn(b, treesOf(b).awaited, from, each)
 }

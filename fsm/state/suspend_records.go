@@ -15,7 +15,7 @@ var (
 	awaitedTable = new(plainTable[*boardpb.Awaited]) // constant: by those two and the awaited item
 )
 
-// These cover a record and its indexes, so the memory budget needs no further price.
+// These prices in live bytes cover a record and its indexes, so the memory budget needs no further price.
 const jobWaitOverhead, awaitedOverhead, awaitedPatternOverhead = 512, 512, 384
 
 func jobWaitID(key, name string) string       { return key + "\x00" + name }
@@ -65,13 +65,14 @@ func pinnedRefs(a *boardpb.Awaited) []string {
 
 // suspendIndex is what a board derives from those records.
 type suspendIndex struct {
-	waits    links              // from an item or an open pattern to the ids of its waits; a child's mark counts as one
+	waits    links              // from an item or an open pattern to the ids of its waits; the record of a child counts as a wait
 	patterns patternMap[string] // the open patterns
 	pins     links              // from a version to the ids of the Awaited that keep it
 	asked    links              // as waits, for the items with an assignee that have not ended
 }
 
-// openPatterns are those that take in the items which are posted now. The wait may be nil.
+// openPatterns are the patterns of an active wait that also take in the items which are posted now. A pattern that stands
+// for the job's own children does not. The wait may be nil.
 func openPatterns(w *boardpb.JobWait) (open []string) {
 	if !isActiveWait(w) {
 		return nil
@@ -163,7 +164,7 @@ func (x *Txn) commitJobWaits(at uint64) {
 	commitPlain(x, at, jobWaitTable, (*encoder).jobWait)
 }
 
-// commitAwaited also takes an item from retention with its first record, and gives it back with its last.
+// commitAwaited also exempts an item from retention when it gets its first record, and ends that when it loses its last.
 func (x *Txn) commitAwaited(at uint64) {
 	b := x.b
 	for _, ch := range awaitedTable.staged(x).list {
@@ -222,7 +223,7 @@ func (x *Txn) JobWait(key, name string) *boardpb.JobWait {
 	return w
 }
 
-// Awaited returns what a wait knows of an item, or nil. Without a name, it is the mark of a child.
+// Awaited returns what a wait knows of an item, or nil. Without a name, it is the job's record of a child.
 func (x *Txn) Awaited(key, name, item string) *boardpb.Awaited {
 	a, _ := lookup(x, awaitedTable, awaitedID(key, name, item))
 	if a == nil || x.dropsWaitsOf(key, a.Generation) {

@@ -9,6 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// Each kind of record has a table. This file describes a table generically, so that commits, snapshots and forks can
+// treat all of them alike. table_list.go has the list.
+
 // tableSet has one bit for each table, by its position in the list.
 type tableSet uint64
 
@@ -33,7 +36,7 @@ type plainTable[V any] = table[V, V]
 // descriptor says how a table takes part in commits, snapshots and forks.
 type descriptor struct {
 	position int
-	fields   []protoreflect.Name // the arms of SnapshotRecord that load takes
+	fields   []protoreflect.Name // the fields of SnapshotRecord's oneof, called its arms, that load takes
 	commit   func(x *Txn, at uint64)
 	export   func(p *published, out *exporter) bool
 	load     func(s *State, b *board, r *boardpb.SnapshotRecord) Sum
@@ -55,7 +58,7 @@ func (t *table[V, S]) create(s *State) any             { return &Table[V]{tableH
 func (t *table[V, S]) newStaged() interface{ reset() } { return new(staged[S]) }
 func (t *table[V, S]) publish(b *board)                { b.indexes[t.position] = t.on(b).publish() }
 
-// on returns the committed records of a board, staged the changes of a Txn, and in what a View shows.
+// on returns the committed records of a board. staged returns the changes of a Txn, and in returns what a View shows.
 func (t *table[V, S]) on(b *board) *Table[V]    { return b.tables[t.position].(*Table[V]) }
 func (t *table[V, S]) staged(x *Txn) *staged[S] { return x.staged[t.position].(*staged[S]) }
 func (t *table[V, S]) in(p *published) Index[V] {
@@ -76,7 +79,7 @@ func (t *table[V, S]) all(p *published, each func(V) bool) bool {
 	return ok
 }
 
-// walk is all for the source of a fork, where it counts as work.
+// walk is the method all for the source of a fork, where each record counts as work.
 func (t *table[V, S]) walk(b *Board, each func(V) bool) {
 	t.all(b.published, func(v V) bool {
 		b.meter.spend(1)

@@ -12,12 +12,12 @@ type schedule struct {
 	paused map[string]bool
 	floor  int64 // no deadline of such a board is earlier
 
-	// Nearly every completion changes its board's earliest deadline. So first follows the changes to one
-	// board only when somebody asks, or when another board changes.
+	// Nearly every completion changes its board's earliest deadline. So the field first catches up with the changes to one
+	// board only when somebody reads it, or when another board changes.
 	changing struct {
 		board string
 		list  *deadlineList // nil: first is up to date
-		was   Deadline      // what first has of it
+		was   Deadline      // the deadline that first has for this board
 	}
 }
 
@@ -32,7 +32,7 @@ func (s *schedule) earliest(board string) (d Deadline) {
 	return d
 }
 
-// follow updates first after a change to a board, given its earliest deadline before the change.
+// follow updates s.first after a change to a board, given its earliest deadline before the change.
 func (s *schedule) follow(board string, was Deadline) {
 	if is := s.earliest(board); is != was {
 		if is.Kind != 0 {

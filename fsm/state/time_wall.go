@@ -6,7 +6,7 @@ import "raftboard/internal/testing/planted"
 // wall time stands still, so that ordinary skew between nodes keeps timestamps in order.
 const WallSlackMs = 2000
 
-// nextWall is wall time after a stamp. A stamp of 0 carries none.
+// nextWall is the cluster's wall time after a log entry with this stamp of the leader's clock. A stamp of 0 carries no time.
 func (s *State) nextWall(stamp int64) int64 {
 	clockWasSetBack := stamp > 0 && stamp < s.cluster.WallMs-WallSlackMs
 	if clockWasSetBack && s.AtLevel(Level3) && !planted.Bug("M46") {

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/format/duetime"
 )
 
+// A trigger posts an item whenever an event happens on a key of its pattern, or when its schedule is due.
+// This file stores and indexes the triggers of a board.
+
 var triggerTable = new(plainTable[*boardpb.Trigger]) // constant: by name
 
 const lastTriggerEvent = onSchedule
@@ -18,10 +21,10 @@ const lastTriggerEvent = onSchedule
 // triggerIndex is what a board derives from its triggers.
 type triggerIndex struct {
 	count      int
-	schedules  int                                         // how many of them
+	schedules  int                                         // how many of them are schedules
 	byEvent    [lastTriggerEvent + 1]patternMap[*[]string] // the names, by their pattern
-	catchingUp string                                      // the first that is
-	awaited    []*boardpb.Trigger                          // those that a step may wait for; their counts and depths may be out of date
+	catchingUp string                                      // the first one that is still going through what was there before it
+	awaited    []*boardpb.Trigger                          // those that an item with after may wait for; their counts and depths may be out of date
 	stalls     []*stallWatch
 }
 
@@ -113,7 +116,7 @@ func (s *soundness) triggers() {
 // HasTriggers tells whether the board had any before this Txn.
 func (x *Txn) HasTriggers() bool { return x.b.triggers.count > 0 }
 
-// TriggerCount is how many it had.
+// TriggerCount is how many triggers the board had before this Txn.
 func (x *Txn) TriggerCount() int { return x.b.triggers.count }
 
 // Trigger returns a trigger as this Txn leaves it, or nil. Callers must not change it.
@@ -133,7 +136,7 @@ func (x *Txn) EditTrigger(name string) *boardpb.Trigger {
 	return x.Trigger(name)
 }
 
-// DropTrigger removes one.
+// DropTrigger removes a trigger.
 func (x *Txn) DropTrigger(name string) { triggerTable.put(x, name, nil, true) }
 
 // CatchingUp is the first trigger that has yet to go through what was there before it, or nil.

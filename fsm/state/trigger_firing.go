@@ -12,9 +12,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A firing is an event whose commit could not post all its items. While the board has room for them, a follow-up
-// keeps it unsettled, so no worker takes the queue for empty. A full board must grant and purge items to get that
-// room, so there the firings wait without a follow-up.
+// A firing is a stored event for which triggers still owe items, because its commit could not post them all. While the
+// board has room for those items, a follow-up keeps it unsettled, so no worker takes the queue for empty. A full board
+// must grant and purge items to get that room, so there the firings wait without a follow-up.
 
 var firingTable = new(plainTable[*boardpb.Firing]) // constant: in the order of their events
 
@@ -50,7 +50,7 @@ func (b *board) followFiring(old, f *boardpb.Firing) {
 	for _, t := range f.GetTriggers() {
 		b.lineage.owed.add(t.Post, 1, +1)
 	}
-	if either := cmp.Or(f, old); either.GetLineage() != nil { // below feature level 5, a firing keeps no mark
+	if either := cmp.Or(f, old); either.GetLineage() != nil { // below feature level 5, the board may drop the invalidation of a firing's cause
 		b.lineage.firings.move(keyOfFiring(either), old.GetLineage().GetCauseItem(), f.GetLineage().GetCauseItem())
 		b.lineage.firings.move(keyOfFiring(either), old.GetRef(), f.GetRef())
 		b.followMark(either.Ref)
@@ -103,7 +103,7 @@ func (x *Txn) Firings(each func(*boardpb.Firing) bool) {
 	firingTable.on(x.b).scan(func(_ string, r *Record[*boardpb.Firing]) bool { return each(r.newest()) })
 }
 
-// Firings is that of a View.
+// Firings is Txn.Firings for a reader.
 func (b *Board) Firings(each func(*boardpb.Firing) bool) { firingTable.all(b.published, each) }
 
 // FollowUpTriggers begins or ends the follow-up that posts the items which triggers owe.
@@ -116,10 +116,10 @@ func (x *Txn) FollowUpTriggers(wanted bool) {
 	}
 }
 
-// PostsFirings tells that the follow-up runs, and has firings before it.
+// PostsFirings tells that the follow-up which posts owed items runs, and has firings left.
 func (x *Txn) PostsFirings() bool { return x.b.firingBytes > 0 && x.followUp(triggersLeft, "") != nil }
 
-// OnlyTriggersLeft tells that it is the turn of that follow-up, which comes after all others.
+// OnlyTriggersLeft tells that the follow-up which posts owed items is the only one left. It runs after all others.
 func (x *Txn) OnlyTriggersLeft() bool {
 	return followUpTable.on(x.b).len() == 1 && x.followUp(triggersLeft, "") != nil
 }

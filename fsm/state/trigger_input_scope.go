@@ -36,7 +36,7 @@ func (s *KeyScope) Reaches(key string) bool {
 	return s == nil || slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) })
 }
 
-// Overlaps tells whether some key of a pattern is.
+// Overlaps tells whether some key of a pattern is within the scope.
 func (s *KeyScope) Overlaps(p Pattern) bool {
 	return s == nil || slices.ContainsFunc(s.patterns, p.Overlaps)
 }
@@ -57,7 +57,7 @@ func (s *KeyScope) Value(e *boardpb.Entry) []byte {
 	return e.Value
 }
 
-// Shown is the same for a whole entry, which may be nil.
+// Shown is Value for a whole entry, which may be nil.
 func (s *KeyScope) Shown(e *boardpb.Entry) *boardpb.Entry {
 	if s.withholds(e) {
 		e = copyEntry(new(boardpb.Entry), e)

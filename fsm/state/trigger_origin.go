@@ -9,7 +9,7 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// Origin says what led to an item. Its depth is 0 if no trigger did.
+// Origin says which chain of triggers led to an item. Its depth is the length of that chain, and 0 if no trigger did.
 type Origin struct {
 	Item  string
 	Cause string // the ref of the event's record, if a trigger posted the item itself
@@ -44,7 +44,8 @@ func (x *Txn) OriginOf(key string) (origin Origin) {
 	return origin
 }
 
-// OriginOfCited is the deepest origin among the items that pass a test, and that this Txn has cited itself or by their causes.
+// OriginOfCited is the deepest origin among the items that pass a test. It considers the items whose versions this Txn has
+// cited, and the triggered items whose causes it has cited.
 func (x *Txn) OriginOfCited(test func(*boardpb.Lease) bool) (origin Origin) {
 	left := limits.MaxTriggers
 	consider := func(version, cause string) bool {
@@ -85,7 +86,7 @@ func (x *Txn) ItemsBefore(key string, rev uint64) Entries {
 	return Entries{currentOf(x.Space(key), (&past{rev: rev - 1}).key(x.Before(key)))}
 }
 
-// Invalidations calls each for the marks in the order of their refs, from one on. What this Txn staged does not show.
+// Invalidations calls each for the invalidations in the order of their refs, from one on. What this Txn staged does not show.
 func (x *Txn) Invalidations(from string, each func(*boardpb.Invalidation) bool) {
 	markTable.on(x.b).index.Ascend(from, func(_ string, r *Record[*boardpb.Invalidation]) bool { return each(r.newest()) })
 }

@@ -11,12 +11,16 @@ import (
 	"raftboard/internal/format/duetime"
 )
 
+// A schedule is a trigger that posts an item at fixed intervals, or by a cron expression. This file checks, prices and
+// lists the stored ones.
+
 const onSchedule = boardpb.TriggerEvent_TRIGGER_EVENT_SCHEDULE
 
 // scheduleMemory is the price of a schedule besides that of any trigger: its texts and its spans at their limits.
 const scheduleMemory = limits.MaxScheduleValueBytes + 2*limits.MaxScheduleTextBytes + 80*limits.MaxDueSpans
 
-// pausedBy returns a trigger as a copy of its board gets it. The original may still be running, and both would post.
+// pausedBy returns a trigger as a fork or an import of its board gets it. A schedule is paused there, because the original
+// may still be running, and both would post.
 func pausedBy(cause string, t *boardpb.Trigger) *boardpb.Trigger {
 	if t.Progress == nil || t.Progress.PausedBy != "" {
 		return t

@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/fsm/stall"
 )
 
+// A trigger on stalls posts an item when the items of its pattern have made no progress for some time. This file keeps the
+// counts and the deadline that such a trigger needs. Package stall has the rules.
+
 const onStalled = boardpb.TriggerEvent_TRIGGER_EVENT_STALLED
 
 // stallWatch is what a board derives for a trigger on stalls.
@@ -73,7 +76,7 @@ func (b *board) watchStalls(trigger *Record[*boardpb.Trigger], on Pattern, recou
 	return w
 }
 
-// commitStall moves the clock of a trigger. It runs after the tables are committed, because it needs their counts.
+// commitStall updates the stall that a trigger is timing. It runs after the tables are committed, because it needs their counts.
 func (x *Txn) commitStall(at uint64, w *stallWatch) {
 	var news stall.News
 	for _, ev := range x.events {

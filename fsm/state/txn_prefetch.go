@@ -2,8 +2,9 @@ package state
 
 import boardpb "raftboard/fsm/pb"
 
-// Prefetch loads the records that some steps will probably read into the processor's cache. Each step would wait for
-// its own one after the other, whereas the loads of one short loop overlap. The result keeps the compiler from dropping them.
+// Prefetch loads the records that the steps of a work batch will probably read into the processor's cache. Otherwise each
+// step would wait for its own records, one after the other, whereas the loads of one short loop overlap. The result only
+// keeps the compiler from dropping the loads.
 //
 //go:noinline
 func (s *State) Prefetch(board string, steps []*boardpb.WorkStep) (sum byte) {

@@ -8,8 +8,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// The steps of a work batch may share a Txn. Each runs the usual rules and takes a rev of its own, but the commit then
-// takes all their items through one stage at a time, whose code stays in the processor's cache.
+// A work batch is a list of operations, such as completions and claims. Each is a WorkStep, and is called a step in this file.
+// The steps may share a Txn. Each runs the usual rules and takes a rev of its own, but the commit then takes all their
+// items through one stage at a time, whose code stays in the processor's cache.
 //
 // Sharing must change no answer and no record. A step cannot see what only the commit of an earlier one would derive
 // or set off, so steps share only while none of that matters. This file is the list of those conditions.
@@ -25,7 +26,7 @@ func (x *Txn) leasesOfStep() []stagedChange[*boardpb.Lease] {
 	return leaseTable.staged(x).list[x.earlier.leases:]
 }
 
-// MayShare tells whether a step that is about to run may share this Txn with others. loop is that of its batch.
+// MayShare tells whether a step that is about to run may share this Txn with others. loop is the session of its batch.
 func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 	o, owner := step.GetComplete(), x.Loop(cmp.Or(step.Loop, loop))
 	switch {
@@ -153,6 +154,7 @@ func (b *board) followQueues(l *boardpb.Lease, sign int) {
 	b.patterns.byPattern.matching(l.Key, func(q *patternQueue) { q.ready.follow(in, l, sign) })
 }
 
+// discardSteps puts the items that the earlier steps have granted back into their queues.
 func (x *Txn) discardSteps() {
 	for _, l := range x.b.taken {
 		l.Key = x.b.keptKey(l.Key)

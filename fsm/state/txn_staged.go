@@ -2,14 +2,15 @@ package state
 
 import "slices"
 
-// staged is the changes to one table: few nearly always, so a list is searched first.
+// staged holds the changes of a Txn to one table. There are nearly always few, so it searches a list, and builds a map
+// only when they are many.
 type staged[V any] struct {
 	list []stagedChange[V]
-	find map[string]int // places from 1 on, filled from stagedList changes on
+	find map[string]int // from a key to its index in list plus 1; filled once there are more than stagedList changes
 
-	lastKey   string // what find was asked for last: an operation asks many times
+	lastKey   string // the key that was last looked up in find: an operation asks many times
 	lastPlace int
-	seen      stagedChange[V] // the same for orStored
+	seen      stagedChange[V] // the last answer of orStored
 }
 
 type stagedChange[V any] struct {
@@ -20,7 +21,7 @@ type stagedChange[V any] struct {
 
 const (
 	stagedList = 12
-	stagedKept = 2 * MaxEnqueue // changes up to which the map is used again
+	stagedKept = 2 * MaxEnqueue // up to so many changes, the next Txn reuses the list and the map
 )
 
 func (c *staged[V]) lookup(key string) *stagedChange[V] {

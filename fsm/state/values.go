@@ -42,7 +42,7 @@ func (s *State) moveValue(p *packed) *packed {
 	return s.enc.packApart(*p, &e, s.values.Put(e.Value))
 }
 
-// ownValue is moveValue for a new entry whose value is a part of a log entry or of a frame.
+// ownValue is moveValue for a new entry whose value still points into a log entry or a snapshot's frame. It copies that value.
 func (s *State) ownValue(p *packed) *packed {
 	p = s.moveValue(p)
 	if l := p.large(); l != nil {
@@ -65,6 +65,6 @@ func (h *head) removeVersion(p *packed) {
 	}
 }
 
-// ForgetReplaced lets some records go that only Views below an index show, and tells whether there may be more.
-// Each log entry does that too.
+// ForgetReplaced frees some of the replaced records that only Views below a log index show, and tells whether there may be
+// more. Each log entry does that too.
 func (s *State) ForgetReplaced(floor uint64) (more bool) { return s.garbage.collect(floor) }

@@ -6,7 +6,7 @@ import boardpb "raftboard/fsm/pb"
 // keys should read headers, and values only of what it shows. A short value is left out too, so that code which
 // needs it fails on every node alike.
 
-// header makes a new message, or nil of nil.
+// header decodes the header of a version into a new message. It returns nil if p is nil.
 func (p *packed) header() *boardpb.Entry {
 	if p == nil {
 		return nil
@@ -16,7 +16,7 @@ func (p *packed) header() *boardpb.Entry {
 	return e
 }
 
-// NewestHeader is the header of Newest. It takes nil.
+// NewestHeader is the header of Newest. k may be nil.
 func (k *Key) NewestHeader() *boardpb.Entry {
 	if k == nil {
 		return nil

@@ -2,7 +2,8 @@ package state
 
 import "raftboard/internal/fsm/journal"
 
-// startJournal lets the tables that a search depends on note their changes.
+// startJournal makes the tables that a search depends on note their changes in the board's journal. A search index reads
+// that journal in order to catch up, instead of reading the whole board again.
 func (b *board) startJournal(s *State) {
 	b.journal = new(journal.Journal)
 	as := func(name journal.Table) *tableHost {

@@ -5,6 +5,8 @@ import (
 	"raftboard/internal/fsm/triggerinput"
 )
 
+// This file has the reads with which a search of a board avoids loading large values from disk.
+
 // SparedVersions lists the spared versions of a key below one, the newest first. Unlike Spared, it leaves the values unread.
 func (b *Board) SparedVersions(key string, below uint64) (spared Entries) {
 	table := sparedTable.in(b.published)
@@ -23,8 +25,8 @@ func (b *Board) SparedVersions(key string, below uint64) (spared Entries) {
 	return spared
 }
 
-// Copied tells what a trigger has copied into an input, of which e may be the header. Each view asks that of every such
-// input, so a record whose value lies on disk remembers the answer.
+// Copied tells whether a trigger has copied the reason or the value of its cause into an input. e may be only the header
+// of that input. Readers ask this of every such input, so a record whose value lies on disk remembers the answer.
 func (b *Board) Copied(e *boardpb.Entry) (reason, value bool) {
 	if e.Value == nil {
 		p := b.packedAt(e.Key, e.Version)

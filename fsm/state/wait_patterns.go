@@ -7,7 +7,7 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// patternLine is the claims that wait for an item of one pattern.
+// patternLine is the queue of the claims that wait for an item of one pattern, the oldest first.
 type patternLine struct {
 	numbers []string // keys of the table of waits, rising
 }
@@ -36,7 +36,7 @@ func (x *Txn) AwaitedByPattern(key string) (found bool) {
 	return found
 }
 
-// PatternWaits goes through the waiting claims of patterns while one Txn ends them.
+// PatternWaits finds the waiting claims of patterns for a Txn that serves one after the other.
 type PatternWaits struct {
 	x      *Txn
 	passed map[lineFor]int // how many at the head of a line are known to have ended, or to be of another name
@@ -48,10 +48,10 @@ type lineFor struct {
 	assignee string
 }
 
-// PatternWaits holds until the Txn commits or discards. A wait that the Txn began does not show.
+// PatternWaits is valid until the Txn commits or discards. A wait that the Txn began does not show.
 func (x *Txn) PatternWaits() PatternWaits { return PatternWaits{x: x} }
 
-// First is the oldest wait whose pattern matches the key, or nil. An assignee leaves only its own waits.
+// First is the oldest wait whose pattern matches the key, or nil. If the item has an assignee, only its waits count.
 func (ws *PatternWaits) First(key, assignee string) *boardpb.Wait {
 	first, staged, table := "", waitTable.staged(ws.x), waitTable.on(ws.x.b)
 	passes := func(number string) bool {

@@ -6,14 +6,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A wait may begin further back than the feed reaches, or than one command should read of it. From
-// feature level 3 on, the records that it watches then show whether it has missed anything.
+// A client may wait for changes since a rev that is further back than the feed of events reaches, or than one command
+// should read of it. From feature level 3 on, the records that it watches then show whether it has missed anything.
 
 // sinceCheck looks for records that changed after a rev. It gives up when it has looked at too many.
 type sinceCheck struct {
 	b     *board
 	names Pattern
-	loop  string // whose own writes are no news
+	loop  string // the waiting session, whose own writes are no news
 	rev   uint64
 	left  int
 }
@@ -94,7 +94,8 @@ func (c *sinceCheck) marksAreOld() bool {
 	return old
 }
 
-// deskIsSilent goes back from the newest message. One that was archived has left a later digest at its desk.
+// deskIsSilent tells whether no watched desk has a message after the rev. It goes back from the newest message.
+// It cannot miss an archived message, because that has left a later summary at its desk.
 func (c *sinceCheck) deskIsSilent() bool {
 	silent := true
 	messageTable.on(c.b).index.Reverse(func(_ string, r *Record[*boardpb.Posted]) bool {

@@ -7,6 +7,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A worker is a process that runs jobs, and has one or more loops, which are its sessions on the board. Each of its slots
+// runs one job at a time. This file indexes the workers, and stores their streaks: the records of their failures in a row.
+
 var streakTable = new(plainTable[*boardpb.FailureStreak]) // constant: by worker; each goes with its worker's last loop
 
 func (e *encoder) failureStreak(board string, v *boardpb.FailureStreak) Sum {
@@ -19,7 +22,7 @@ func isPlainWord(s string, most int) bool {
 	return len(s) <= most && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == ""
 }
 
-// CheckProcess says what is wrong with a process, or "". Answers show its host without a fence.
+// CheckProcess says what is wrong with a process, or "". It is strict, because answers show the host without quoting it.
 func CheckProcess(p *boardpb.Process) (why string) {
 	switch {
 	case !isPlainWord(p.GetHost(), 64):
@@ -44,7 +47,7 @@ func CheckProcess(p *boardpb.Process) (why string) {
 	return why
 }
 
-// WorkerOf is what all loops of one worker have in common, or "" for another loop.
+// WorkerOf is the name that all loops of one worker have in common, or "" for a loop that is no worker's.
 func WorkerOf(l *boardpb.Loop) string {
 	if l.GetProcess().GetWorkerId() == "" {
 		return ""
@@ -52,7 +55,7 @@ func WorkerOf(l *boardpb.Loop) string {
 	return nameInIndex(l) + "/" + l.Process.WorkerId
 }
 
-// SlotName is that of the streak of one slot of a loop's worker.
+// SlotName is the name of the streak of one slot of a worker.
 func SlotName(worker *boardpb.Loop, slot uint32) string {
 	return WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
 }
@@ -69,7 +72,7 @@ func (w *workerName) of(l *boardpb.Loop) string {
 
 func isActive(l *boardpb.Loop) bool { return l.GetState() == boardpb.LoopState_LOOP_STATE_ACTIVE }
 
-// followWorker is for a loop whose state or process changes.
+// followWorker updates the index of workers when the state or the process of a loop changes.
 func (b *board) followWorker(old, l *boardpb.Loop) {
 	if isActive(old) && WorkerOf(old) != "" {
 		b.workers.remove(WorkerOf(old), old.Id)
@@ -100,7 +103,7 @@ func (x *Txn) Workers(each func(*boardpb.Loop)) {
 	})
 }
 
-// Workers is that of a View.
+// Workers is Txn.Workers for a reader.
 func (b *Board) Workers(each func(*boardpb.Loop)) {
 	seen := map[string]bool{"": true}
 	b.LatestLoops(func(l *boardpb.Loop) {
@@ -111,7 +114,7 @@ func (b *Board) Workers(each func(*boardpb.Loop)) {
 	})
 }
 
-// FailureStreak returns that of a loop's worker, or nil. Change only a copy of it.
+// FailureStreak returns the streak of a loop's worker, or nil. Change only a copy of it.
 func (x *Txn) FailureStreak(l *boardpb.Loop) (v *boardpb.FailureStreak) {
 	if !isEmpty(x, streakTable) {
 		v, _ = lookup(x, streakTable, x.s.lastWorker.of(l))
@@ -119,7 +122,7 @@ func (x *Txn) FailureStreak(l *boardpb.Loop) (v *boardpb.FailureStreak) {
 	return v
 }
 
-// FailureStreak is that of a View.
+// FailureStreak is Txn.FailureStreak for a reader.
 func (b *Board) FailureStreak(l *boardpb.Loop) *boardpb.FailureStreak {
 	v, _ := streakTable.in(b.published).get(WorkerOf(l), b.at)
 	return v
@@ -131,7 +134,7 @@ func (x *Txn) StreakNamed(name string) *boardpb.FailureStreak {
 	return v
 }
 
-// StreakNamed is that of a View.
+// StreakNamed is Txn.StreakNamed for a reader.
 func (b *Board) StreakNamed(name string) *boardpb.FailureStreak {
 	v, _ := streakTable.in(b.published).get(name, b.at)
 	return v

@@ -8,7 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Counts go into sums, so they are never dropped or refused to make room. They are priced as bookkeeping.
+// Counts are the numbers that the attempts at an item report, such as money or tokens. They go into sums, so they are never
+// dropped or refused to make room. The memory budget prices them as bookkeeping.
 
 var countsTable = new(plainTable[*boardpb.ItemCounts]) // constant: by key
 

@@ -7,16 +7,17 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A late report must reach its budget and its sums even if the item has forgotten the attempt. So the owner and the totals of such
-// an attempt stay in the table of logs, under an id of their own.
+// An item lists only its last few attempts. But a late report must reach its budget and its sums even if the item has
+// forgotten the attempt. So the owner and the totals of such an unlisted attempt stay in the table of logs, under an id
+// of their own.
 
-// maxUnlisted is how many a board keeps of the completed attempts, and again of the others. They are apart because a
-// fast queue would otherwise push out the attempt of a worker that is cut off.
+// maxUnlisted is how many completed unlisted attempts a board keeps, and again how many others. The two have separate
+// limits, because a fast queue would otherwise push out the attempt of a worker that is cut off.
 const maxUnlisted = 10_000
 
 const unlistedSuffix = "u"
 
-// UnlistedAttempt returns the record of such an attempt, or nil. Change only a copy of it.
+// UnlistedAttempt returns the record of an unlisted attempt, or nil. Change only a copy of it.
 func (x *Txn) UnlistedAttempt(key string, generation uint64) *boardpb.AttemptLog {
 	v, _ := lookup(x, logTable, logID(key, generation)+unlistedSuffix)
 	return v

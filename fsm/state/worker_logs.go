@@ -9,10 +9,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Logs have a share of the memory beside the budget, so they never cause a refusal. The oldest go when it is used up.
-// A closed board must keep its digest, so its logs count against the budget instead.
+// The log of an attempt holds the end of its output, and its progress. Logs have a share of the memory beside the memory
+// budget, so they never cause a refusal. The oldest go when that share is used up. A closed board must keep its digest, so
+// its logs stay, and count against the memory budget instead.
 const (
-	logShare       = 16 // this fraction of the budget
+	logShare       = 16 // the share is 1/16 of the memory budget
 	maxLogMemory   = 256 << 20
 	logMemory      = 1280 // a record with its process, and its places in the indexes
 	logPieceMemory = 112
@@ -43,7 +44,8 @@ type logIndex struct {
 	lost     lostIndex
 }
 
-// follow adds a log, or with sign -1 takes it out. Those of running attempts go last, because the oldest of them hangs.
+// follow adds a log, or with sign -1 takes it out. The logs of running attempts are dropped last, because the oldest of
+// them may be that of a job that hangs.
 func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 	if v.GetKey() == "" {
 		return
@@ -92,7 +94,7 @@ func (x *Txn) commitLogs(at uint64) {
 	commitPlain(x, at, logTable, (*encoder).attemptLog)
 }
 
-// closedLogMemory is what the board's logs count against the budget.
+// closedLogMemory is what the board's logs count against the memory budget.
 func (b *board) closedLogMemory() int {
 	if b.head.closedRev == 0 {
 		return 0
@@ -146,7 +148,7 @@ func (x *Txn) AttemptLog(key string, generation uint64) (v *boardpb.AttemptLog) 
 	return v
 }
 
-// AttemptLog is that of a View.
+// AttemptLog is Txn.AttemptLog for a reader.
 func (b *Board) AttemptLog(key string, generation uint64) *boardpb.AttemptLog {
 	v, _ := logTable.in(b.published).get(logID(key, generation), b.at)
 	return v

@@ -6,6 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// Retries is what an item remembers of its failures, in order to decide when and where it runs next. This file encodes,
+// checks and clears that field of a lease.
+
 const retriesTag = 55 // the number of the field in a Lease
 
 // forgetRetries runs for each new state of a lease. What an item remembers of its failures goes with its count of attempts.
@@ -59,7 +62,7 @@ func (x *Txn) LeasesOfWorker(worker string, each func(*boardpb.Lease)) {
 		}
 		return ours
 	})
-	for _, staged := range leaseTable.staged(x).list { // with those of the earlier steps that share this Txn
+	for _, staged := range leaseTable.staged(x).list { // this includes the grants of a work batch that shares this Txn
 		visit(staged.v)
 	}
 }

@@ -15,11 +15,14 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A step is a saved part of a job: a named value that a later attempt at the same item reads instead of doing the work again.
+// This file stores the steps, and drops them when the item is done or its inputs have changed.
+
 var jobStepTable = new(plainTable[storedStep]) // constant: by item and name
 
 const (
 	jobStepOverhead = 512 // it covers the record and its indexes, so the memory budget needs no further price
-	// So many steps of an item go even if the entry's budget is spent, because a follow-up holds up all claims.
+	// So many steps of an item go even if the work budget of the log entry is spent, because a follow-up holds up all claims.
 	stepsDroppedAtOnce = 16
 )
 
@@ -181,7 +184,8 @@ func (x *Txn) dropSteps(f *boardpb.FollowUp) {
 	}
 }
 
-// forgetSpentSteps runs when the record of an item changes from old to l, which is nil if the record goes.
+// forgetSpentSteps drops the steps that no later attempt may use. It runs when the record of an item changes from old
+// to l, which is nil if the record goes.
 func (x *Txn) forgetSpentSteps(old, l *boardpb.Lease) {
 	if old == nil || isEmpty(x, jobStepTable) && isEmpty(x, jobWaitTable) {
 		return
