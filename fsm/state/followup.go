@@ -137,45 +137,45 @@ func (x *Txn) resumeAt(f *boardpb.FollowUp, from string) {
 // AdvanceFollowUps does some of the board's follow-ups, and at least one item even if the work budget is spent. The Txn
 // must be new, and no cancel, retry or edit may be running.
 func (x *Txn) AdvanceFollowUps() {
-	var turn []*boardpb.FollowUp
+	var advancing []*boardpb.FollowUp
 	followUpTable.on(x.b).scan(func(_ string, r *Record[*boardpb.FollowUp]) bool {
-		if len(turn) > 0 && r.newest().Kind != turn[0].Kind {
+		if len(advancing) > 0 && r.newest().Kind != advancing[0].Kind {
 			return false
 		}
 		if r.newest().Kind != triggersLeft { // it comes after all others
-			turn = append(turn, r.newest())
+			advancing = append(advancing, r.newest())
 		}
-		return len(turn) < followUpsPerCommit && r.newest().Kind <= triggersLeft // the later kinds go one at a time
+		return len(advancing) < followUpsPerCommit && r.newest().Kind <= triggersLeft // the later kinds go one at a time
 	})
-	switch x.settling = true; turn[0].Kind {
+	switch x.settling = true; advancing[0].Kind {
 	case countLeft:
-		x.countGroups(turn)
+		x.countGroups(advancing)
 		return
 	case outdatedLeft:
-		x.advanceOutdated(turn[0])
+		x.advanceOutdated(advancing[0])
 		return
 	case stepsLeft:
-		x.dropSteps(turn[0])
+		x.dropSteps(advancing[0])
 		return
 	case awaitedLeft:
-		x.tellWaitsFrom(turn[0].Key, turn[0].From)
+		x.tellWaitsFrom(advancing[0].Key, advancing[0].From)
 		return
 	case gatherLeft:
-		x.advanceGathering(turn[0])
+		x.advanceGathering(advancing[0])
 		return
 	case waitsLeft:
-		x.dropWaits(turn[0])
+		x.dropWaits(advancing[0])
 		return
 	case feederLeft:
-		x.advanceFeeder(turn[0])
+		x.advanceFeeder(advancing[0])
 		return
 	}
 	changed := leaseEdits{x: x, byKey: map[string]*boardpb.Lease{}}
 	// The follow-up that is farthest behind chooses the items, so that all of them work on the same items.
-	slices.SortStableFunc(turn, func(a, b *boardpb.FollowUp) int {
+	slices.SortStableFunc(advancing, func(a, b *boardpb.FollowUp) int {
 		return cmp.Or(slices.Compare(a.Edges, b.Edges), strings.Compare(a.From, b.From))
 	})
-	for _, f := range turn {
+	for _, f := range advancing {
 		switch f.Kind {
 		case unmetLeft:
 			x.advanceUnmet(f, &changed)
@@ -201,9 +201,9 @@ func (x *Txn) changeRev() uint64 {
 	return x.Rev()
 }
 
-// sweep calls each for the keys that an index has under a head, starting at from, until each returns false.
+// walkKeys calls each for the keys that an index has under a head, starting at from, until each returns false.
 // It returns the key that each has refused, or "" at the end.
-func (x *Txn) sweep(pairs *stringSet, head, from string, each func(key string) bool) (next string) {
+func (x *Txn) walkKeys(pairs *stringSet, head, from string, each func(key string) bool) (next string) {
 	prefix := head + "\x00"
 	pairs.Ascend(prefix+from, func(pair string) bool {
 		key, found := strings.CutPrefix(pair, prefix)
@@ -247,13 +247,15 @@ type leaseEdits struct {
 	order []*boardpb.Lease
 }
 
-// hasRoom tells whether a commit that has changed so many items may change one more.
-func (x *Txn) hasRoom(taken int) bool {
+// takesAnotherItem tells whether a commit that has changed so many items may change one more.
+func (x *Txn) takesAnotherItem(taken int) bool {
 	return taken == 0 || taken < itemsPerCommit && !x.s.budget.Spent()
 }
 
 // takes tells whether this commit can change an item.
-func (c *leaseEdits) takes(key string) bool { return c.byKey[key] != nil || c.x.hasRoom(len(c.order)) }
+func (c *leaseEdits) takes(key string) bool {
+	return c.byKey[key] != nil || c.x.takesAnotherItem(len(c.order))
+}
 
 // of returns a copy to change, or nil if the key has no record.
 func (c *leaseEdits) of(key string) *boardpb.Lease {

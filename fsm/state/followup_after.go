@@ -61,23 +61,23 @@ func (x *Txn) countFrom(prefix, from string, match func(key string, each func(*a
 // countGroups advances, in one pass, the follow-ups that have counted up to the same key as the first one. A node that
 // has loaded a snapshot has complete counts already. It walks the same keys without counting, so that all nodes spend
 // the same work.
-func (x *Txn) countGroups(turn []*boardpb.FollowUp) {
-	first, _ := ParsePattern(turn[0].Key)
+func (x *Txn) countGroups(advancing []*boardpb.FollowUp) {
+	first, _ := ParsePattern(advancing[0].Key)
 	var groups patternMap[*afterGroup]
 	var together []*boardpb.FollowUp
-	for _, f := range turn {
+	for _, f := range advancing {
 		p, _ := ParsePattern(f.Key)
 		if x.FollowerCount(f.Key) == 0 {
 			x.endFollowUp(f)
-		} else if p.Prefix() == first.Prefix() && f.From == turn[0].From {
+		} else if p.Prefix() == first.Prefix() && f.From == advancing[0].From {
 			groups.add(p, x.b.after.groups.get(p))
 			together = append(together, f)
 		}
 	}
-	if x.s.budget.Spend(budget.Read * len(turn)); len(together) == 0 {
+	if x.s.budget.Spend(budget.Read * len(advancing)); len(together) == 0 {
 		return
 	}
-	next := x.countFrom(first.Prefix(), turn[0].From, groups.matching)
+	next := x.countFrom(first.Prefix(), advancing[0].From, groups.matching)
 	for _, f := range together {
 		p, _ := ParsePattern(f.Key)
 		g := groups.get(p)
@@ -113,8 +113,8 @@ func (x *Txn) advanceFollowers(f *boardpb.FollowUp) {
 	if x.AtLevel(Level5) { // an earlier follow-up in this commit may have restarted this one
 		f = x.followUp(followersLeft, f.Key)
 	}
-	next := x.sweep(&x.b.followers.pairs, f.Key, f.From, func(key string) bool {
-		if !x.hasRoom(taken) {
+	next := x.walkKeys(&x.b.followers.pairs, f.Key, f.From, func(key string) bool {
+		if !x.takesAnotherItem(taken) {
 			return false
 		}
 		taken++

@@ -10,9 +10,9 @@ import (
 // An item counts its unmet prerequisites, and each prerequisite counts its dependents (see queue_needs.go). This file has
 // the follow-ups that correct those counts when one log entry cannot reach all the items.
 
-// outdated tells whether a dependent still counts a prerequisite as done although it is not, or the reverse. f is the
+// hasStaleCount tells whether a dependent still counts a prerequisite as done although it is not, or the reverse. f is the
 // follow-up of that prerequisite, or nil. Its Edges are the starts and ends of the ranges of such dependents.
-func outdated(f *boardpb.FollowUp, dependent string) bool {
+func hasStaleCount(f *boardpb.FollowUp, dependent string) bool {
 	i, found := slices.BinarySearch(f.GetEdges(), dependent)
 	return found == (i%2 == 0)
 }
@@ -40,7 +40,7 @@ func (x *Txn) advanceUnmet(f *boardpb.FollowUp, changed *leaseEdits) {
 	x.s.budget.Spend(budget.Read)
 	if len(edges) > 0 {
 		inRange := func(key string) bool { return key != "" && (len(edges) == 1 || key < edges[1]) }
-		edges[0] = x.sweep(&x.b.neededBy.pairs, f.Key, edges[0], func(key string) bool {
+		edges[0] = x.walkKeys(&x.b.neededBy.pairs, f.Key, edges[0], func(key string) bool {
 			if !inRange(key) || !changed.takes(key) {
 				return false
 			}
@@ -93,7 +93,7 @@ func (x *Txn) noteLost(old *boardpb.Lease) {
 }
 
 func (x *Txn) advanceLost(f *boardpb.FollowUp, changed *leaseEdits) {
-	x.resumeAt(f, x.sweep(&x.b.onceNeededBy.pairs, f.Key, f.From, func(key string) bool {
+	x.resumeAt(f, x.walkKeys(&x.b.onceNeededBy.pairs, f.Key, f.From, func(key string) bool {
 		if !changed.takes(key) {
 			return false
 		}

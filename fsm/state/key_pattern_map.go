@@ -18,11 +18,11 @@ type patternEnds struct{ prefix, suffix string }
 // endLengths counts the patterns whose ends are that long.
 type endLengths struct {
 	prefix, suffix, patterns int
-	marks                    [4]uint64 // a Bloom filter: one bit for the hashByte of each pattern ever added, which saves most keys the lookup
+	hashBits                 [4]uint64 // a Bloom filter: one bit for the hashByte of each pattern ever added, which saves most keys the lookup
 }
 
 // hashByte is a cheap hash of the bytes in which patterns mostly differ.
-func (e patternEnds) mark() (m byte) {
+func (e patternEnds) hashByte() (m byte) {
 	if n := len(e.prefix); n > 0 {
 		m = e.prefix[n-1] + 31*e.prefix[n*3/4]
 	}
@@ -91,7 +91,7 @@ func (m *patternMap[V]) count(ends patternEnds, n int) {
 	if i < 0 {
 		i, m.lengths = len(m.lengths), append(m.lengths, endLengths{prefix: len(ends.prefix), suffix: len(ends.suffix)})
 	}
-	m.lengths[i].marks[ends.mark()/64] |= 1 << (ends.mark() % 64)
+	m.lengths[i].hashBits[ends.hashByte()/64] |= 1 << (ends.hashByte() % 64)
 	if m.lengths[i].patterns += n; m.lengths[i].patterns == 0 {
 		m.lengths = slices.Delete(m.lengths, i, i+1)
 	}
@@ -107,7 +107,7 @@ func (m *patternMap[V]) matching(key string, each func(V)) (work int) {
 		}
 		var candidates []patternValue[V]
 		ends := patternEnds{key[:n.prefix], key[len(key)-n.suffix:]}
-		if mark := ends.mark(); n.marks[mark/64]&(1<<(mark%64)) != 0 {
+		if hash := ends.hashByte(); n.hashBits[hash/64]&(1<<(hash%64)) != 0 {
 			candidates = m.byEnds[ends]
 		}
 		work += 1 + len(candidates)

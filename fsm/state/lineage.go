@@ -15,24 +15,24 @@ import (
 
 // lineageIndex is what a board derives for the rules of lineage.
 type lineageIndex struct {
-	triggered links      // from an item to those that triggers have posted for its results
-	firings   links      // the same for firings (see trigger_firing.go), and also from the refs of their causes
-	owed      totals     // how many items triggers owe, by the prefix of their keys
-	feeders   links      // from a feeder (see lineage_feeders.go) to the steps that wait for it
-	unmatched stepCounts // pending steps that wait for a first match, by pattern
-	held      stepCounts // steps that run, by pattern
-	parked    stepCounts // steps that are parked, by entry of after
+	triggered links          // from an item to those that triggers have posted for its results
+	firings   links          // the same for firings (see trigger_firing.go), and also from the refs of their causes
+	owed      totals         // how many items triggers owe, by the prefix of their keys
+	feeders   links          // from a feeder (see lineage_feeders.go) to the followers that wait for it
+	unmatched followerCounts // pending followers that wait for a first match, by pattern
+	held      followerCounts // followers that run, by pattern
+	parked    followerCounts // followers that are parked, by entry of after
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
 }
 
-// stepCounts has a number for each pattern, and no zeros. Unlike totals, it costs an empty board only a word.
-type stepCounts map[string]int
+// followerCounts has a number for each pattern, and no zeros. Unlike totals, it costs an empty board only a word.
+type followerCounts map[string]int
 
-func (c *stepCounts) add(entry string, n int) {
+func (c *followerCounts) add(entry string, n int) {
 	if *c == nil {
-		*c = stepCounts{}
+		*c = followerCounts{}
 	}
 	if (*c)[strings.Clone(entry)] += n; (*c)[entry] == 0 { // the key must not keep the record that it was read from
 		delete(*c, entry)
@@ -144,8 +144,8 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	b.countUnfinished(old, -1)
 	b.countUnfinished(l, +1)
 	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
-		b.countSteps(old, -1)
-		b.countSteps(l, +1)
+		b.countFollowersOfRuns(old, -1)
+		b.countFollowersOfRuns(l, +1)
 	}
 }
 

@@ -24,8 +24,8 @@ import (
 var ancestryTable = new(plainTable[*boardpb.Ancestry]) // constant: by ref
 
 const (
-	maxListedInputs = 1024 // items that an Ancestry lists for the patterns of one step; a reader follows larger patterns through the items that remain
-	maxListedLinks  = 4096 // the items of a pattern times its pending steps
+	maxListedInputs = 1024 // items that an Ancestry lists for the patterns of one follower; a reader follows larger patterns through the items that remain
+	maxListedLinks  = 4096 // the items of a pattern times its pending followers
 	maxListingScan  = 32 * maxListedInputs
 	maxInherited    = 512 // records that the removal of a version looks through, beyond those that the version names
 	ancestryMemory  = 384

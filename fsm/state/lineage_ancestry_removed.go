@@ -122,10 +122,10 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 	return x.b.isCited(ref.String())
 }
 
-// keepFlags runs when the result of an item is removed. Some results rest on it only through a pattern, and would lose
+// handOverInvalidations runs when the result of an item is removed. Some results rest on it only through a pattern, and would lose
 // their flags. So they take over the invalidated records that it rests on. Of later invalidations they can only say
 // that their validity is not known.
-func (x *Txn) keepFlags(l *boardpb.Lease, entry string) {
+func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	if l.ResultRef == "" || markTable.on(x.b).len() == 0 || !x.b.lineage.ancestry.byPattern.has(entry) {
 		return
 	}

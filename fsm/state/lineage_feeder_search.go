@@ -10,12 +10,12 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file searches for a feeder that a step must wait for: an unfinished item whose completion makes triggers post an
-// item that the step comes after (see lineage_feeders.go). The search passes over a feeder that is stuck, because it
+// This file searches for a feeder that a follower must wait for: an unfinished item whose completion makes triggers post an
+// item that the follower comes after (see lineage_feeders.go). The search passes over a feeder that is stuck, because it
 // waits for something that will not come by itself.
 
-// maxStuckWork bounds the search for what a blocked feeder waits for. Beyond it the step waits for that feeder, and
-// reads report the step as stuck if it waits in vain.
+// maxStuckWork bounds the search for what a blocked feeder waits for. Beyond it the follower waits for that feeder, and
+// reads report the follower as stuck if it waits in vain.
 const maxStuckWork = budget.PerEntry / 2
 
 // aboveAllKeys ends the range of a prefix.
@@ -26,7 +26,7 @@ const aboveAllKeys = "\x7f"
 // that was found last, and pass 1 covers all keys.
 type feederSearch struct {
 	x          *Txn
-	step       *boardpb.Lease
+	follower   *boardpb.Lease
 	patterns   []Pattern
 	passedOver uint64 // feeders that cannot run, because they are parked, paused or stuck
 
@@ -37,21 +37,21 @@ type feederSearch struct {
 // obstacle is an item or a pattern that a feeder waits for.
 type obstacle struct {
 	name      string
-	viaFeeder bool // the way here leads through another step's feeder; that step stops waiting by itself if this is stuck, so only a cycle counts
+	viaFeeder bool // the way here leads through another follower's feeder; that follower stops waiting by itself if this is stuck, so only a cycle counts
 }
 
 // advanceFeeder must be the only work of its Txn, because it reads committed statuses.
 func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
-	step := x.Lease(f.Key)
-	if len(activeAfter(step)) == 0 {
+	follower := x.Lease(f.Key)
+	if len(activeAfter(follower)) == 0 {
 		if x.endFollowUp(f); f.Recheck {
 			x.RecheckFeeders()
 		}
 		return
 	}
-	fed, triggers := widestPatterns(step.After), x.b.triggers.awaited
-	s := feederSearch{x: x, step: step, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
-	x.s.budget.Spend(changePrice(step) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
+	fed, triggers := widestPatterns(follower.After), x.b.triggers.awaited
+	s := feederSearch{x: x, follower: follower, patterns: feederPatterns(slices.Clone(triggers), fed), passedOver: f.PassedOver, inVain: map[obstacle]bool{}}
+	x.s.budget.Spend(changePrice(follower) + budget.Key*len(triggers)*(len(fed)+len(s.patterns)))
 	var found, next string
 	eachOwed(&x.b.lineage.owed.byKey, triggers, func(prefix string, _ uint64) {
 		if postsIntoAny(prefix, fed) || postsIntoAny(prefix, s.patterns) {
@@ -60,7 +60,7 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 	})
 	pass, from := f.Pass, f.From
 	if found == "" && pass == 0 {
-		if found, next = s.scan(cmp.Or(from, step.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
+		if found, next = s.scan(cmp.Or(from, follower.Lineage.GetFeeder())); found+next == "" && !s.waitsAnyway() {
 			pass, from, s.passedOver = 1, aboveAllKeys, 0
 		}
 	}
@@ -72,32 +72,32 @@ func (x *Txn) advanceFeeder(f *boardpb.FollowUp) {
 		return
 	}
 	x.endFollowUp(f)
-	x.setFeeder(step, found, found == "" && pass > 0, s.passedOver)
+	x.setFeeder(follower, found, found == "" && pass > 0, s.passedOver)
 }
 
-// setFeeder stores the result of a search in a step. hasNone says that a search of all keys has found no feeder.
-func (x *Txn) setFeeder(step *boardpb.Lease, feeder string, hasNone bool, passedOver uint64) {
-	if !hasNone || isHeld(step) {
-		passedOver = step.Lineage.GetGaps().GetFeeders()
+// setFeeder stores the result of a search in a follower. hasNone says that a search of all keys has found no feeder.
+func (x *Txn) setFeeder(follower *boardpb.Lease, feeder string, hasNone bool, passedOver uint64) {
+	if !hasNone || isHeld(follower) {
+		passedOver = follower.Lineage.GetGaps().GetFeeders()
 	}
-	old := step.Lineage.GetFeeder()
-	awaiting, _ := x.awaits(step)
-	isSameFinding := feeder == old && hasNone == step.Lineage.GetNoFeeder() && passedOver == step.Lineage.GetGaps().GetFeeders()
-	if awaiting == step.Awaiting && isSameFinding {
+	old := follower.Lineage.GetFeeder()
+	awaiting, _ := x.awaits(follower)
+	isSameFinding := feeder == old && hasNone == follower.Lineage.GetNoFeeder() && passedOver == follower.Lineage.GetGaps().GetFeeders()
+	if awaiting == follower.Awaiting && isSameFinding {
 		return
 	}
-	step = CloneLease(step)
-	lineage.Change(step, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder, v.Gaps.Feeders = feeder, hasNone, passedOver })
-	// Without a first match, the feeder decides whether the step is stuck, and with it whatever waits for the step.
-	if x.PutLease(step); step.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(step) {
+	follower = CloneLease(follower)
+	lineage.Change(follower, func(v *boardpb.Lineage) { v.Feeder, v.NoFeeder, v.Gaps.Feeders = feeder, hasNone, passedOver })
+	// Without a first match, the feeder decides whether the follower is stuck, and with it whatever waits for the follower.
+	if x.PutLease(follower); follower.Unmatched != 0 && (feeder == "") != (old == "") && x.mayHoldUpFeeders(follower) {
 		x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: aboveAllKeys, Recheck: true})
 	}
 }
 
-// waitsAnyway tells that a step cannot be claimed for other reasons, so that the search of all keys can be put off.
+// waitsAnyway tells that a follower cannot be claimed for other reasons, so that the search of all keys can be put off.
 // That is not so if it lacks a first match, because it would count as stuck meanwhile.
 func (s *feederSearch) waitsAnyway() bool {
-	alone := CloneLease(s.step)
+	alone := CloneLease(s.follower)
 	alone.Lineage = nil
 	awaiting, unmatched := s.x.awaits(alone)
 	isUnclaimable := isHeld(alone) || awaiting || alone.Unmet > 0
@@ -140,20 +140,20 @@ func (s *feederSearch) scan(from string) (found, next string) {
 	return found, next
 }
 
-// mustAwait tells whether the item under a key is a feeder that is older than the step, and that can run.
+// mustAwait tells whether the item under a key is a feeder that is older than the follower, and that can run.
 func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	status := stored.status()
 	hasEnded := status == boardpb.ItemStatus_ITEM_STATUS_DONE || status == boardpb.ItemStatus_ITEM_STATUS_CANCELLED
-	if hasEnded || key == s.step.Key || !slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) }) {
+	if hasEnded || key == s.follower.Key || !slices.ContainsFunc(s.patterns, func(p Pattern) bool { return p.Match(key) }) {
 		return false
 	}
 	s.x.s.budget.Spend(2 * budget.Read)
 	l, isPeer := stored.lease(), false
 	Patterns(l.After, func(entry string, _ uint32) {
 		p, _ := ParsePattern(entry)
-		isPeer = isPeer || slices.Contains(s.step.After, entry) && p.Match(key)
+		isPeer = isPeer || slices.Contains(s.follower.After, entry) && p.Match(key)
 	})
-	if !l.Posted || isPeer || lineage.RootPos(l) >= max(s.step.PostedPos, s.step.Lineage.GetAfterPos()) {
+	if !l.Posted || isPeer || lineage.RootPos(l) >= max(s.follower.PostedPos, s.follower.Lineage.GetAfterPos()) {
 		return false
 	}
 	canRun := isHeld(l)
@@ -166,7 +166,7 @@ func (s *feederSearch) mustAwait(key string, stored *packed) bool {
 	return canRun
 }
 
-// waitsInVain tells whether an obstacle stays until somebody acts, or until the step has run.
+// waitsInVain tells whether an obstacle stays until somebody acts, or until the follower has run.
 func (s *feederSearch) waitsInVain(o obstacle) (inVain bool) {
 	if known, seen := s.inVain[o]; seen || s.stuckWork > maxStuckWork {
 		return known
@@ -175,7 +175,7 @@ func (s *feederSearch) waitsInVain(o obstacle) (inVain bool) {
 	if strings.Contains(o.name, "*") {
 		inVain = s.patternInVain(o)
 	} else {
-		inVain = o.name == s.step.Key || s.itemInVain(o)
+		inVain = o.name == s.follower.Key || s.itemInVain(o)
 	}
 	s.inVain[o] = inVain
 	return inVain
@@ -188,7 +188,7 @@ func (s *feederSearch) spend(units int) {
 
 func (s *feederSearch) patternInVain(o obstacle) (inVain bool) {
 	p, _ := ParsePattern(o.name)
-	if Covers(p, s.step) {
+	if Covers(p, s.follower) {
 		return true
 	}
 	s.x.ItemKeys(p.Prefix(), func(key string, status boardpb.ItemStatus) bool {
@@ -206,7 +206,7 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 		return l.GetState() == boardpb.LeaseState_LEASE_STATE_PARKED && !o.viaFeeder
 	}
 	s.spend(budget.Read * (1 + len(l.Needs) + len(l.After)))
-	inVain = l.Wait != "" && s.x.Awaited(l.Key, l.Wait, s.step.Key) != nil
+	inVain = l.Wait != "" && s.x.Awaited(l.Key, l.Wait, s.follower.Key) != nil
 	feeder := l.Lineage.GetFeeder()
 	Patterns(l.After, func(entry string, bit uint32) {
 		p, _ := ParsePattern(entry)

@@ -8,11 +8,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A step is an item that comes after a pattern. Triggers may still add items to that pattern, so it must wait for those too.
+// A follower is an item that comes after a pattern. Triggers may still add items to that pattern, so it must wait for those too.
 //
 // A feeder of a pattern is an unfinished item whose completion makes triggers post an item of that pattern, directly
-// or through others. A step waits for the feeders that existed when it was posted and that can run, and for the items
-// that triggers owe. Counts cannot tell which feeders can run. So a step names one of them, and a follow-up looks for
+// or through others. A follower waits for the feeders that existed when it was posted and that can run, and for the items
+// that triggers owe. Counts cannot tell which feeders can run. So a follower names one of them, and a follow-up looks for
 // the next when that one ends, or when somebody changes what can run.
 
 const onDone = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
@@ -86,7 +86,7 @@ func eachOwed(owed *numberMap, triggers []*boardpb.Trigger, each func(prefix str
 	}
 }
 
-// awaitedPrefixes lists the prefixes of the triggers that a step may have to wait for. What this Txn staged does not show.
+// awaitedPrefixes lists the prefixes of the triggers that a follower may have to wait for. What this Txn staged does not show.
 func (x *Txn) awaitedPrefixes() (prefixes []string) {
 	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, _ uint64) { prefixes = append(prefixes, prefix) })
 	for _, t := range x.b.triggers.awaited {
@@ -95,7 +95,7 @@ func (x *Txn) awaitedPrefixes() (prefixes []string) {
 	return prefixes
 }
 
-// followFeeders decides which steps must look for a feeder after a staged change of an item.
+// followFeeders decides which followers must look for a feeder after a staged change of an item.
 func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	const blocked = boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 	if len(l.After) == 0 && x.b.after.followed == 0 {
@@ -123,7 +123,7 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	}
 }
 
-// mayStopFeeder tells whether a change of an item may end a feeder that a step has named, or keep it from running.
+// mayStopFeeder tells whether a change of an item may end a feeder that a follower has named, or keep it from running.
 // edited says that the item's needs or after have changed, and stopped that it has ended or lost its holder.
 func (x *Txn) mayStopFeeder(l *boardpb.Lease, edited, stopped bool) bool {
 	switch {
@@ -147,7 +147,7 @@ func (x *Txn) IsFed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) })
 }
 
-// isFollowed tells whether a pending step came after an item before this Txn.
+// isFollowed tells whether a pending follower came after an item before this Txn.
 func (x *Txn) isFollowed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.groupsMatching(l.Key), func(g *afterGroup) bool { return g.followers > 0 && Covers(g.pattern, l) })
 }
@@ -164,7 +164,7 @@ func (x *Txn) mayHoldUpFeeders(l *boardpb.Lease) bool {
 	return waitsForOthers && x.isFollowed(l)
 }
 
-// RecheckFeeders makes the steps that come after the items of triggers look for a feeder again. The prefixes are those
+// RecheckFeeders makes the followers that come after the items of triggers look for a feeder again. The prefixes are those
 // of triggers that this Txn has added, or has made owe items.
 func (x *Txn) RecheckFeeders(prefixes ...string) {
 	if !x.AtLevel(Level5) || x.b.after.followed == 0 {
@@ -199,7 +199,7 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 		if x.AtLevel(Level5) && x.b.lineage.owed.of(t.Post) == 0 && !slices.Contains(x.newlyOwed, t.Post) {
 			x.newlyOwed = append(x.newlyOwed, t.Post)
 			x.RecheckFeeders(t.Post)
-			for _, ch := range leaseTable.staged(x).list { // the index lacks the steps that this Txn has posted
+			for _, ch := range leaseTable.staged(x).list { // the index lacks the followers that this Txn has posted
 				if x.s.budget.Spend(budget.Key); len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
 					x.seekFeeder(ch.key)
 				}
@@ -208,8 +208,10 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 	}
 }
 
-// seekFeeder leaves a follow-up that searches for a feeder of the step with this key.
-func (x *Txn) seekFeeder(step string) { x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: step}) }
+// seekFeeder leaves a follow-up that searches for a feeder of the follower with this key.
+func (x *Txn) seekFeeder(follower string) {
+	x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: follower})
+}
 
-// SeeksFeeder tells that a step may seem ready although it has to wait.
-func (x *Txn) SeeksFeeder(step string) bool { return x.followUp(feederLeft, step) != nil }
+// SeeksFeeder tells that a follower may seem ready although it has to wait.
+func (x *Txn) SeeksFeeder(follower string) bool { return x.followUp(feederLeft, follower) != nil }

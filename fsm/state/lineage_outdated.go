@@ -121,8 +121,8 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.s.budget.Spend(budget.Change)
 	passes, from, taken := x.passesOverUsers(f), f.From, 0
 	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
-		from = x.sweep(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
-			if !x.hasRoom(taken) {
+		from = x.walkKeys(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
+			if !x.takesAnotherItem(taken) {
 				return false
 			}
 			taken++
@@ -155,7 +155,7 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	}
 	for _, index := range x.b.userIndexes() {
 		passes = append(passes, userPass{&index.pairs, func(key string) {
-			if user := x.Lease(key); x.lacksMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
+			if user := x.Lease(key); x.lacksOutdatedMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
 				x.markOutdated(user, f.Key)
 			}
 		}})
@@ -193,8 +193,8 @@ func (x *Txn) passesOverAncestry(ref string) []userPass {
 	}}}
 }
 
-// lacksMark tells whether an item has used the result of the attempt made at its source, and is not marked as outdated yet.
-func (x *Txn) lacksMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
+// lacksOutdatedMark tells whether an item has used the result of the attempt made at its source, and is not marked as outdated yet.
+func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
 	if source.Link == lineage.Trigger {
 		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
 	}

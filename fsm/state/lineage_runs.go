@@ -11,25 +11,25 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A step, which is an item that comes after a pattern, must learn exactly how many of its inputs were removed. The board's
+// A follower, which is an item that comes after a pattern, must learn exactly how many of its inputs were removed. The board's
 // general counts of removed items cannot tell that, so each such pattern has a record with counts of its own.
 //
 // A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
-// pending step of the pattern is completed. A step is told only of its own run and of later ones.
+// pending follower of the pattern is completed. A follower is told only of its own run and of later ones.
 
 var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: by pattern
 
 const (
 	maxRuns       = 16
-	maxUnusedRuns = 64 // records whose steps have all gone; they stay for the next step with the same pattern
+	maxUnusedRuns = 64 // records whose followers have all gone; they stay for the next follower with the same pattern
 	runMemory     = 96
 )
 
 type runIndex struct {
-	patterns patternMap[Pattern]
-	steps    stepCounts // the items that have each pattern in their after
-	unused   stringSet  // by rev and pattern
-	memory   int
+	patterns  patternMap[Pattern]
+	followers followerCounts // the items that have each pattern in their after
+	unused    stringSet      // by rev and pattern
+	memory    int
 }
 
 func (e *encoder) patternRuns(board string, v *boardpb.PatternRuns) Sum {
@@ -72,21 +72,21 @@ func (b *board) followRuns(old, v *boardpb.PatternRuns) {
 func (b *board) followUnusedRuns(v *boardpb.PatternRuns) {
 	switch index := &b.lineage.runs; {
 	case v == nil:
-	case index.steps[v.Pattern] == 0:
+	case index.followers[v.Pattern] == 0:
 		index.unused.Insert(revKey(v.Rev, v.Pattern))
 	default:
 		index.unused.Delete(revKey(v.Rev, v.Pattern))
 	}
 }
 
-func (b *board) countSteps(l *boardpb.Lease, sign int) {
+func (b *board) countFollowersOfRuns(l *boardpb.Lease, sign int) {
 	Patterns(l.GetAfter(), func(entry string, _ uint32) {
-		b.lineage.runs.steps.add(entry, sign)
+		b.lineage.runs.followers.add(entry, sign)
 		b.followUnusedRuns(b.runsOf(entry))
 	})
 }
 
-// trimRuns drops some of the oldest records whose pattern no step has.
+// trimRuns drops some of the oldest records whose pattern no follower has.
 func (x *Txn) trimRuns() {
 	surplus := min(x.b.lineage.runs.unused.Len()-maxUnusedRuns, PurgePerStep)
 	if surplus <= 0 {
@@ -144,19 +144,19 @@ func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
 	return i
 }
 
-// joinRuns runs when a step is posted, edited or retried. It makes retention spare the items of the step's run.
-func (x *Txn) joinRuns(step *boardpb.Lease) {
-	Patterns(step.After, func(entry string, _ uint32) {
+// joinRuns runs when a follower is posted, edited or retried. It makes retention spare the items of the follower's run.
+func (x *Txn) joinRuns(follower *boardpb.Lease) {
+	Patterns(follower.After, func(entry string, _ uint32) {
 		v := x.editRuns(entry)
-		own := v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.FromPos <= step.PostedPos })]
+		own := v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.FromPos <= follower.PostedPos })]
 		v.SparesAfterRev = min(v.SparesAfterRev, own.AfterRev)
 	})
 }
 
-// goneFor counts the removed items of a step's run, and of later ones.
-func (x *Txn) goneFor(step *boardpb.Lease, entry string) (gone, perhaps uint64) {
+// goneFor counts the removed items of a follower's run, and of later ones.
+func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint64) {
 	v := x.runs(entry)
-	for _, run := range v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= step.PostedPos }):] {
+	for _, run := range v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos }):] {
 		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
 	}
 	return gone, perhaps
@@ -185,18 +185,18 @@ func (x *Txn) beginRuns(l *boardpb.Lease) {
 	})
 }
 
-// endRuns runs when a held step is completed, and ends the run of each pattern that has no other pending step. The items
-// that were done by the step's grant belong to the run that ends.
-func (x *Txn) endRuns(step *boardpb.Lease) {
-	Patterns(step.After, func(entry string, _ uint32) {
-		if x.FollowerCount(entry) > 1 { // parked steps do not count here, or a forgotten one would merge all later runs
+// endRuns runs when a held follower is completed, and ends the run of each pattern that has no other pending follower. The items
+// that were done by the follower's grant belong to the run that ends.
+func (x *Txn) endRuns(follower *boardpb.Lease) {
+	Patterns(follower.After, func(entry string, _ uint32) {
+		if x.FollowerCount(entry) > 1 { // parked followers do not count here, or a forgotten one would merge all later runs
 			return
 		}
 		v := x.editRuns(entry)
-		if v.SparesAfterRev = lineage.StatusRev(step); !v.Runs[len(v.Runs)-1].Begun {
+		if v.SparesAfterRev = lineage.StatusRev(follower); !v.Runs[len(v.Runs)-1].Begun {
 			return
 		}
-		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(step)})
+		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(follower)})
 		if len(v.Runs) > maxRuns {
 			v.Runs[0].Gone, v.Runs[0].PerhapsGone = v.Runs[1].Gone, v.Runs[0].Gone+v.Runs[0].PerhapsGone+v.Runs[1].PerhapsGone
 			v.Runs = slices.Delete(v.Runs, 1, 2)
@@ -212,7 +212,7 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
 		v := x.editRuns(entry)
 		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.StatusRev(l) })].Gone++
-		x.keepFlags(l, entry)
+		x.handOverInvalidations(l, entry)
 	})
 }
 

@@ -10,17 +10,17 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A step, which is an item that comes after others, gets the files of their results. So retention spares those items until
-// the step is done or cancelled. But a user who sets keep_done relies on the room, so they go all the same before any
+// A follower, which is an item that comes after others, gets the files of their results. So retention spares those items until
+// the follower is done or cancelled. But a user who sets keep_done relies on the room, so they go all the same before any
 // limit comes near.
 
-// Items are spared only while less than this percentage of each limit is used; warnings begin at 80 %. A step that runs
+// Items are spared only while less than this percentage of each limit is used; warnings begin at 80 %. A follower that runs
 // has been told which files it gets, so the percentage is then higher: its own claim and log must not push out more.
 const sparedPercent, sparedPercentWhileHeld = 75, 79
 
 type sparedItems struct {
 	byEntry  links     // by entry of after, then by rev and key
-	unwanted stringSet // the entries whose oldest item no step waits for
+	unwanted stringSet // the entries whose oldest item no follower waits for
 }
 
 func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
@@ -33,7 +33,7 @@ func (b *board) followSparedItem(l *boardpb.Lease, sign int) {
 	b.followSparing(entry)
 }
 
-// followSparing runs when the steps, the runs or the spared items of an entry have changed.
+// followSparing runs when the followers, the runs or the spared items of an entry have changed.
 func (b *board) followSparing(entry string) {
 	b.lineage.spared.unwanted.Delete(entry)
 	b.eachUnwanted(entry, func(string) bool {
@@ -51,12 +51,12 @@ func (b *board) eachUnwanted(entry string, each func(key string) bool) {
 	}
 }
 
-// wants tells whether a pending or parked step with an entry in its after waits for an item that was done at a rev.
+// wants tells whether a pending or parked follower with an entry in its after waits for an item that was done at a rev.
 func (b *board) wants(entry string, rev uint64) bool {
 	return rev > b.runsOf(entry).GetSparesAfterRev() && (b.followers.has(entry) || b.lineage.parked[entry] > 0)
 }
 
-// SpareExpired keeps an expired item if a step waits for its files, and tells whether it has.
+// SpareExpired keeps an expired item if a follower waits for its files, and tells whether it has.
 func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 	if !x.AtLevel(Level5) || !x.HasAttachments() || x.b.after.followed+len(x.b.lineage.parked) == 0 {
 		return false
@@ -66,7 +66,7 @@ func (x *Txn) SpareExpired(l *boardpb.Lease) bool {
 	}
 	entries := []string{l.Key}
 	x.eachRunsOf(l, func(entry string) { entries = append(entries, entry) })
-	for _, g := range x.groupsMatching(l.Key) { // a step from feature level 4 has no runs yet
+	for _, g := range x.groupsMatching(l.Key) { // a follower from feature level 4 has no runs yet
 		if Covers(g.pattern, l) {
 			entries = append(entries, g.pattern.text)
 		}
@@ -87,7 +87,7 @@ func (x *Txn) spareFor(l *boardpb.Lease, entry string) {
 	x.PutLease(l)
 }
 
-// ReturnSpared gives retention some of the spared items back that no step waits for any more.
+// ReturnSpared gives retention some of the spared items back that no follower waits for any more.
 func (x *Txn) ReturnSpared() {
 	left := ExpiredPerStep
 	x.b.lineage.spared.unwanted.Scan(func(entry string) bool {

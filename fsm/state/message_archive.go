@@ -17,8 +17,8 @@ import (
 // so that they still resolve to the digest. That stub is called the round's record.
 // A removed message counts for 8 bytes against its board, and a stub for about 330.
 
-// stepOrder is the prefix, in the index board.said, of the records of a desk's rounds.
-func stepOrder(desk string) string { return "a" + desk + "\x00" }
+// roundOrder is the prefix, in the index board.said, of the records of a desk's rounds.
+func roundOrder(desk string) string { return "a" + desk + "\x00" }
 
 // removalOrder is the prefix, in the same index, of the records of the rounds that removed a message near this number.
 func removalOrder(sequence uint64) string { return "b" + numberKey(sequence>>10) }
@@ -152,7 +152,7 @@ func (b *board) indexStep(p *boardpb.Posted) {
 		return
 	}
 	b.talked = nil
-	b.said.Insert(placeIn(stepOrder(p.Message.Desk), p.Message.Sequence))
+	b.said.Insert(placeIn(roundOrder(p.Message.Desk), p.Message.Sequence))
 	for _, n := range removed {
 		b.said.Insert(placeIn(removalOrder(n), p.Message.Sequence))
 	}
@@ -191,14 +191,14 @@ func (b *Board) NeedText(p *boardpb.Posted) {
 // removed after that rev.
 func (b *Board) NeedMessages(desk string, from uint64) {
 	if b.past != nil {
-		b.steps(desk, from, b.NeedText)
+		b.rounds(desk, from, b.NeedText)
 	}
 }
 
-// steps calls each for the records of the rounds that removed messages of a desk from a number on.
-func (b *Board) steps(desk string, from uint64, each func(record *boardpb.Posted)) {
+// rounds calls each for the records of the rounds that removed messages of a desk from a number on.
+func (b *Board) rounds(desk string, from uint64, each func(record *boardpb.Posted)) {
 	today := b.Today()
-	ascendNumbers(treesOf(b).said, stepOrder(desk), from, func(n uint64) bool {
+	ascendNumbers(treesOf(b).said, roundOrder(desk), from, func(n uint64) bool {
 		if p := today.Message(n); slices.Max(p.Archived.Removed) >= from {
 			each(p)
 		}
@@ -218,7 +218,7 @@ func (b *Board) LastRemoved(desk string, from, through uint64) (last uint64) {
 			return began == 0
 		})
 	}
-	b.steps(desk, from, func(p *boardpb.Posted) {
+	b.rounds(desk, from, func(p *boardpb.Posted) {
 		for _, n := range p.Archived.Removed {
 			if from <= n && n <= through && p.Message.Rev > began {
 				last = max(last, n)

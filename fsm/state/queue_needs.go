@@ -83,7 +83,7 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 		if !IsPrerequisite(need, l) {
 			continue
 		}
-		if isDone(need) == outdated(x.followUp(unmetLeft, key), l.Key) {
+		if isDone(need) == hasStaleCount(x.followUp(unmetLeft, key), l.Key) {
 			unmet++
 		}
 		x.s.budget.Spend(budget.Change)
@@ -190,7 +190,7 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		needKey, key, _ := strings.Cut(pair, "\x00")
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++
-			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == outdated(f, key) {
+			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == hasStaleCount(f, key) {
 				unmet[key]++
 			}
 		}

@@ -223,14 +223,14 @@ func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	if index := x.b.rules.get(p); index != nil {
 		x.touchRule(index)
 	}
-	if saysSomething(r) {
+	if hasEffect(r) {
 		ruleTable.put(x, r.Pattern, r, false)
 	} else if x.Rule(r.Pattern) != nil {
 		ruleTable.put(x, r.Pattern, nil, true)
 	}
 }
 
-func saysSomething(r *boardpb.QueueRule) bool {
+func hasEffect(r *boardpb.QueueRule) bool {
 	limitsGrants := r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
 	changesGrants := r.Paused || limitsGrants || r.Fair
 	return changesGrants || r.Open || r.Finishing

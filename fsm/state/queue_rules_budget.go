@@ -190,7 +190,7 @@ func withoutBudgets(level5 *fieldFilter, r *boardpb.SnapshotRecord) *boardpb.Sna
 	if len(old.Budgets) > 0 && !rule.Paused { // or the restored queue would spend without a limit
 		rule.Paused, rule.Reason = true, "it had a budget, which its backup could not hold"
 	}
-	if !saysSomething(rule) {
+	if !hasEffect(rule) {
 		return nil
 	}
 	return &boardpb.SnapshotRecord{Board: r.Board, Record: &boardpb.SnapshotRecord_QueueRule{QueueRule: rule}}

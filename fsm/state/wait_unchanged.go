@@ -23,7 +23,7 @@ func (x *Txn) unchangedSince(w Watched, loop string, rev uint64) bool {
 	c := &sinceCheck{b: x.b, names: w.names, loop: loop, rev: rev, left: MaxRecordsSeen}
 	switch w.surface {
 	case boardpb.Surface_SURFACE_KV:
-		return c.noneForgotten() && c.marksAreOld() && allMatching(c, entryTable.on(x.b), c.versionsAreKnown)
+		return c.noneForgotten() && c.invalidationsAreOld() && allMatching(c, entryTable.on(x.b), c.versionsAreKnown)
 	case boardpb.Surface_SURFACE_LEASE:
 		return c.noneForgotten() && allMatching(c, leaseTable.on(x.b), func(l storedLease) bool { return l.now.Rev <= rev })
 	case boardpb.Surface_SURFACE_PHASE:
@@ -79,8 +79,8 @@ func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 	return e.First
 }
 
-// marksAreOld rules out invalidations, which change no version.
-func (c *sinceCheck) marksAreOld() bool {
+// invalidationsAreOld rules out invalidations, which change no version.
+func (c *sinceCheck) invalidationsAreOld() bool {
 	from, old := Ref{Kind: RefKey, Key: c.names.Prefix()}.String(), true
 	markTable.on(c.b).index.Ascend(from, func(text string, r *Record[*boardpb.Invalidation]) bool {
 		if !strings.HasPrefix(text, from) {
