@@ -74,8 +74,9 @@ func isLevel3Field(d protoreflect.FieldDescriptor) bool {
 
 // isLevel4Field lists the fields that feature level 3 does not have.
 func isLevel4Field(d protoreflect.FieldDescriptor) bool {
-	isBelowOperations := d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments" // so their numbers do not tell
-	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) || isBelowOperations
+	// These fields have lower numbers than the operations of a Command, so firstLevel4Field cannot cover them.
+	isAddedByName := d.Name() == "under_item" || d.Name() == "with_report" || d.Name() == "takes_attachments"
+	return isAddedField(d, firstLevel4Field) || isLevel5Field(d) || isAddedByName
 }
 
 // isLevel5Field lists the fields that feature level 4 does not have.

@@ -47,12 +47,6 @@ func hasLineage(l *boardpb.Lease) bool {
 // cameBack tells whether an item that had ended is pending again.
 func cameBack(old, l *boardpb.Lease) bool { return old.GetPosted() && !old.Pending() && l.Pending() }
 
-// keepsStatusAtNewRev tells whether a change, such as an edit or a checkpoint, gives an item a new rev but no new status.
-func keepsStatusAtNewRev(old, l *boardpb.Lease) bool {
-	staysPosted := old.GetPosted() && l.Posted
-	return staysPosted && old.Rev != l.Rev && old.Status() == l.Status()
-}
-
 // needsStatusRev tells whether an item must remember the rev of its ending or its grant. Rules compare those revs
 // in order to tell which results an attempt began with.
 func needsStatusRev(l *boardpb.Lease) bool {
@@ -61,7 +55,9 @@ func needsStatusRev(l *boardpb.Lease) bool {
 
 // updateLineage corrects the lineage of an item that is about to be staged.
 func (x *Txn) updateLineage(old, l *boardpb.Lease) {
-	if keepsStatusAtNewRev(old, l) && x.AtLevel(Level5) && needsStatusRev(l) {
+	staysPosted := old.GetPosted() && l.Posted
+	keepsStatusAtNewRev := staysPosted && old.Rev != l.Rev && old.Status() == l.Status() // as with an edit or a checkpoint
+	if keepsStatusAtNewRev && x.AtLevel(Level5) && needsStatusRev(l) {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.StatusRev = lineage.StatusRev(old) })
 	}
 	if !hasLineage(l) || !x.AtLevel(Level5) {

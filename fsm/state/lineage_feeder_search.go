@@ -218,7 +218,7 @@ func (s *feederSearch) itemInVain(o obstacle) (inVain bool) {
 			continue
 		}
 		item := s.x.b.lease(source.Name)
-		mayBlock := item.Pending() || source.Link == lineage.Needs // after is content with any ending, but needs is not
+		mayBlock := item.Pending() || source.Link == lineage.Needs // any ending satisfies after, but only done satisfies needs
 		if source.IsPattern() || source.Includes(l, item) && mayBlock {
 			inVain = s.waitsInVain(obstacle{source.Name, o.viaFeeder})
 		}

@@ -292,7 +292,7 @@ func (x *Txn) followQueue(queue Pattern, finished bool) (matched bool) {
 		noneWillCome := finished && queue.Covers(p)
 		if x.postponesFollowers(entry, noneWillCome) {
 			if !matched && noneWillCome && !x.afterGroup(entry).matched() {
-				matched = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5) // only level 5 asks whether any follower still waited
+				matched = x.b.lineage.unmatched[entry] > 0 || !x.AtLevel(Level5) // below level 5, it assumes that a follower still waited
 			}
 			return
 		}

@@ -45,6 +45,7 @@ func (x *Txn) MayShare(step *boardpb.WorkStep, loop string) bool {
 }
 
 // isPlainCompletion tells whether a completion does no more than end a held item and store its result.
+// Each case is a reason why it may do more.
 func (x *Txn) isPlainCompletion(o *boardpb.Complete) bool {
 	l, k := x.Lease(o.Key), x.Key(o.Key)
 	switch {
@@ -77,7 +78,7 @@ func (x *Txn) mayUnblock(key string, ending int) bool {
 }
 
 // commitHasNoSideEffects tells whether a commit would only store what was staged. Otherwise the board has work that
-// goes on with each commit, or something on it looks at the events of each one.
+// goes on with each commit, or something on it looks at the events of each one. Each case is such a reason.
 func (x *Txn) commitHasNoSideEffects() bool {
 	b := x.b
 	switch {
