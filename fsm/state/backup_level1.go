@@ -9,6 +9,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file converts the records of a backup from feature level 2 down to level 1. See backup.go.
+
 // Level1 is BackupAt for feature level 1.
 func (b *Board) Level1() (Backup, error) { return b.BackupAt(1) }
 
@@ -18,7 +20,9 @@ func (v *View) Level1() (Backup, *boardpb.ClusterRecord, error) { return v.Backu
 // runningDelay names an item that a restore at level 1 would hand out early, or returns "". A delay in an item's
 // history does no harm.
 func runningDelay(v *View, r *boardpb.SnapshotRecord) string {
-	if l := r.GetLease(); l.GetDelayMs() > 0 && isDelayed(l) && l.Attempts == 0 && v.Board(r.Board).Lease(l.Key).GetRev() == l.Rev {
+	l := r.GetLease()
+	isFirstDelay := l.GetDelayMs() > 0 && isDelayed(l) && l.Attempts == 0
+	if isFirstDelay && v.Board(r.Board).Lease(l.Key).GetRev() == l.Rev {
 		return fmt.Sprintf("delays (%s)", l.Key)
 	}
 	return ""

@@ -9,28 +9,30 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file connects each change of an item with the rules that package lineage lists. All of them need feature level 5.
+// The lineage of an item is what it comes from: the items that it needs, those that it comes after, and the one whose
+// result made a trigger post it. This file connects each change of an item with the rules that package lineage lists.
+// All of them need feature level 5. In these files, a follower is an item that comes after others.
 
-// lineageIndex is what a board derives for those rules.
+// lineageIndex is what a board derives for the rules of lineage.
 type lineageIndex struct {
-	triggered links      // from an item to those that triggers have posted for its results
-	firings   links      // the same for firings, and also from the refs of their causes
-	owed      totals     // how many items triggers owe, by the prefix of their keys
-	feeders   links      // from a feeder to the steps that wait for it
-	unmatched stepCounts // pending steps that wait for a first match, by pattern
-	held      stepCounts // steps that run, by pattern
-	parked    stepCounts // by entry of after
+	triggered links          // from an item to those that triggers have posted for its results
+	firings   links          // the same for firings (see trigger_firing.go), and also from the refs of their causes
+	owed      totals         // how many items triggers owe, by the prefix of their keys
+	feeders   links          // from a feeder (see lineage_feeders.go) to the followers that wait for it
+	unmatched followerCounts // pending followers that wait for a first match, by pattern
+	held      followerCounts // followers that run, by pattern
+	parked    followerCounts // followers that are parked, by entry of after
 	runs      runIndex
 	spared    sparedItems
 	ancestry  ancestryIndex
 }
 
-// stepCounts has a number for each pattern, and no zeros. Unlike totals, it costs an empty board only a word.
-type stepCounts map[string]int
+// followerCounts has a number for each pattern, and no zeros. Unlike totals, it costs an empty board only a word.
+type followerCounts map[string]int
 
-func (c *stepCounts) add(entry string, n int) {
+func (c *followerCounts) add(entry string, n int) {
 	if *c == nil {
-		*c = stepCounts{}
+		*c = followerCounts{}
 	}
 	if (*c)[strings.Clone(entry)] += n; (*c)[entry] == 0 { // the key must not keep the record that it was read from
 		delete(*c, entry)
@@ -42,12 +44,20 @@ func hasLineage(l *boardpb.Lease) bool {
 	return l != nil && (l.Lineage != nil || len(l.Needs)+len(l.After) > 0)
 }
 
+// cameBack tells whether an item that had ended is pending again.
 func cameBack(old, l *boardpb.Lease) bool { return old.GetPosted() && !old.Pending() && l.Pending() }
+
+// needsStatusRev tells whether an item must remember the rev of its ending or its grant. Rules compare those revs
+// in order to tell which results an attempt began with.
+func needsStatusRev(l *boardpb.Lease) bool {
+	return !l.Pending() || isHeld(l) && len(l.Needs)+len(l.After) > 0
+}
 
 // updateLineage corrects the lineage of an item that is about to be staged.
 func (x *Txn) updateLineage(old, l *boardpb.Lease) {
-	if old.GetPosted() && l.Posted && old.Rev != l.Rev && old.Status() == l.Status() && x.AtLevel(Level5) &&
-		(!l.Pending() || isHeld(l) && len(l.Needs)+len(l.After) > 0) {
+	staysPosted := old.GetPosted() && l.Posted
+	keepsStatusAtNewRev := staysPosted && old.Rev != l.Rev && old.Status() == l.Status() // as with an edit or a checkpoint
+	if keepsStatusAtNewRev && x.AtLevel(Level5) && needsStatusRev(l) {
 		lineage.Change(l, func(v *boardpb.Lineage) { v.StatusRev = lineage.StatusRev(old) })
 	}
 	if !hasLineage(l) || !x.AtLevel(Level5) {
@@ -76,7 +86,8 @@ func (x *Txn) tellDescendants(old, l *boardpb.Lease) {
 	if !x.AtLevel(Level5) {
 		return
 	}
-	if isDone(old) && !isDone(l) && (l.Posted || !old.Posted) {
+	isDeleted := old.GetPosted() && !l.GetPosted()
+	if wasSentBack := isDone(old) && !isDone(l) && !isDeleted; wasSentBack {
 		x.outdate(old)
 	}
 	if x.HasTriggers() || x.b.firingBytes > 0 {
@@ -99,18 +110,21 @@ func (x *Txn) NoteCompletion(l *boardpb.Lease, resultRef string) *boardpb.Lease 
 		l, lostInputs = x.withLateGaps(l)
 		x.endRuns(l)
 	}
-	if resultRef != "" && (hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations()) {
+	if resultRef == "" {
+		return l
+	}
+	if mayRestOnOthers := hasLineage(l) || x.b.citing.Len() > 0 || x.HasInvalidations(); mayRestOnOthers {
 		x.recordAncestry(l, resultRef, lostInputs)
 	}
 	return l
 }
 
-// noteRemoval runs when an item goes. It may be nil.
+// noteRemoval runs when an item is removed. l may be nil.
 func (x *Txn) noteRemoval(l *boardpb.Lease) {
 	if isDone(l) && x.AtLevel(Level5) {
 		x.countGone(l)
 		x.handDownCause(l)
-		if l.ResultRef != "" && hasLineage(l) { // the commit goes through these, and a purge must stop in time
+		if l.ResultRef != "" && hasLineage(l) { // the commit will walk these refs, and a purge must stop within its work budget
 			x.s.budget.Spend(5 * budget.Read * len(x.b.ancestryOf(keyRef(splitRef(l.ResultRef))).GetRefs()))
 		}
 	}
@@ -126,8 +140,8 @@ func (b *board) followLineage(key string, old, l *boardpb.Lease) {
 	b.countUnfinished(old, -1)
 	b.countUnfinished(l, +1)
 	if !slices.Equal(old.GetAfter(), l.GetAfter()) {
-		b.countSteps(old, -1)
-		b.countSteps(l, +1)
+		b.countFollowersOfRuns(old, -1)
+		b.countFollowersOfRuns(l, +1)
 	}
 }
 
@@ -148,11 +162,15 @@ func (b *board) countUnfinished(l *boardpb.Lease, sign int) {
 	})
 }
 
-// ItemsOf calls each for the items that a source of user stands for, in the order of their keys from one on. It uses one message for all.
+// ItemsOf calls each for the items that one source of the item user stands for, in the order of their keys, starting at
+// from. It uses one message for all.
 func (b *Board) ItemsOf(user *boardpb.Lease, source lineage.Source, from string, each func(*boardpb.Lease) bool) {
 	p, _ := ParsePattern(source.Name)
 	b.PeekLeases(max(p.Prefix(), from), func(key string, l *boardpb.Lease) bool {
-		return (!p.Match(key) || !source.Includes(user, l) || each(l)) && !p.Literal() && strings.HasPrefix(key, p.Prefix())
+		if p.Match(key) && source.Includes(user, l) && !each(l) {
+			return false
+		}
+		return !p.Literal() && strings.HasPrefix(key, p.Prefix())
 	})
 }
 

@@ -13,13 +13,14 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// When a result is sent back, everything that was made from it is marked as outdated, directly or through others. The
-// marks are stored, so they outlast the items in between. A later attempt inherits the mark of its input in gapsOf.
+// When a result is sent back, everything that was made from it is marked as outdated, directly or through others. An
+// item that has used a result is called its user here. The marks are stored, so they outlast the removal of the items in
+// between. A later attempt inherits the mark of its input in gapsOf.
 
 // outdate leaves follow-ups that mark the users of a done item.
 func (x *Txn) outdate(l *boardpb.Lease) {
 	begin := func(head string) {
-		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || l.EndedWallMs < made.EndedWallMs || l.EndedWallMs == made.EndedWallMs && l.EndedTMs < made.EndedTMs {
+		if made := x.followUp(outdatedLeft, head).GetMade(); made == nil || endedEarlier(l, made) {
 			x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: head,
 				Made: &boardpb.Previous{Generation: l.Generation, EndedTMs: l.EndedTMs, EndedWallMs: l.EndedWallMs}})
 		}
@@ -33,8 +34,13 @@ func (x *Txn) outdate(l *boardpb.Lease) {
 	x.firingsFor(l, x.outdateFiring)
 }
 
-// outdateVersion begins the key of its follow-up with the rev. Older versions then go first, so each has one turn,
-// however many ways lead to it.
+// endedEarlier tells whether the last attempt at l ended before another attempt, by wall time and then by board time.
+func endedEarlier(l *boardpb.Lease, other *boardpb.Previous) bool {
+	return l.EndedWallMs < other.EndedWallMs || l.EndedWallMs == other.EndedWallMs && l.EndedTMs < other.EndedTMs
+}
+
+// outdateVersion leaves a follow-up that marks the users of one version. Its key begins with the rev, so that older
+// versions go first. Each version is then visited once, however many ways lead to it.
 func (x *Txn) outdateVersion(ref string, rev uint64) {
 	x.putFollowUp(&boardpb.FollowUp{Kind: outdatedLeft, Key: fmt.Sprintf("%s%016x %s", aboveAllKeys, rev, ref)})
 }
@@ -79,7 +85,8 @@ func (x *Txn) WithdrawOwed(l *boardpb.Lease, goesBack, dryRun bool, may func(*bo
 	return n
 }
 
-// handDownCause runs when a done item goes. The items that it has triggered get its own cause, so a retry of that still finds them.
+// handDownCause runs when a done item is removed. The items that it has triggered take over its cause, so that a retry of
+// that cause still finds them.
 func (x *Txn) handDownCause(l *boardpb.Lease) {
 	if l.Lineage.GetCauseItem() == "" || x.Lease(l.Lineage.CauseItem) == nil {
 		return
@@ -98,7 +105,7 @@ func (x *Txn) handDownCause(l *boardpb.Lease) {
 			x.PutLease(user)
 		}
 	}
-	for _, ch := range leaseTable.staged(x).list { // this Txn may have handed l down to them
+	for _, ch := range leaseTable.staged(x).list { // this Txn may have made l their cause, which the index does not show yet
 		change(ch.v)
 	}
 	eachPair(&x.b.lineage.triggered.pairs, l.Key+"\x00", func(_, key string) bool { change(x.Lease(key)); return true })
@@ -114,8 +121,8 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.s.budget.Spend(budget.Change)
 	passes, from, taken := x.passesOverUsers(f), f.From, 0
 	for pass := f.Pass; pass < uint32(len(passes)); pass++ {
-		from = x.sweep(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
-			if !x.hasRoom(taken) {
+		from = x.walkKeys(passes[pass].pairs, f.Key[strings.IndexByte(f.Key, ' ')+1:], from, func(key string) bool {
+			if !x.takesAnotherItem(taken) {
 				return false
 			}
 			taken++
@@ -134,20 +141,21 @@ func (x *Txn) advanceOutdated(f *boardpb.FollowUp) {
 	x.endFollowUp(f)
 }
 
+// userPass is one index from a source to its users, and what to do with each user.
 type userPass struct {
 	pairs *stringSet
 	visit func(string)
 }
 
-// passesOverUsers goes from a source to its users. The links of removed items are gone, so from the ref of a result it goes
-// through their ancestries instead.
+// passesOverUsers lists the passes of a follow-up, which lead from a source to its users. The links of removed items are
+// gone, so a follow-up for the ref of a result goes through the Ancestry records instead.
 func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	if _, ref, isVersion := strings.Cut(f.Key, " "); isVersion {
 		return x.passesOverAncestry(ref)
 	}
 	for _, index := range x.b.userIndexes() {
 		passes = append(passes, userPass{&index.pairs, func(key string) {
-			if user := x.Lease(key); x.lacksMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
+			if user := x.Lease(key); x.lacksOutdatedMark(user, lineage.Source{Link: index.link, Name: f.Key}, f.Made) {
 				x.markOutdated(user, f.Key)
 			}
 		}})
@@ -155,7 +163,8 @@ func (x *Txn) passesOverUsers(f *boardpb.FollowUp) (passes []userPass) {
 	return passes
 }
 
-// passesOverAncestry marks the few firings of a removed version at once.
+// passesOverAncestry lists the passes for the ref of a result. If that version is removed, it also marks its firings,
+// which are few, at once.
 func (x *Txn) passesOverAncestry(ref string) []userPass {
 	removed := !x.b.keeps(ref)
 	results := userPass{&x.b.lineage.ancestry.naming.pairs, func(by string) {
@@ -184,13 +193,16 @@ func (x *Txn) passesOverAncestry(ref string) []userPass {
 	}}}
 }
 
-// lacksMark tells whether an item has used the result that an attempt at its source made, and does not say so yet.
-func (x *Txn) lacksMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
+// lacksOutdatedMark tells whether an item has used the result of the attempt made at its source, and is not marked as outdated yet.
+func (x *Txn) lacksOutdatedMark(user *boardpb.Lease, source lineage.Source, made *boardpb.Previous) bool {
 	if source.Link == lineage.Trigger {
 		return user.Lineage.GetCauseGeneration() == made.GetGeneration() && !lineage.CauseIsOutdated(user.Lineage)
 	}
-	return (isDone(user) || isHeld(user)) && lineage.OutdatedBy(user) == "" && !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs()) &&
-		(source.IsPattern() || x.itemOf(user, source) != nil)
+	if wasGranted := isDone(user) || isHeld(user); !wasGranted || lineage.OutdatedBy(user) != "" {
+		return false
+	}
+	beganAfterResult := !leaseinfo.SinceGrant(user, made.GetEndedWallMs(), made.GetEndedTMs())
+	return beganAfterResult && (source.IsPattern() || x.itemOf(user, source) != nil)
 }
 
 // markOutdated leaves the item's rev as it is, because retention and steering go by that.
@@ -203,7 +215,7 @@ func (x *Txn) markOutdated(user *boardpb.Lease, by string) {
 	}
 }
 
-// lineageThen takes back a mark that came after the fork's rev.
+// lineageThen is a lineage as a fork gets it: not outdated, if that happened only after the fork's rev.
 func (f *forking) lineageThen(v *boardpb.Lineage) *boardpb.Lineage {
 	if v.GetOutdatedRev() <= f.then.Rev() {
 		return v

@@ -11,22 +11,25 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// A step must learn exactly how many of its inputs are gone, which the groups of removed items cannot tell. So each
-// pattern that a step comes after counts for itself, run by run.
+// A follower, which is an item that comes after a pattern, must learn exactly how many of its inputs were removed. The board's
+// general counts of removed items cannot tell that, so each such pattern has a record with counts of its own.
+//
+// A pipeline may run again and again under the same keys, so the record counts run by run. A run ends when the last
+// pending follower of the pattern is completed. A follower is told only of its own run and of later ones.
 
 var runsTable = new(plainTable[*boardpb.PatternRuns]) // constant: by pattern
 
 const (
 	maxRuns       = 16
-	maxUnusedRuns = 64 // records whose steps have all gone; they stay for the next step with the same pattern
+	maxUnusedRuns = 64 // records whose followers have all gone; they stay for the next follower with the same pattern
 	runMemory     = 96
 )
 
 type runIndex struct {
-	patterns patternMap[Pattern]
-	steps    stepCounts // the items that have each pattern in their after
-	unused   stringSet  // by rev and pattern
-	memory   int
+	patterns  patternMap[Pattern]
+	followers followerCounts // the items that have each pattern in their after
+	unused    stringSet      // by rev and pattern
+	memory    int
 }
 
 func (e *encoder) patternRuns(board string, v *boardpb.PatternRuns) Sum {
@@ -69,21 +72,21 @@ func (b *board) followRuns(old, v *boardpb.PatternRuns) {
 func (b *board) followUnusedRuns(v *boardpb.PatternRuns) {
 	switch index := &b.lineage.runs; {
 	case v == nil:
-	case index.steps[v.Pattern] == 0:
+	case index.followers[v.Pattern] == 0:
 		index.unused.Insert(revKey(v.Rev, v.Pattern))
 	default:
 		index.unused.Delete(revKey(v.Rev, v.Pattern))
 	}
 }
 
-func (b *board) countSteps(l *boardpb.Lease, sign int) {
+func (b *board) countFollowersOfRuns(l *boardpb.Lease, sign int) {
 	Patterns(l.GetAfter(), func(entry string, _ uint32) {
-		b.lineage.runs.steps.add(entry, sign)
+		b.lineage.runs.followers.add(entry, sign)
 		b.followUnusedRuns(b.runsOf(entry))
 	})
 }
 
-// trimRuns drops some of the oldest records that no step uses.
+// trimRuns drops some of the oldest records whose pattern no follower has.
 func (x *Txn) trimRuns() {
 	surplus := min(x.b.lineage.runs.unused.Len()-maxUnusedRuns, PurgePerStep)
 	if surplus <= 0 {
@@ -99,7 +102,7 @@ func (x *Txn) trimRuns() {
 	})
 }
 
-// runs returns the record of a pattern. A new one begins with what the groups of removed items know.
+// runs returns the record of a pattern. A new one begins with what the board's general counts of removed items know.
 func (x *Txn) runs(entry string) *boardpb.PatternRuns {
 	if v, found := lookup(x, runsTable, entry); found {
 		return v
@@ -132,7 +135,7 @@ func (x *Txn) editRuns(entry string) *boardpb.PatternRuns {
 	return v
 }
 
-// lastRun is the index of the newest run that passes a test, or else of the first.
+// lastRun is the index of the newest run that passes a test, or 0 if none does.
 func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
 	i := len(v.Runs) - 1
 	for i > 0 && !test(v.Runs[i]) {
@@ -141,19 +144,19 @@ func lastRun(v *boardpb.PatternRuns, test func(*boardpb.PatternRun) bool) int {
 	return i
 }
 
-// joinRuns runs when a step is posted, edited or retried.
-func (x *Txn) joinRuns(step *boardpb.Lease) {
-	Patterns(step.After, func(entry string, _ uint32) {
+// joinRuns runs when a follower is posted, edited or retried. It makes retention spare the items of the follower's run.
+func (x *Txn) joinRuns(follower *boardpb.Lease) {
+	Patterns(follower.After, func(entry string, _ uint32) {
 		v := x.editRuns(entry)
-		own := v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.FromPos <= step.PostedPos })]
+		own := v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.FromPos <= follower.PostedPos })]
 		v.SparesAfterRev = min(v.SparesAfterRev, own.AfterRev)
 	})
 }
 
-// goneFor counts the removed items of a step's run, and of later ones.
-func (x *Txn) goneFor(step *boardpb.Lease, entry string) (gone, perhaps uint64) {
+// goneFor counts the removed items of a follower's run, and of later ones.
+func (x *Txn) goneFor(follower *boardpb.Lease, entry string) (gone, perhaps uint64) {
 	v := x.runs(entry)
-	for _, run := range v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= step.PostedPos }):] {
+	for _, run := range v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.Begun && run.FromPos <= follower.PostedPos }):] {
 		gone, perhaps = gone+run.Gone, perhaps+run.PerhapsGone
 	}
 	return gone, perhaps
@@ -173,7 +176,7 @@ func (x *Txn) eachRunsOf(l *boardpb.Lease, each func(entry string)) {
 	}
 }
 
-// beginRuns runs when an item is completed.
+// beginRuns runs when an item is completed. It notes that the newest run of each of its patterns has begun.
 func (x *Txn) beginRuns(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
 		if last := len(x.runs(entry).Runs) - 1; !x.runs(entry).Runs[last].Begun {
@@ -182,17 +185,18 @@ func (x *Txn) beginRuns(l *boardpb.Lease) {
 	})
 }
 
-// endRuns runs when a held step is completed. It has seen the items that were done by its grant.
-func (x *Txn) endRuns(step *boardpb.Lease) {
-	Patterns(step.After, func(entry string, _ uint32) {
-		if x.FollowerCount(entry) > 1 { // a parked step does not count, or one that is forgotten would join all later runs
+// endRuns runs when a held follower is completed, and ends the run of each pattern that has no other pending follower. The items
+// that were done by the follower's grant belong to the run that ends.
+func (x *Txn) endRuns(follower *boardpb.Lease) {
+	Patterns(follower.After, func(entry string, _ uint32) {
+		if x.FollowerCount(entry) > 1 { // parked followers do not count here, or a forgotten one would merge all later runs
 			return
 		}
 		v := x.editRuns(entry)
-		if v.SparesAfterRev = lineage.StatusRev(step); !v.Runs[len(v.Runs)-1].Begun {
+		if v.SparesAfterRev = lineage.StatusRev(follower); !v.Runs[len(v.Runs)-1].Begun {
 			return
 		}
-		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(step)})
+		v.Runs = append(v.Runs, &boardpb.PatternRun{FromPos: x.NextQueuePos(), AfterRev: lineage.StatusRev(follower)})
 		if len(v.Runs) > maxRuns {
 			v.Runs[0].Gone, v.Runs[0].PerhapsGone = v.Runs[1].Gone, v.Runs[0].Gone+v.Runs[0].PerhapsGone+v.Runs[1].PerhapsGone
 			v.Runs = slices.Delete(v.Runs, 1, 2)
@@ -200,7 +204,7 @@ func (x *Txn) endRuns(step *boardpb.Lease) {
 	})
 }
 
-// countGone runs when an item or its result goes. The item may be nil.
+// countGone counts an item whose record or result is being removed. l may be nil.
 func (x *Txn) countGone(l *boardpb.Lease) {
 	if x.b.lineage.runs.patterns.empty() || !isDone(l) || x.lostResult(l) { // that was counted already
 		return
@@ -208,11 +212,11 @@ func (x *Txn) countGone(l *boardpb.Lease) {
 	x.eachRunsOf(l, func(entry string) {
 		v := x.editRuns(entry)
 		v.Runs[lastRun(v, func(run *boardpb.PatternRun) bool { return run.AfterRev < lineage.StatusRev(l) })].Gone++
-		x.keepFlags(l, entry)
+		x.handOverInvalidations(l, entry)
 	})
 }
 
-// patternRuns leaves out the runs that began after the fork's rev. No fork reaches back before a removal.
+// patternRuns copies the records into a fork, without the runs that began after its rev. No fork reaches back before a removal.
 func (f *forking) patternRuns() {
 	runsTable.walk(f.then, func(v *boardpb.PatternRuns) bool {
 		v = proto.CloneOf(v)
@@ -225,6 +229,7 @@ func (f *forking) patternRuns() {
 func (s *soundness) patternRuns() {
 	runsTable.on(s.b).scan(func(entry string, r *Record[*boardpb.PatternRuns]) bool {
 		n := len(r.newest().Runs)
-		return s.must(entry != "" && isPatternOrEmpty(entry) && n > 0 && n <= maxRuns, "the runs of %q are not valid", entry)
+		isPattern := entry != "" && isPatternOrEmpty(entry)
+		return s.must(isPattern && n > 0 && n <= maxRuns, "the runs of %q are not valid", entry)
 	})
 }

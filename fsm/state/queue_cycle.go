@@ -12,7 +12,7 @@ import (
 type CycleSearch struct {
 	// ThroughParked also follows the needs of parked items, which otherwise count when those are retried.
 	ThroughParked bool
-	// SameWaits says that all items of this search get the same new needs, so what is clear for one is for all.
+	// SameWaits says that all items of this search get the same new needs, so an item that was cleared once need not be visited again.
 	SameWaits bool
 	// Work counts the items that the search has looked at.
 	Work int
@@ -47,7 +47,9 @@ func (s *CycleSearch) Cycle(x *Txn, l *boardpb.Lease) (cycle []string) {
 	for todo := []*boardpb.Lease{l}; len(todo) > 0 && cycle == nil; todo = todo[1:] {
 		s.waitersOf(x, todo[0], func(w *boardpb.Lease) bool {
 			x.s.budget.Spend(2 * budget.Read)
-			if s.Work++; w.Key == l.Key || s.waitsFor[w.Key] != "" || !w.Pending() && !s.ThroughParked {
+			s.Work++
+			wasReached := w.Key == l.Key || s.waitsFor[w.Key] != ""
+			if wasReached || !w.Pending() && !s.ThroughParked {
 				return true
 			}
 			s.waitsFor[w.Key] = todo[0].Key
@@ -74,8 +76,11 @@ func (s *CycleSearch) waitersOf(x *Txn, l *boardpb.Lease, each func(*boardpb.Lea
 		x.Dependents(l, visit)
 	}
 	for _, g := range x.groupsMatching(l.Key) {
-		if more && l.Pending() && Covers(g.pattern, l) && !s.entered[g.pattern.text] {
-			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a step ends
+		if !more || !l.Pending() {
+			break
+		}
+		if Covers(g.pattern, l) && !s.entered[g.pattern.text] {
+			s.entered[g.pattern.text] = x.AtLevel(Level4) // Work decides where a commit ends, so older levels must count as they did
 			x.followersOf(g.pattern.text, visit)
 		}
 	}
@@ -92,7 +97,7 @@ func WaitsForItems(l *boardpb.Lease) bool {
 	return len(activeNeeds(l))+len(activeAfter(l)) > 0 || l.GetWait() != "" && !l.Sleeping
 }
 
-// waitsForWaiters tells whether an item may wait for one that waits in its turn, as each item of a cycle does.
+// waitsForWaiters tells whether an item may wait for another that waits too, as each item of a cycle does.
 func (x *Txn) waitsForWaiters(l *boardpb.Lease) bool {
 	waits := func(entry string) bool {
 		return strings.Contains(entry, "*") || WaitsForItems(x.Lease(entry))

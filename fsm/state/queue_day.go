@@ -9,17 +9,19 @@ import (
 	"raftboard/internal/fsm/dayhistory"
 )
 
-// The series of package dayhistory are usage records, because a table of their own would make every board larger. Each has a small
-// record that commits change in place, and one with its earlier minutes. No namespace has a pattern like their names.
+// A board keeps a day of history of its queues, minute by minute, with one series for each prefix of keys (see package
+// dayhistory). The series are stored in the table of usage, because a table of their own would make every board larger.
+// Their names cannot collide with the pattern of a namespace. Each series has a small record for the present minute, which
+// commits change in place, and one with its earlier minutes.
 const (
-	sharedSeries  = "/" // any other is named after the prefix of its keys, such as claims/monday/
+	sharedSeries  = "/" // for keys without a series of their own; any other is named after its prefix, such as claims/monday/
 	earlierSuffix = " earlier"
 
 	// A clock that is set back by up to so many minutes counts in the newest row. Beyond that, the rows of its future go.
 	clockSlackMinutes = 60
 )
 
-// daySize is derived from those records.
+// daySize is how many series a board has, and their price in the memory budget.
 type daySize struct{ series, memory int32 }
 
 func (size *daySize) add(u *boardpb.Usage, sign int32) {
@@ -34,14 +36,19 @@ func (size *daySize) add(u *boardpb.Usage, sign int32) {
 func isSeries(u *boardpb.Usage) bool { return strings.HasSuffix(u.GetPattern(), "/") }
 
 func (x *Txn) countEventInDay(ev *boardpb.Event) {
-	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && x.AtLevel(Level5) && ev.Surface != boardpb.Surface_SURFACE_PHASE && !IsLock(ev.Key) {
+	if column := dayhistory.ColumnOf(ev.Kind); column > 0 && x.AtLevel(Level5) && !isOfPhaseOrLock(ev) {
 		x.daySeries(ev.Key).Newest[column]++
 	}
 }
 
+func isOfPhaseOrLock(ev *boardpb.Event) bool {
+	return ev.Surface == boardpb.Surface_SURFACE_PHASE || IsLock(ev.Key)
+}
+
 // countLeaseInDay runs before the new lease is stored.
 func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
-	if old.Pending() == l.Pending() && isHeld(old) == isHeld(l) || !x.AtLevel(Level5) || IsLock(key) {
+	staysInColumn := old.Pending() == l.Pending() && isHeld(old) == isHeld(l)
+	if staysInColumn || !x.AtLevel(Level5) || IsLock(key) {
 		return
 	}
 	d := x.daySeries(key)
@@ -65,13 +72,14 @@ func (x *Txn) countLeaseInDay(key string, old, l *boardpb.Lease) {
 func (x *Txn) daySeries(key string) *boardpb.DaySeries {
 	first := strings.IndexByte(key, '/') + 1
 	name, last := key[:first+strings.IndexByte(key[first:], '/')+1], &x.s.lastSeries
-	if last.b != x.b || last.name != name || last.at != x.s.applied || last.wallMs != x.Wall() {
+	isOfThisEntry := last.at == x.s.applied && last.wallMs == x.Wall()
+	if last.b != x.b || last.name != name || !isOfThisEntry {
 		return x.findSeries(key, name, first)
 	}
 	return last.series
 }
 
-// openSeries spares the commits of one log entry the search for their series. It holds until the digest is taken.
+// openSeries caches the series that was used last, for the commits of one log entry. It is valid until the digest is taken.
 type openSeries struct {
 	b      *board
 	name   string
@@ -188,8 +196,14 @@ func (s *soundness) dayHistory() {
 		if !isSeries(r.newest()) {
 			return s.must(d == nil || strings.HasSuffix(name, "/"+earlierSuffix) && len(d.Earlier) <= dayhistory.MaxBytes, "its history of the day is not valid")
 		}
-		_, why := ParsePattern(d.GetPattern())
-		return s.must(why == "" && len(d.Newest) == dayhistory.Columns && len(d.Earlier) == 0 && s.b.day.series <= dayhistory.MaxSeries &&
-			within(d.SinceWallMs, d.BeganWallMs, d.EndedWallMs) && max(d.BeganWallMs, d.EndedWallMs) <= lastWallMs, "its history of the day is not valid")
+		return s.must(isSoundSeries(d) && s.b.day.series <= dayhistory.MaxSeries, "its history of the day is not valid")
 	})
+}
+
+func isSoundSeries(d *boardpb.DaySeries) bool {
+	if _, why := ParsePattern(d.GetPattern()); why != "" {
+		return false
+	}
+	hasOneRow := len(d.Newest) == dayhistory.Columns && len(d.Earlier) == 0
+	return hasOneRow && within(d.SinceWallMs, d.BeganWallMs, d.EndedWallMs) && max(d.BeganWallMs, d.EndedWallMs) <= lastWallMs
 }

@@ -46,7 +46,8 @@ func NeedsBytes(needs []string) uint64 { return uint64(textBytes(needs) + needOv
 // listBytes is what the needs and the after of an item count for.
 func listBytes(l *boardpb.Lease) uint64 { return NeedsBytes(l.GetNeeds()) + NeedsBytes(l.GetAfter()) }
 
-// sameNeeds relies on each edit of the needs taking a position of its own.
+// sameNeeds tells whether list gives the same needs for two states of an item. It need not compare the keys, because each
+// edit of the needs takes a new NeedsPos.
 func sameNeeds(old, l *boardpb.Lease, list func(*boardpb.Lease) []string) bool {
 	return len(list(old)) == len(list(l)) && old.GetNeedsPos() == l.GetNeedsPos()
 }
@@ -82,7 +83,7 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 		if !IsPrerequisite(need, l) {
 			continue
 		}
-		if isDone(need) == outdated(x.followUp(unmetLeft, key), l.Key) {
+		if isDone(need) == hasStaleCount(x.followUp(unmetLeft, key), l.Key) {
 			unmet++
 		}
 		x.s.budget.Spend(budget.Change)
@@ -98,7 +99,10 @@ func (x *Txn) addDependent(l *boardpb.Lease, n int) (unmet uint32) {
 
 // updateDependents tells the dependents of an item that it is done, or no longer done.
 func (x *Txn) updateDependents(old, l *boardpb.Lease) {
-	if l.Dependents == 0 || isDone(old) == isDone(l) || x.AtLevel(Level4) && x.postponesUnmet(l) {
+	if l.Dependents == 0 || isDone(old) == isDone(l) {
+		return
+	}
+	if x.AtLevel(Level4) && x.postponesUnmet(l) {
 		return
 	}
 	leaseTable.staged(x).reserve(int(l.Dependents))
@@ -127,7 +131,10 @@ func sameUntriedItem(old, l *boardpb.Lease) bool {
 	untried := func(l *boardpb.Lease) bool {
 		return l.GetPosted() && l.State == boardpb.LeaseState_LEASE_STATE_FREE && len(l.Previous)+len(l.PartialRefs) == 0
 	}
-	return untried(old) && untried(l) && l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
+	if !untried(old) || !untried(l) {
+		return false
+	}
+	return l.PostedVersion > 0 && l.PostedVersion == old.PostedVersion
 }
 
 // Dependents calls each for the items that need l and are neither done nor cancelled. Below feature level 3,
@@ -183,7 +190,7 @@ func (b *board) miscountedNeeds(each func(l *boardpb.Lease, unmet, dependents ui
 		needKey, key, _ := strings.Cut(pair, "\x00")
 		if need := b.lease(needKey); IsPrerequisite(need, b.lease(key)) {
 			dependents[needKey]++
-			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == outdated(f, key) {
+			if f, _ := followUpTable.on(b).get(followUpID(unmetLeft, needKey)); isDone(need) == hasStaleCount(f, key) {
 				unmet[key]++
 			}
 		}

@@ -16,7 +16,7 @@ var removedTable = new(plainTable[*boardpb.Removed]) // constant: one record at 
 
 const removedKey = "removed"
 
-// maxRemovedGroups bounds that record. It is hashed again at every removal.
+// maxRemovedGroups bounds the record of those counts, because it is hashed again at every removal.
 const maxRemovedGroups = 64
 
 func (e *encoder) removed(board string, v *boardpb.Removed) Sum {
@@ -89,7 +89,10 @@ func compareGroups(a, b *boardpb.RemovedGroup) int {
 }
 
 func includes(g, other *boardpb.RemovedGroup) bool {
-	return g.Segments == other.Segments && (g.Prefix == other.Prefix || !g.Whole && strings.HasPrefix(other.Prefix, g.Prefix))
+	if g.Segments != other.Segments {
+		return false
+	}
+	return g.Prefix == other.Prefix || !g.Whole && strings.HasPrefix(other.Prefix, g.Prefix)
 }
 
 // withRemoved returns a copy of groups that counts one more key. No group includes another.
@@ -167,10 +170,11 @@ func (b *Board) Removed(p Pattern) (atLeast, atMost uint64, incomplete bool) {
 			atMost += g.Count
 		}
 	}
-	return atLeast, atMost, removed.GetIncomplete() || removed == nil && b.head.forgottenRev > 0 && b.AtLevel(Level2)
+	forgotUncounted := removed == nil && b.head.forgottenRev > 0 && b.AtLevel(Level2)
+	return atLeast, atMost, removed.GetIncomplete() || forgotUncounted
 }
 
-// removed needs no rev, because no fork reaches back before a removal.
+// removed copies the counts into a fork. It ignores the fork's rev, because no fork reaches back before a removal.
 func (f *forking) removed() {
 	removedTable.walk(f.then, func(v *boardpb.Removed) bool { return f.carry("removed", v, 0) })
 }
@@ -178,7 +182,13 @@ func (f *forking) removed() {
 func (s *soundness) removed() {
 	removed, _ := removedTable.on(s.b).get(removedKey)
 	groups := removed.GetGroups()
-	s.must(len(removed.GetRuns()) <= maxEndedRuns && len(groups) <= maxRemovedGroups && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, func(g *boardpb.RemovedGroup) bool {
-		return g.Segments > MaxKeySegments || strings.Count(g.Prefix, "/") >= int(g.Segments) || len(g.Prefix) > MaxKeyBytes || g.Unfinished > g.Count || g.Count >= most/maxRemovedGroups
-	}), "its counts of removed items are not valid")
+	withinLimits := len(removed.GetRuns()) <= maxEndedRuns && len(groups) <= maxRemovedGroups
+	sound := withinLimits && slices.IsSortedFunc(groups, compareGroups) && !slices.ContainsFunc(groups, isUnsoundGroup)
+	s.must(sound, "its counts of removed items are not valid")
+}
+
+func isUnsoundGroup(g *boardpb.RemovedGroup) bool {
+	fitsKeys := g.Segments <= MaxKeySegments && strings.Count(g.Prefix, "/") < int(g.Segments) && len(g.Prefix) <= MaxKeyBytes
+	hasSoundCounts := g.Unfinished <= g.Count && g.Count < most/maxRemovedGroups
+	return !fitsKeys || !hasSoundCounts
 }

@@ -6,6 +6,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// Retention removes done and cancelled items by itself, once a namespace has more of them, or older ones, than its
+// settings keep. This file orders those items, keeps the deadline for the next removal, and removes a key.
+
 // overdue is a deadline that has always passed, even during the grace after an election.
 const overdue = -GraceCapMs
 
@@ -18,7 +21,10 @@ func (s *Schema) Retains() bool { return len(s.retaining) > 0 }
 // expires tells whether the retention of the namespace applies to an item. It spares one whose
 // result another item is still going to need.
 func (s *Space) expires(l *boardpb.Lease) bool {
-	return s.retains() && (isDone(l) || l.Cancelled) && l.Dependents == 0 && l.ExpectedDependents == 0
+	if !s.retains() || !isDone(l) && !l.Cancelled {
+		return false
+	}
+	return l.Dependents == 0 && l.ExpectedDependents == 0
 }
 
 // expiringItems are the done and the cancelled items that a namespace's retention applies to, by rev and key. Each

@@ -44,14 +44,14 @@ func CloneRule(r *boardpb.QueueRule) *boardpb.QueueRule {
 // ruleIndex is what a board derives for one rule.
 type ruleIndex struct {
 	pattern Pattern
-	alone   sectionName // of the unassigned items that no other rule matches
+	alone   sectionName // the section of the unassigned items that no other rule matches
 	counts  ruleCounts
 	staged  ruleCounts // what the Txn adds to them
 	touched bool       // it is in Txn.rules
 
 	groups  map[string]*turnGroup // by name; nil unless the rule is fair
-	groupAt int                   // where a key has that name
-	recent  *turnGroup            // which was asked for last: a claim asks several times
+	groupAt int                   // the offset in a key at which the name of its group begins
+	recent  *turnGroup            // the group that was asked for last: a claim asks several times
 }
 
 type ruleCounts struct{ running, pending int }
@@ -121,7 +121,7 @@ func (b *board) indexRules() {
 	})
 }
 
-// countForRule counts the leases of a new rule. The status alone tells all but held and delayed ones, which may be locks.
+// countForRule counts the leases of a new rule. It decodes only the held and delayed ones, whose status does not tell whether they are posted.
 func (b *board) countForRule(r *ruleIndex) {
 	prefix := r.pattern.Prefix()
 	leaseTable.on(b).index.Ascend(prefix, func(key string, rec *Record[storedLease]) bool {
@@ -195,11 +195,17 @@ func (s *soundness) rules() {
 	ruleTable.on(s.b).scan(func(pattern string, rec *Record[*boardpb.QueueRule]) bool {
 		r := rec.newest()
 		_, why := ParsePattern(pattern)
-		rate := r.Rate == nil && len(r.Grants) == 0 || r.Rate.GetCount() > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
-		budgets := len(r.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Budgets, isUnsoundBudget)
-		return s.must(why == "" && rate && budgets && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) }),
-			"the queue rule of %q is not valid", pattern)
+		hasSoundBudgets := len(r.Budgets) <= boardpb.MaxBudgets && !slices.ContainsFunc(r.Budgets, isUnsoundBudget)
+		return s.must(why == "" && hasSoundRate(r) && hasSoundBudgets, "the queue rule of %q is not valid", pattern)
 	})
+}
+
+func hasSoundRate(r *boardpb.QueueRule) bool {
+	if r.Rate == nil {
+		return len(r.Grants) == 0
+	}
+	withinLimits := r.Rate.Count > 0 && r.Rate.PerMs > 0 && r.Rate.PerMs <= MaxDelayMs
+	return withinLimits && !slices.ContainsFunc(r.Grants, func(g *boardpb.Grants) bool { return !within(g.TMs) })
 }
 
 // Rule returns the rule with exactly this pattern, or nil. Change only a copy of it.
@@ -211,21 +217,23 @@ func (x *Txn) Rule(pattern string) *boardpb.QueueRule {
 // RuleCount is how many rules the board had before this Txn.
 func (x *Txn) RuleCount() int { return ruleTable.on(x.b).len() }
 
-// PutRule stages a rule, or removes one that says nothing.
+// PutRule stages a rule, or removes one that has no effect.
 func (x *Txn) PutRule(r *boardpb.QueueRule) {
 	p, _ := ParsePattern(r.Pattern)
 	if index := x.b.rules.get(p); index != nil {
 		x.touchRule(index)
 	}
-	if saysSomething(r) {
+	if hasEffect(r) {
 		ruleTable.put(x, r.Pattern, r, false)
 	} else if x.Rule(r.Pattern) != nil {
 		ruleTable.put(x, r.Pattern, nil, true)
 	}
 }
 
-func saysSomething(r *boardpb.QueueRule) bool {
-	return r.Paused || r.MaxRunning > 0 || r.Rate != nil || r.Open || r.Finishing || r.Fair || len(r.Budgets) > 0
+func hasEffect(r *boardpb.QueueRule) bool {
+	limitsGrants := r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
+	changesGrants := r.Paused || limitsGrants || r.Fair
+	return changesGrants || r.Open || r.Finishing
 }
 
 // AddsRule tells whether this Txn makes a rule, which governs grants only from the next commit on.

@@ -8,6 +8,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// This file decides whether the queue rules hold a grant back: by a pause, a limit on running items, a rate or a budget.
+
 // RuleState is a rule with the number of leases that are held under it.
 type RuleState struct {
 	*boardpb.QueueRule
@@ -49,9 +51,14 @@ func (h Hold) Stops() bool {
 	return h.Why == boardpb.FieldPaused || h.Why == boardpb.FieldBudget && h.Until == 0
 }
 
-// or prefers what does not end by itself, and then the budget that stays spent for longest.
+// or chooses which of two holds to report. It prefers one that does not end by itself, and then the budget that stays spent for longest.
 func (h Hold) or(other Hold) Hold {
-	if h.Why == "" || !h.Stops() && (other.Stops() || other.Why == boardpb.FieldBudget && other.Until > h.Until) {
+	switch {
+	case h.Why == "":
+		return other
+	case h.Stops():
+		return h
+	case other.Stops(), other.Why == boardpb.FieldBudget && other.Until > h.Until:
 		return other
 	}
 	return h
@@ -115,8 +122,8 @@ func (b *Board) HoldOn(key string) (h Hold) {
 	return h
 }
 
-// EasedRules lists the patterns of the rules that allow more after this Txn than before, if a waiting claim may
-// be waiting for that.
+// EasedRules lists the patterns of the rules that allow more after this Txn than before, as far as a waiting claim may
+// profit from that.
 func (x *Txn) EasedRules() (eased []Pattern) {
 	if len(x.rules) == 0 || waitTable.on(x.b).len() == 0 {
 		return nil
@@ -125,7 +132,8 @@ func (x *Txn) EasedRules() (eased []Pattern) {
 		old, _ := ruleTable.on(x.b).get(r.pattern.text)
 		before, after := RuleState{old, r.pattern, r.counts.running}, x.ruleState(r)
 		opened := before.Hold(1, 1).Why != "" && after.Hold(1, 1).Why == ""
-		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || old.GetMaxRunning() > 0 && r.staged.running < 0)
+		freesLease := old.GetMaxRunning() > 0 && r.staged.running < 0
+		mayFitNow := x.b.wanted.uneven > 0 && (old != after.QueueRule || freesLease) // a claim of several keys, or a takeover
 		if (opened || mayFitNow) && x.awaited(r.pattern) {
 			eased = append(eased, r.pattern)
 		}
@@ -155,7 +163,7 @@ func (x *Txn) MayGrantUnder(patterns []Pattern) bool {
 	})
 }
 
-// isUneven tells whether a claim asks a rule for something else than one grant that adds one lease.
+// isUneven tells whether a claim differs from the usual one, which takes one grant and adds one lease.
 func isUneven(o *boardpb.Claim) bool { return len(o.GetKeys()) > 1 || o.GetTakeover() }
 
 // awaited tells whether a waiting claim may take a key of a pattern.

@@ -7,9 +7,9 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// statusIndex holds the held, parked and delayed items by key. People watch these, and they are usually
-// few among many ready and done ones. The slot triedSlot holds the items that are parked, being retried or often sent back,
-// and diskSlot the ready ones that some disks cannot hold.
+// statusIndex holds five sets of items by key, so that reads find them without a walk over the many ready and done ones.
+// The first three sets have the held, parked and delayed items. The set at triedSlot has the items that are parked, being
+// retried or often sent back. The one at diskSlot has the ready items that some workers' disks cannot hold.
 type statusIndex [5]struct {
 	items     packedMap
 	published *packedMap // the copy that Views hold; nil after a change
@@ -24,7 +24,9 @@ func Retrying(l *boardpb.Lease) bool {
 	if len(l.GetPrevious()) > 0 && leaseinfo.Suspension(l.Previous[0]) != "" {
 		return false
 	}
-	return l.Posted && (l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Attempts > 0 || isHeld(l) && l.Attempts > 1)
+	awaitsRetry := l.State == boardpb.LeaseState_LEASE_STATE_FREE && l.Attempts > 0
+	runsAgain := isHeld(l) && l.Attempts > 1
+	return l.Posted && (awaitsRetry || runsAgain)
 }
 
 func isTried(l *boardpb.Lease) bool {
@@ -93,7 +95,8 @@ func (b *Board) ItemsWithStatus(s boardpb.ItemStatus, from string, each func(key
 	}
 }
 
-// TriedItems is PeekLeases for the items of triedSlot, and looks at no others. It always shows the present.
+// TriedItems is PeekLeases for the items that are parked, being retried or often sent back, and looks at no others.
+// It always shows the present.
 func (b *Board) TriedItems(from string, each func(key string, l *boardpb.Lease) bool) {
 	if tried := treesOf(b).statuses[triedSlot]; tried != nil {
 		tried.Ascend(from, peeking(each, false))
@@ -114,7 +117,7 @@ func (b *Board) RetryingKeys(from string, each func(key string) bool) {
 func (b *Board) CountStatuses(prefix string, matches func(key string) bool) *boardpb.NamespaceCounts {
 	c := new(boardpb.NamespaceCounts)
 	b.packedLeases(prefix, func(key string, l *packed) bool {
-		if !IsLock(key) && l.status() != boardpb.ItemStatus_ITEM_STATUS_UNSPECIFIED && matches(key) {
+		if isItemRecord(key, l) && matches(key) {
 			countStatus(c, l.status(), 1)
 			c.Entries++
 		}

@@ -6,14 +6,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A wait may begin further back than the feed reaches, or than one command should read of it. From
-// feature level 3 on, the records that it watches then show whether it has missed anything.
+// A client may wait for changes since a rev that is further back than the feed of events reaches, or than one command
+// should read of it. From feature level 3 on, the records that it watches then show whether it has missed anything.
 
 // sinceCheck looks for records that changed after a rev. It gives up when it has looked at too many.
 type sinceCheck struct {
 	b     *board
 	names Pattern
-	loop  string // whose own writes are no news
+	loop  string // the waiting session, whose own writes are no news
 	rev   uint64
 	left  int
 }
@@ -23,7 +23,7 @@ func (x *Txn) unchangedSince(w Watched, loop string, rev uint64) bool {
 	c := &sinceCheck{b: x.b, names: w.names, loop: loop, rev: rev, left: MaxRecordsSeen}
 	switch w.surface {
 	case boardpb.Surface_SURFACE_KV:
-		return c.noneForgotten() && c.marksAreOld() && allMatching(c, entryTable.on(x.b), c.versionsAreKnown)
+		return c.noneForgotten() && c.invalidationsAreOld() && allMatching(c, entryTable.on(x.b), c.versionsAreKnown)
 	case boardpb.Surface_SURFACE_LEASE:
 		return c.noneForgotten() && allMatching(c, leaseTable.on(x.b), func(l storedLease) bool { return l.now.Rev <= rev })
 	case boardpb.Surface_SURFACE_PHASE:
@@ -79,21 +79,23 @@ func (c *sinceCheck) versionsAreKnown(k *Key) bool {
 	return e.First
 }
 
-// marksAreOld rules out invalidations, which change no version.
-func (c *sinceCheck) marksAreOld() bool {
+// invalidationsAreOld rules out invalidations, which change no version.
+func (c *sinceCheck) invalidationsAreOld() bool {
 	from, old := Ref{Kind: RefKey, Key: c.names.Prefix()}.String(), true
 	markTable.on(c.b).index.Ascend(from, func(text string, r *Record[*boardpb.Invalidation]) bool {
 		if !strings.HasPrefix(text, from) {
 			return false
 		}
 		ref, _ := ParseRef(text)
-		old = c.look() && (r.newest().Rev <= c.rev || r.newest().Loop == c.loop || !c.names.Match(ref.Key))
+		isNews := r.newest().Rev > c.rev && r.newest().Loop != c.loop && c.names.Match(ref.Key)
+		old = c.look() && !isNews
 		return old
 	})
 	return old
 }
 
-// deskIsSilent goes back from the newest message. One that was archived has left a later digest at its desk.
+// deskIsSilent tells whether no watched desk has a message after the rev. It goes back from the newest message.
+// It cannot miss an archived message, because that has left a later summary at its desk.
 func (c *sinceCheck) deskIsSilent() bool {
 	silent := true
 	messageTable.on(c.b).index.Reverse(func(_ string, r *Record[*boardpb.Posted]) bool {
