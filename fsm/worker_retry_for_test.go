@@ -8,6 +8,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
+	"raftboard/internal/fsm/retryfor"
 )
 
 const halfAnHourMs = 1_800_000
@@ -164,7 +165,7 @@ func TestASlowSlotHoldsBackOnlyUntriedItemsOnceItsTimeIsUp(t *testing.T) {
 		a.ends("fail", got)
 	}
 	a.gets(boardpb.FieldSlotPaused)
-	name := state.SlotName(a.board().Loop(a.loop), 0)
+	name := retryfor.SlotName(a.board().Loop(a.loop), 0)
 	a.must("op loop_close {}")
 	if left := a.board().StreakNamed(name); left != nil {
 		t.Fatalf("the record outlives its worker: %v", left)

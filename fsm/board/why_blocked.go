@@ -137,7 +137,7 @@ func whySteered(b *state.Board, key string, l *boardpb.Lease) (rows []WhyRow) {
 		if hold.Why == boardpb.FieldPaused {
 			row.What, row.Wording = "paused", hint.New("{queue-resume $pattern}", hold.Rule.Pattern)
 		} else if hold.Stops() {
-			row.What, row.Wording = "paused", hint.New("{queue-budget $pattern $budget}", hold.Rule.Pattern, budgettext.Blank(hold.Budget.Budget))
+			row.What, row.Wording = "budget", hint.New("{queue-budget $pattern $budget}", hold.Rule.Pattern, budgettext.Blank(hold.Budget.Budget))
 		} else if hold.Until > 0 {
 			row.EndsIn = max(1, hold.Until-b.T())
 		}

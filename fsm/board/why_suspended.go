@@ -3,7 +3,6 @@ package board
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -115,6 +114,9 @@ func whyKept(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		about := "its next run keeps " + marktext.KeptWork(keptWork) + "; if they depend on that wait, start it afresh"
 		rows = append(rows, WhyRow{What: leaseinfo.WhyKeeps, About: about, Wording: afresh})
 	}
+	if len(rows) == 0 && l.State == parked { // only the worker's reason says whether a plain retry can help
+		rows = append(rows, WhyRow{What: "afresh", About: "a retry keeps its steps and children; if its reason asks for a fresh start, forget them", Wording: afresh})
+	}
 	return rows
 }
 
@@ -145,7 +147,7 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		}
 		rows = append(rows, WhyRow{What: "children", About: about, Wording: hint.New("{waits $key}", l.Key)})
 	}
-	parents := Parents(b, l.Key)
+	parents := question.Parents(b, l.Key)
 	if len(parents) > 0 {
 		rows = append(rows, WhyRow{What: "parent", About: "its result is kept for the job of " + strings.Join(parents, ", "), Wording: hint.New("{why $key}", parents[0])})
 	}
@@ -162,19 +164,6 @@ func whyFamily(b *state.Board, l *boardpb.Lease) (rows []WhyRow) {
 		rows = append(rows, row)
 	}
 	return rows
-}
-
-const parentsShown = 10
-
-// Parents lists the first few items that have a key as a child or in a wait, as far as the reader may see them.
-func Parents(b *state.Board, key string) (parents []string) {
-	b.AllAwaited(key, func(a *boardpb.Awaited) bool {
-		if a.Item == key && b.Scope().Reaches(a.Key) && !slices.Contains(parents, a.Key) {
-			parents = append(parents, a.Key)
-		}
-		return a.Item == key && len(parents) < parentsShown
-	})
-	return parents
 }
 
 // awaitedScan bounds stillAwaited, which a listing asks for each of its rows.

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"strconv"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -53,11 +52,6 @@ func WorkerOf(l *boardpb.Loop) string {
 		return ""
 	}
 	return nameInIndex(l) + "/" + l.Process.WorkerId
-}
-
-// SlotName is the name of the streak of one slot of a worker.
-func SlotName(worker *boardpb.Loop, slot uint32) string {
-	return WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
 }
 
 // workerName remembers the last answer of WorkerOf, because a worker's claims and completions come together.

@@ -97,14 +97,14 @@ type DoneItem interface {
 func ResultWarnings(item DoneItem) (warnings []string) {
 	if step := item.GetRepeatedStep(); step != "" {
 		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because its job used the step name %q more than once and got the first value each time; "+
-			"give each step its own name, and retry the item", step))
+			"give each step its own name, and retry the item with the status done", step))
 	}
 	if last := item.GetKeptWork(); last != "" {
-		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptWork(last)+"; if they depend on that wait, retry the item")
+		warnings = append(warnings, "the result may be incomplete, because its job kept "+KeptWork(last)+"; if they depend on that wait, retry the item with the status done")
 	}
 	if wait := item.GetDoubtfulWait(); wait != "" {
 		warnings = append(warnings, fmt.Sprintf("the result may be wrong, because the wait %q gave its job a result that had a warning; "+
-			"look at the results of those items, and if that warning applies, retry the item", wait))
+			"look at the results of those items, and if that warning applies, retry the item with the status done", wait))
 	}
 	return warnings
 }

@@ -64,7 +64,7 @@ func failsEverywhere(b Board, worker *boardpb.Loop) bool {
 // hasSlotBelow tells whether any slot of a worker has failed fewer than that many items in a row.
 func hasSlotBelow(b Board, worker *boardpb.Loop, strikes uint32) bool {
 	for slot := range slotsOf(worker) {
-		if b.StreakNamed(state.SlotName(worker, slot)).GetStrikes() < strikes {
+		if b.StreakNamed(retryfor.SlotName(worker, slot)).GetStrikes() < strikes {
 			return true
 		}
 	}
@@ -264,7 +264,7 @@ func (c *Crew) HealthOf(worker *boardpb.Loop) Health {
 		return h
 	}
 	for slot := range slotsOf(worker) {
-		if s := c.Board.StreakNamed(state.SlotName(worker, slot)); backsOff(s) {
+		if s := c.Board.StreakNamed(retryfor.SlotName(worker, slot)); backsOff(s) {
 			if h.FailingSlots = append(h.FailingSlots, slot); len(h.FailingSlots) == 1 {
 				h.Streak, h.PauseMs = s, c.pauseMs(s, longestPauseMs)
 			}

@@ -10,6 +10,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 	"raftboard/fsm/state"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/retryfor"
 )
 
 // A streak (boardpb.FailureStreak) records what a worker, or one of its slots, has failed since its last success. Each
@@ -36,7 +37,7 @@ func slotsOf(worker *boardpb.Loop) uint32 {
 // streaksOf returns the records of a loop's worker and slot, which may be nil.
 func streaksOf(b Board, loop *boardpb.Loop) (worker, slot *boardpb.FailureStreak) {
 	if worker = b.FailureStreak(loop); worker.GetHistory().GetHasFailed() && slotsOf(loop) > 0 {
-		slot = b.StreakNamed(state.SlotName(loop, loop.Process.GetSlot()))
+		slot = b.StreakNamed(retryfor.SlotName(loop, loop.Process.GetSlot()))
 	}
 	return worker, slot
 }
@@ -71,7 +72,7 @@ func recordFailure(x *state.Txn, l *boardpb.Lease, loop *boardpb.Loop) {
 	// A slot that probes for its whole worker is not at fault, and must resume with it.
 	probesForWorker := slot != nil && !isFailing(slot) && isProbe(worker, l)
 	if slotsOf(loop) > 0 && !probesForWorker {
-		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: state.SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
+		slot = cmp.Or(slot, &boardpb.FailureStreak{Worker: retryfor.SlotName(loop, loop.Process.GetSlot()), Pattern: worker.Pattern})
 		extend(x, slot, l)
 	}
 	if isFailing(slot) && !isFailing(worker) { // one dead slot must not stop the others

@@ -2,6 +2,7 @@ package retryfor
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -35,7 +36,7 @@ type Slot struct {
 
 // SlotOf returns the slot with a number. worker may be any loop of its worker.
 func SlotOf(b Board, worker *boardpb.Loop, number uint32) Slot {
-	return Slot{Streak: b.StreakNamed(state.SlotName(worker, number)), board: b, worker: worker}
+	return Slot{Streak: b.StreakNamed(SlotName(worker, number)), board: b, worker: worker}
 }
 
 // Slots is how many slots a worker has.
@@ -97,7 +98,7 @@ func (s Slot) HasFailedLately() bool {
 func NoteFailure(x *state.Txn, loop *boardpb.Loop, l *boardpb.Lease) {
 	s := SlotOf(x, loop, loop.Process.GetSlot())
 	if s.Streak = proto.CloneOf(s.Streak); s.Streak == nil {
-		s.Streak = &boardpb.FailureStreak{Worker: state.SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
+		s.Streak = &boardpb.FailureStreak{Worker: SlotName(loop, loop.Process.GetSlot()), Pattern: loop.Process.Pattern}
 	}
 	streak := s.Streak
 	switch sameBatch := streak.Loop == l.Loop && l.Rev < streak.Rev; {
@@ -151,3 +152,8 @@ func NoteSuccess(x *state.Txn, loop *boardpb.Loop, key string) {
 }
 
 func lastOf[T any](list []T, n int) []T { return list[max(0, len(list)-n):] }
+
+// SlotName is the name of the streak of one slot of a worker.
+func SlotName(worker *boardpb.Loop, slot uint32) string {
+	return state.WorkerOf(worker) + "#" + strconv.Itoa(int(slot))
+}

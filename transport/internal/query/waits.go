@@ -63,7 +63,7 @@ func (p *waitsPage) listOfItem() *boardpb.Result {
 	case wirepb.WaitsQuery_LIST_CHILDREN:
 		b.AwaitedItems(q.Key, "", q.After, func(mark *boardpb.Awaited) bool { return p.addItem(mark, false) })
 	default:
-		p.out.Parents, p.out.Unawaited = board.Parents(b, q.Key), question.WhyUnawaited(b, b.Lease(q.Key))
+		p.out.Parents, p.out.Unawaited = question.Parents(b, q.Key), question.WhyUnawaited(b, b.Lease(q.Key))
 		b.JobWaits(q.Key, q.After, func(w *boardpb.JobWait) bool {
 			if row := presentJobWait(b, w, false); p.fits(w.Name, row) {
 				p.out.Waits = append(p.out.Waits, row)

@@ -50,7 +50,7 @@ func (t *tail) add(p []byte) {
 func (t *tail) words(mask Mask) string {
 	t.add(t.bars.Flush())
 	var lines []string
-	for line := range strings.Lines(mask.apply(string(t.end[max(0, len(t.end)-tailBytes):]))) {
+	for _, line := range shortenStackTraces(mask.apply(string(t.end[max(0, len(t.end)-tailBytes):]))) {
 		for _, drawn := range slices.Backward(strings.Split(line, "\r")) {
 			if drawn = strings.TrimSpace(string(appendLine(nil, []byte(drawn)))); drawn != "" {
 				lines = append(lines, drawn)

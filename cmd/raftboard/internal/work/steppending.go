@@ -16,14 +16,14 @@ import (
 // storePendingSteps stores the finished steps of a job that was stopped because no node renewed its lease. The worker's
 // clock has ended the lease, but on the board it usually outlasts an outage. If it does not, the board refuses the
 // steps.
-func (w *workRun) storePendingSteps(in string, lease *client.Lease) {
+func storePendingSteps(ctx context.Context, in string, lease *client.Lease, warn func(string)) {
 	if ended := lease.Ended(); !ended.OwnClock || ended.Cause != boardpb.EndedBy_ENDED_BY_EXPIRED {
 		return
 	}
 	spent := counts.Report(lease.For(), job.CountFileOf(in, lease.For()).Read().Unsent())
 	for _, op := range job.StepDirOf(in).Pending(lease.For()) {
-		if err := storeAfterOutage(w.aborted, lease, op, spent); err != nil {
-			w.display.sayLost(fmt.Sprintf("warning: the step %s of %s was not stored, so it will run again: %v", op.Steps[0].Name, op.Key, err))
+		if err := storeAfterOutage(ctx, lease, op, spent); err != nil {
+			warn(fmt.Sprintf("warning: the step %s of %s was not stored, so it will run again: %v", op.Steps[0].Name, op.Key, err))
 		}
 	}
 }

@@ -125,7 +125,7 @@ func (w *workRun) runBatch(leases []*client.Lease, dirs *job.Dirs, results []cli
 	}
 	failure = w.stopIfWorkersFault(failure)
 	for _, item := range given {
-		w.storePendingSteps(dirs.In(), item.Lease)
+		storePendingSteps(w.aborted, dirs.In(), item.Lease, w.display.sayLost)
 		answer, answered := answers[item.Lease.Key()]
 		if answer.Ignored != "" {
 			w.display.sayLost(prefix + answer.Ignored)

@@ -414,7 +414,7 @@ func (w *workRun) runIn(ctx context.Context, files jobFiles, argv []string, inpu
 	runner := w.runnerFor(files.in)
 	runner.Argv, runner.Dir = argv, place.Dir
 	result, err := runner.Run(ctx, input, place.Env, log)
-	w.storePendingSteps(files.in, lease)
+	storePendingSteps(w.aborted, files.in, lease, w.display.sayLost)
 	done, err := files.outcome(client.Done{Result: result, FromStdout: true}, err)
 	return done, afterRefusedChild(files.in, w.explain(lease, err))
 }
