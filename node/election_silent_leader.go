@@ -108,22 +108,22 @@ func (n *Node) AwaitSilence(ctx context.Context) bool {
 
 func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 	hearing, listen := &n.transport.hearing, n.listenFor()
-	for step := listen; ; {
+	for interval := listen; ; {
 		began := time.Now()
 		select {
-		case <-time.After(step):
+		case <-time.After(interval):
 		case <-ctx.Done():
 			return false
 		}
 		switch slept, quiet := time.Since(began), hearing.quiet(); {
 		case quiet < slept:
 			return false
-		case slept > step+listen: // this process did not run
-			step = listen
+		case slept > interval+listen: // this process did not run
+			interval = listen
 		case quiet >= length:
 			return true
 		default:
-			step = min(listen, length-quiet)
+			interval = min(listen, length-quiet)
 		}
 	}
 }

@@ -18,11 +18,11 @@ import (
 
 // levelSteps raises the feature level one at a time. A binary of level 2 stops at a level that it does not know
 // only if the cluster is at level 2 by then. At level 1 it would refuse the command and go on with the old rules.
-func levelSteps(from, to uint32) (steps []*boardpb.Command) {
+func levelSteps(from, to uint32) (commands []*boardpb.Command) {
 	for level := max(from, 1) + 1; level <= to; level++ {
-		steps = append(steps, levelCommand(level))
+		commands = append(commands, levelCommand(level))
 	}
-	return steps
+	return commands
 }
 
 func levelCommand(level uint32) *boardpb.Command {
@@ -80,8 +80,8 @@ func (n *Node) raiseLevel(ctx context.Context, servers []raft.Server) (raised bo
 		return false, nil
 	}
 	n.log.Info("raising the feature level: older binaries can no longer run in this cluster", "feature_level", level)
-	for _, step := range levelSteps(cluster.GetLevel(), level) {
-		if err := n.internal(ctx, step); err != nil {
+	for _, command := range levelSteps(cluster.GetLevel(), level) {
+		if err := n.internal(ctx, command); err != nil {
 			return true, err
 		}
 	}

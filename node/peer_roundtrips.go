@@ -45,11 +45,11 @@ type pingedLink struct {
 	failures int // in a row
 	began    time.Time
 	answered time.Time
-	out      bool
+	inFlight bool
 }
 
 func (l *pingedLink) unreachable() bool {
-	return l.failures > 1 || l.out && time.Since(l.began) > pingOverdue
+	return l.failures > 1 || l.inFlight && time.Since(l.began) > pingOverdue
 }
 
 // toMajority is the round trip to the nearest majority of the voters, which a commit at this node would take.
@@ -98,7 +98,7 @@ func (t *roundTrips) votersMissing(members []raft.Server) (voters, missing int) 
 			continue
 		}
 		voters++
-		if l := t.links[s.ID]; l != nil && (l.failures > 0 || l.out && min(time.Since(l.began), time.Since(l.answered)) > pingOverdue/2) {
+		if l := t.links[s.ID]; l != nil && (l.failures > 0 || l.inFlight && min(time.Since(l.began), time.Since(l.answered)) > pingOverdue/2) {
 			missing++
 		}
 	}
@@ -183,10 +183,10 @@ func (g *guardedTransport) pingMembers(members []raft.Server) {
 }
 
 func (g *guardedTransport) startPingLocked(l *pingedLink) {
-	if l.out {
+	if l.inFlight {
 		return
 	}
-	l.out, l.began = true, time.Now()
+	l.inFlight, l.began = true, time.Now()
 	to, first := l.to, len(l.recent) == 0
 	g.running.Go(func() {
 		took, err := g.ping(to)
@@ -200,7 +200,7 @@ func (g *guardedTransport) startPingLocked(l *pingedLink) {
 		} else if l.failures++; l.unreachable() {
 			l.failures = 2 // an overdue ping has already shown the link as down, and it must stay so
 		}
-		l.out = false
+		l.inFlight = false
 		g.trips.sumUpLocked()
 	})
 }

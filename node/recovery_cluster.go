@@ -23,7 +23,7 @@ import (
 // Everything stays inside the data directory, because it is often a mount point.
 const (
 	stagingDir        = "recovery.tmp"
-	keptDirPrefix     = "before-recovery-"
+	oldDataDirPrefix  = "before-recovery-"
 	recoveringVersion = "raftboard recovery %d\n"
 )
 
@@ -48,7 +48,7 @@ func Replaces(clusterID, otherID string) bool {
 }
 
 // recoverAt calls moment after each change on the disk.
-func (s *Survivor) recoverAt(now time.Time, moment func()) (clusterID, keptIn string, err error) {
+func (s *Survivor) recoverAt(now time.Time, afterChange func()) (clusterID, oldDataDir string, err error) {
 	defer values.Recover(&err)
 	if s.fatal != nil {
 		return "", "", s.fatal
@@ -67,21 +67,21 @@ func (s *Survivor) recoverAt(now time.Time, moment func()) (clusterID, keptIn st
 			Version: old.GetVersion(), MaxLevel: s.View().Cluster().Level}}) // the node reports its own level when it starts
 
 	staged := &Dir{path: filepath.Join(d.path, stagingDir), id: identity}
-	if err := s.stage(staged, moment); err != nil {
+	if err := s.stage(staged, afterChange); err != nil {
 		return "", "", &DirError{Dir: d.path, Cause: errors.Join(err, removeDurably(staged.path)),
 			What: "the recovered data cannot be written: " + err.Error(),
 			Hint: "the old data is unchanged; make room for one more snapshot, or copy the directory to another volume, and try again"}
 	}
-	moment()
+	afterChange()
 	if err := d.write(versionFile, fmt.Appendf(nil, recoveringVersion, recoveredMs)); err != nil {
 		return "", "", err
 	}
-	moment()
-	keptIn, err = d.finishRecovery(moment)
-	return identity.ClusterID, keptIn, err
+	afterChange()
+	oldDataDir, err = d.finishRecovery(afterChange)
+	return identity.ClusterID, oldDataDir, err
 }
 
-func (s *Survivor) stage(staged *Dir, moment func()) error {
+func (s *Survivor) stage(staged *Dir, afterChange func()) error {
 	// This rename fails if the Raft folder is on another volume. The swap would, too, but after the commit.
 	probe := filepath.Join(s.dir.path, raftDirName, stagingDir)
 	if err := errors.Join(removeDurably(staged.path), os.MkdirAll(probe, 0o700), platform.Rename(probe, staged.path)); err != nil {
@@ -91,7 +91,7 @@ func (s *Survivor) stage(staged *Dir, moment func()) error {
 	if err != nil {
 		return err
 	}
-	moment()
+	afterChange()
 	if err := errors.Join(s.writeFirstSnapshot(stores, staged.id.NodeID), stores.close()); err != nil {
 		return err
 	}
@@ -128,33 +128,33 @@ func (s *Survivor) writeFirstSnapshot(stores Stores, nodeID string) error {
 }
 
 // finishRecovery completes a committed recovery, if there is one. Each of its steps can be repeated.
-func (d *Dir) finishRecovery(moment func()) (keptIn string, err error) {
+func (d *Dir) finishRecovery(afterChange func()) (oldDataDir string, err error) {
 	var recoveredMs int64
 	version, _ := os.ReadFile(filepath.Join(d.path, versionFile)) // load reports a fault of this file
 	if _, err := fmt.Sscanf(string(version), recoveringVersion, &recoveredMs); err != nil {
 		return "", nil
 	}
-	keptName := keptDirPrefix + time.UnixMilli(recoveredMs).UTC().Format("20060102T150405.000Z")
-	keptIn, staged := filepath.Join(d.path, keptName), filepath.Join(d.path, stagingDir)
+	oldDataName := oldDataDirPrefix + time.UnixMilli(recoveredMs).UTC().Format("20060102T150405.000Z")
+	oldDataDir, staged := filepath.Join(d.path, oldDataName), filepath.Join(d.path, stagingDir)
 	version = fmt.Appendf(nil, "raftboard %d\n", dirFormat)
-	steps := []func() error{func() error { return errors.Join(os.MkdirAll(keptIn, 0o700), syncDir(d.path)) }}
+	steps := []func() error{func() error { return errors.Join(os.MkdirAll(oldDataDir, 0o700), syncDir(d.path)) }}
 	for _, name := range []string{intentFile, AddressBookFile, raftDirName, identityFile} {
 		steps = append(steps,
-			func() error { return moveOnce(name, d.path, keptIn) },
+			func() error { return moveOnce(name, d.path, oldDataDir) },
 			func() error { return moveOnce(name, staged, d.path) })
 	}
 	steps = append(steps,
-		func() error { return ReplaceFile(filepath.Join(keptIn, versionFile), version) },
-		func() error { return platform.GiveToDirectoryOwner(d.path, keptName) },
+		func() error { return ReplaceFile(filepath.Join(oldDataDir, versionFile), version) },
+		func() error { return platform.GiveToDirectoryOwner(d.path, oldDataName) },
 		func() error { return removeDurably(staged) },
 		func() error { return ReplaceFile(filepath.Join(d.path, versionFile), version) })
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return "", storeError(d.path, fmt.Errorf("its recovery is not finished: %w", err))
 		}
-		moment()
+		afterChange()
 	}
-	return keptIn, nil
+	return oldDataDir, nil
 }
 
 // moveOnce moves an entry to another folder durably, unless that folder has it already or the first one lacks it.

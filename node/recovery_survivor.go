@@ -187,6 +187,6 @@ func (s *Survivor) replay(log raft.LogStore, snap *raft.SnapshotMeta) (members r
 
 // Recover makes the directory the only member of a new cluster. It returns the cluster's ID, and the folder that
 // holds the old data. After a crash the directory opens either as it was, or recovered.
-func (s *Survivor) Recover() (clusterID, keptIn string, err error) {
+func (s *Survivor) Recover() (clusterID, oldDataDir string, err error) {
 	return s.recoverAt(time.Now(), func() {})
 }

@@ -91,7 +91,7 @@ func (p *plan) due(v *state.View, boardName string, nowMs int64) (due *boardpb.S
 		p.repeats = false
 		return &boardpb.ScheduleDue{DueMs: progress.MarkMs, UtcOffsetS: p.times.offsetSeconds(progress.MarkMs)}, nowMs
 	}
-	from := dealtWith(progress, nowMs)
+	from := handledThrough(progress, nowMs)
 	count, newest := p.times.between(from, nowMs)
 	if count == 0 {
 		return nil, p.times.next(from)
@@ -102,9 +102,9 @@ func (p *plan) due(v *state.View, boardName string, nowMs int64) (due *boardpb.S
 
 func isAhead(p *boardpb.ScheduleProgress, nowMs int64) bool { return p.MarkMs > nowMs+skewMs }
 
-// dealtWith is the time after which due times still need an item. It differs from the mark only after a wrong clock: a
+// handledThrough is the time after which due times still need an item. It differs from the mark only after a wrong clock: a
 // time that was posted before the mark was rewound stands for all earlier ones, once the clock has reached it again.
-func dealtWith(p *boardpb.ScheduleProgress, nowMs int64) int64 {
+func handledThrough(p *boardpb.ScheduleProgress, nowMs int64) int64 {
 	through := p.MarkMs
 	if isAhead(p, nowMs) {
 		through = nowMs

@@ -27,7 +27,7 @@ func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
 	if refusal != nil {
 		return Status{HeldUp: duetime.HeldUpUnreadable, HeldUpSinceMs: p.MarkMs}
 	}
-	from := dealtWith(p, nowMs)
+	from := handledThrough(p, nowMs)
 	switch oldest := due.next(from); {
 	case oldest > nowMs:
 	case b.Lease(p.LastItem).Pending():

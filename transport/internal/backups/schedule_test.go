@@ -308,7 +308,7 @@ func TestABackupLeavesTheNodeRoomForWrites(t *testing.T) {
 		m.required.Store(0)
 		m.writeThrough(func(file io.Writer, b []byte) (int, error) {
 			m.required.Store(noRoom)
-			if n, err := file.Write(make([]byte, stepBytes)); err != nil {
+			if n, err := file.Write(make([]byte, syncEveryBytes)); err != nil {
 				return n, err
 			}
 			return file.Write(b)

@@ -14,9 +14,9 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// stepBytes are written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log
+// syncEveryBytes are written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log
 // would wait for all of it.
-const stepBytes = 4 << 20
+const syncEveryBytes = 4 << 20
 
 // hopedRatio is how well text compresses. A backup that turns out larger stops at the step for which there is no room.
 const hopedRatio = 4
@@ -43,7 +43,7 @@ func (s *Schedule) write(ctx context.Context, src Source, taken time.Time) (file
 		return file{}, err
 	}
 	fill := func(f *os.File) error {
-		w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, stepBytes) }}
+		w := &steadyWriter{ctx: ctx, file: f, checkRoom: func() error { return s.checkRoom(src, syncEveryBytes) }}
 		if err := writeTo(w); err != nil {
 			return err
 		}
@@ -93,7 +93,7 @@ func (w *steadyWriter) Write(b []byte) (int, error) {
 	if err := w.ctx.Err(); err != nil {
 		return 0, err
 	}
-	if w.written-w.synced >= stepBytes {
+	if w.written-w.synced >= syncEveryBytes {
 		w.synced = w.written
 		if err := errors.Join(w.file.Sync(), w.checkRoom()); err != nil {
 			return 0, err

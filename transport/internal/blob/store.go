@@ -80,8 +80,8 @@ func (s *Store) Expires() bool {
 	return is && b.expires.Load()
 }
 
-// step runs one call of the backend. It leaves the call behind if that takes too long, or if ctx ends.
-func step[T any](ctx context.Context, s *Store, call func(context.Context) (T, error)) (none T, _ error) {
+// callInTime runs one call of the backend. It leaves the call behind if that takes too long, or if ctx ends.
+func callInTime[T any](ctx context.Context, s *Store, call func(context.Context) (T, error)) (none T, _ error) {
 	if s.stuck.Load() >= maxStuck {
 		return none, ErrSilent
 	}
@@ -108,7 +108,7 @@ func step[T any](ctx context.Context, s *Store, call func(context.Context) (T, e
 }
 
 func (s *Store) do(ctx context.Context, call func(context.Context) error) error {
-	_, err := step(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
+	_, err := callInTime(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
 	return err
 }
 
@@ -121,7 +121,7 @@ func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 
 // Get returns a small object.
 func (s *Store) Get(ctx context.Context, name string) ([]byte, error) {
-	return step(ctx, s, func(ctx context.Context) ([]byte, error) {
+	return callInTime(ctx, s, func(ctx context.Context) ([]byte, error) {
 		r, err := s.backend.get(ctx, name, 0)
 		if err != nil {
 			return nil, err
@@ -133,7 +133,7 @@ func (s *Store) Get(ctx context.Context, name string) ([]byte, error) {
 
 // List returns what is directly in a directory. One that does not exist is empty.
 func (s *Store) List(ctx context.Context, dir string) ([]Object, error) {
-	return step(ctx, s, func(ctx context.Context) ([]Object, error) { return s.backend.list(ctx, dir) })
+	return callInTime(ctx, s, func(ctx context.Context) ([]Object, error) { return s.backend.list(ctx, dir) })
 }
 
 // Remove deletes an object, if it exists.
@@ -197,7 +197,7 @@ type Reader struct {
 
 // Read opens an object at an offset. End ctx to close it.
 func (s *Store) Read(ctx context.Context, name string, offset int64) (*Reader, error) {
-	return step(ctx, s, func(context.Context) (*Reader, error) {
+	return callInTime(ctx, s, func(context.Context) (*Reader, error) {
 		body, err := s.backend.get(ctx, name, offset)
 		if err != nil {
 			return nil, err

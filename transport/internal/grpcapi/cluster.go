@@ -95,7 +95,7 @@ func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, t
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for {
-		err := f.once(ctx, actor, here, there)
+		err := f.tryOnLeader(ctx, actor, here, there)
 		r := refusal.ResultFromError(err)
 		if r == nil || !refusal.WasNotDone(r) || r.Field == boardpb.FieldMajority {
 			return err
@@ -133,7 +133,7 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 	return lost
 }
 
-func (f *ClusterFace) once(ctx context.Context, actor *boardpb.Actor,
+func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
 	n := f.Member.Node.Load()
 	if n == nil {
@@ -217,7 +217,7 @@ func (f *ClusterFace) StepDown(ctx context.Context, request *wirepb.StepDownRequ
 	var answer *wirepb.StepDownResponse
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	err = f.once(ctx, actor,
+	err = f.tryOnLeader(ctx, actor,
 		func(ctx context.Context, n *node.Node) error { return n.StepDown(ctx, request.To) },
 		func(ctx context.Context, c wirepb.ClusterClient) (err error) {
 			answer, err = c.StepDown(ctx, request)

@@ -118,7 +118,7 @@ func (f *EnrollmentFace) freeName(ctx context.Context, holder *boardpb.Node, add
 func (f *EnrollmentFace) atLeader(ctx context.Context, here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	err := f.Cluster.once(ctx, &boardpb.Actor{Principal: auth.NodeOperator}, here, there)
+	err := f.Cluster.tryOnLeader(ctx, &boardpb.Actor{Principal: auth.NodeOperator}, here, there)
 	if refusal.ResultFromError(err).GetCode() == boardpb.Code_CODE_NOT_FOUND {
 		return nil
 	}

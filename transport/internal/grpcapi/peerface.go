@@ -79,34 +79,34 @@ func (f *PeerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest
 	if err != nil {
 		return err
 	}
-	p := &forwarded{PeerFace: f, node: n, stream: stream, asks: newAsks()}
-	defer p.asks.end()
+	p := &forwardReceiver{PeerFace: f, node: n, stream: stream, async: newAsyncCalls()}
+	defer p.async.end()
 	requests, ended := make(chan *wirepb.ForwardRequest), make(chan error, 1)
 	go func() { ended <- receive(stream.Context(), stream.Recv, requests) }()
 	return p.loop(requests, ended)
 }
 
-// forwarded is the receiving end of one forwarding stream; its loop alone sends.
-type forwarded struct {
+// forwardReceiver is the receiving end of one forwarding stream; its loop alone sends.
+type forwardReceiver struct {
 	*PeerFace
 	node   *node.Node
 	stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]
 	packs  bool // the other node takes several answers in one message
-	asks   *asks
+	async  *asyncCalls
 	ready  []*wirepb.ForwardResponse // to be sent
 }
 
-func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan error) error {
+func (p *forwardReceiver) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan error) error {
 	for {
 		select {
 		case request := <-requests:
 			p.takeAll(request)
-		case <-p.asks.wake:
-		case <-p.asks.late.C:
+		case <-p.async.wake:
+		case <-p.async.expiry.C:
 			if service.Replicating(p.node) {
-				p.asks.extend()
+				p.async.extend()
 			}
-			p.asks.expire()
+			p.async.expire()
 		case err := <-ended:
 			if errors.Is(err, io.EOF) {
 				return nil
@@ -122,8 +122,8 @@ func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan er
 }
 
 // flush sends everything that is ready by now.
-func (p *forwarded) flush() error {
-	for _, a := range p.asks.taken() {
+func (p *forwardReceiver) flush() error {
+	for _, a := range p.async.takeAnswered() {
 		r := a.result
 		if a.err != nil {
 			r = refusal.ResultOf(a.err)
@@ -163,7 +163,7 @@ func (p *forwarded) flush() error {
 }
 
 // takeAll starts the commands of one message.
-func (p *forwarded) takeAll(request *wirepb.ForwardRequest) {
+func (p *forwardReceiver) takeAll(request *wirepb.ForwardRequest) {
 	if request.Packs {
 		p.packs = true
 		p.ready = append(p.ready, &wirepb.ForwardResponse{Packs: true})
@@ -176,17 +176,17 @@ func (p *forwarded) takeAll(request *wirepb.ForwardRequest) {
 }
 
 // take starts one command, or answers at once why it is not started.
-func (p *forwarded) take(request *wirepb.ForwardRequest) {
+func (p *forwardReceiver) take(request *wirepb.ForwardRequest) {
 	if request.Cancel {
-		p.asks.giveUp(request.Id, context.Canceled)
+		p.async.giveUp(request.Id, context.Canceled)
 		return
 	}
 	refused := service.CheckForwarded(request.Command)
 	switch {
 	case refused != nil:
-	case p.asks.out[request.Id] != nil:
+	case p.async.pending[request.Id] != nil:
 		refused = refusal.BadField("id", "the id of a forwarded command is in use", "")
-	case len(p.asks.out) >= maxForwarded:
+	case len(p.async.pending) >= maxForwarded:
 		refused = refusal.NotDone("the leader has too many forwarded commands in flight", "wait and repeat")
 	}
 	if refused != nil {
@@ -199,10 +199,10 @@ func (p *forwarded) take(request *wirepb.ForwardRequest) {
 	}
 	defer func() {
 		if panicked := recover(); panicked != nil {
-			delete(p.asks.out, request.Id)
+			delete(p.async.pending, request.Id)
 			p.ready = append(p.ready, &wirepb.ForwardResponse{Id: request.Id, Result: p.Service.Panicked(panicked, debug.Stack())})
 		}
 	}()
 	now := time.Now()
-	p.asks.begin(p.node, &ask{id: request.Id, command: request.Command, began: now, deadline: now.Add(timeout)})
+	p.async.begin(p.node, &asyncCall{id: request.Id, command: request.Command, began: now, deadline: now.Add(timeout)})
 }

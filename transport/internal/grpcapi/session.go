@@ -46,8 +46,8 @@ type session struct {
 	knowsAttachments bool
 	membersChanged   <-chan struct{} // nil unless the client said packs
 
-	asks     *asks
-	gets     []*ask // reads that wait for the next fence
+	async    *asyncCalls
+	gets     []*asyncCall // reads that wait for the next fence
 	answers  chan *wirepb.SessionResponse
 	running  sync.WaitGroup
 	calls    map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
@@ -73,14 +73,14 @@ func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionReques
 	f.Logger.Debug("a session opened", "as", actor.Principal, "client", refusal.Clip(strings.Join(md.Get(auth.ClientHeader), " "), 128))
 	ctx, cancel := context.WithCancel(stream.Context())
 	c := &session{
-		BoardFace: f, actor: actor, stream: stream, asks: newAsks(), knowsAttachments: query.KnowsAttachments(ctx),
+		BoardFace: f, actor: actor, stream: stream, async: newAsyncCalls(), knowsAttachments: query.KnowsAttachments(ctx),
 		answers: make(chan *wirepb.SessionResponse, f.PerSession),
 		calls:   map[uint64]context.CancelFunc{},
 		waiting: map[uint64]bool{}, omitting: map[uint64]bool{},
 	}
 	defer c.running.Wait()
 	defer cancel()
-	defer c.leaveAsks()
+	defer c.abandonAsync()
 	requests, ended := make(chan *wirepb.SessionRequest), make(chan error, 1)
 	go func() { ended <- receive(ctx, stream.Recv, requests) }()
 	return c.loop(ctx, requests, ended)
@@ -107,15 +107,15 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 	defer age.Stop()
 	drain, over := c.Member.Draining, (<-chan struct{})(nil)
 	leaving, halfClosed := false, false
-	var look <-chan time.Time
+	var linkCheck <-chan time.Time
 	for !halfClosed || c.inFlight() > 0 {
 		var goodbye string
-		if look == nil {
-			look = c.nextLook()
+		if linkCheck == nil {
+			linkCheck = c.nextLinkCheck()
 		}
 		select {
-		case <-look:
-			look = nil
+		case <-linkCheck:
+			linkCheck = nil
 			c.waitForLink()
 		case request := <-requests:
 			c.takeAll(ctx, request, leaving)
@@ -125,10 +125,10 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			if list := c.members(); list != nil {
 				c.ready = append(c.ready, &wirepb.SessionResponse{Members: list})
 			}
-		case <-c.asks.wake:
-		case <-c.asks.late.C:
+		case <-c.async.wake:
+		case <-c.async.expiry.C:
 			c.waitForLink()
-			c.asks.expire()
+			c.async.expire()
 		case err := <-ended:
 			if !errors.Is(err, io.EOF) {
 				return err
@@ -171,7 +171,7 @@ func (c *session) members() *wirepb.MembersResponse {
 	return roster.List
 }
 
-func (c *session) inFlight() int { return len(c.calls) + len(c.asks.out) }
+func (c *session) inFlight() int { return len(c.calls) + len(c.async.pending) }
 
 // finish has the answer of a call with a goroutine sent.
 func (c *session) finish(answer *wirepb.SessionResponse) {
@@ -186,7 +186,7 @@ func (c *session) flush(ctx context.Context) error {
 	for len(c.answers) > 0 {
 		c.finish(<-c.answers)
 	}
-	c.settle(ctx)
+	c.collectAnswers(ctx)
 	c.readGets(ctx)
 	c.omitValues()
 	for ready := c.ready; len(ready) > 0; {
@@ -236,10 +236,10 @@ const moreField = 20
 // Who answered, and who leads, is said once. Each answer is sized once, which costs as much as encoding it.
 func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
 	size := proto.Size(ready[0])
-	leader, by := saidBy(ready[0])
+	leader, by := senderFields(ready[0])
 	var sizes [limits.MaxPacked]int
 	for n = 1; n < len(ready); n++ {
-		l, id := saidBy(ready[n])
+		l, id := senderFields(ready[n])
 		repeats := id != nil && by != nil && *l == *leader
 		if repeats {
 			*l, *id = nil, ""
@@ -267,8 +267,8 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 	return mem.NewBuffer(b, pool), n, err
 }
 
-// saidBy is where an answer says who leads and who answered; nil and nil if it does not.
-func saidBy(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
+// senderFields is where an answer says who leads and who answered; nil and nil if it does not.
+func senderFields(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
 	switch a := answer.Answer.(type) {
 	case *wirepb.SessionResponse_Applied:
 		return &a.Applied.Leader, &a.Applied.NodeId
@@ -292,7 +292,7 @@ func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, l
 	for _, next := range request.More {
 		c.take(ctx, now, next, leaving)
 	}
-	if n := c.Member.Node.Load(); n != nil && len(c.asks.out) > 0 {
+	if n := c.Member.Node.Load(); n != nil && len(c.async.pending) > 0 {
 		n.Kick()
 	}
 }
@@ -301,7 +301,7 @@ func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, l
 // of its own.
 func (c *session) take(ctx context.Context, now time.Time, request *wirepb.SessionRequest, leaving bool) {
 	if request.GetCancel() != nil {
-		c.asks.giveUp(request.Id, context.Canceled)
+		c.async.giveUp(request.Id, context.Canceled)
 		if stop := c.calls[request.Id]; stop != nil {
 			stop()
 		}
@@ -318,7 +318,7 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	if request.TimeoutMs > 0 {
 		timeout = min(time.Duration(min(request.TimeoutMs, limits.MaxCallTimeout.Milliseconds()))*time.Millisecond, limits.MaxCallTimeout)
 	}
-	if until := now.Add(min(timeout, service.ProposeWithin())); c.ask(request, now, until) || c.askGet(request, now, until) {
+	if until := now.Add(min(timeout, service.ProposeWithin())); c.startCommand(request, now, until) || c.startGet(request, now, until) {
 		return
 	}
 	call, cancel := transfer.WithTimeout(ctx, timeout)
@@ -345,7 +345,7 @@ func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.
 	switch {
 	case request.Id == 0:
 		return refusal.BadField("id", "a call on a session needs an id above 0", "number the calls from 1")
-	case c.calls[request.Id] != nil || c.asks.out[request.Id] != nil:
+	case c.calls[request.Id] != nil || c.async.pending[request.Id] != nil:
 		return refusal.BadField("id", fmt.Sprintf("call %d of this session is still running", request.Id), "give each call its own id")
 	case request.TimeoutMs < 0:
 		return refusal.BadField("timeout_ms", fmt.Sprintf("timeout_ms is %d", request.TimeoutMs), "give the time left, or 0 for the default")

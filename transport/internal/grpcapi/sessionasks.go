@@ -21,7 +21,7 @@ import (
 
 // ask enqueues a command, here or at the leader, if nothing about it can make its caller wait for
 // anything but the log; false: it takes a goroutine. What it does and answers is what apply does.
-func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) bool {
+func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, cmd := c.Service, request.GetApply().GetCommand()
 	n := c.Member.Node.Load()
 	if cmd == nil || n == nil || s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil || service.HasReport(cmd) ||
@@ -39,12 +39,12 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 		}
 	}
 	if refused := s.Enter(); refused != nil {
-		c.refuseAsk(request.Id, cmd, refused)
+		c.refuseCommand(request.Id, cmd, refused)
 		return true
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			delete(c.asks.out, request.Id)
+			delete(c.async.pending, request.Id)
 			s.Leave()
 			c.ready = append(c.ready, c.refusal(request, s.Panicked(p, debug.Stack())))
 		}
@@ -59,28 +59,28 @@ func (c *session) ask(request *wirepb.SessionRequest, now, deadline time.Time) b
 			refused = fsm.Check(cmd)
 		}
 	}
-	a := &ask{id: request.Id, command: cmd, began: now, deadline: deadline}
+	a := &asyncCall{id: request.Id, command: cmd, began: now, deadline: deadline}
 	switch {
 	case refused != nil:
 		s.Leave()
-		c.refuseAsk(request.Id, cmd, refused)
+		c.refuseCommand(request.Id, cmd, refused)
 	case here:
-		c.asks.begin(n, a)
+		c.async.begin(n, a)
 	default:
 		c.Metrics.Forwarded()
-		c.asks.forward(c.Forward, leader, term, a)
+		c.async.forward(c.Forward, leader, term, a)
 	}
 	return true
 }
 
-func (c *session) refuseAsk(id uint64, cmd *boardpb.Command, r *boardpb.Result) {
+func (c *session) refuseCommand(id uint64, cmd *boardpb.Command, r *boardpb.Result) {
 	c.Metrics.Wrote(metrics.Session, cmd, r, 0)
 	c.ready = append(c.ready, answerApplied(id, c.Service.Applied(r, nil)))
 }
 
-// askGet lets a read of one key wait for the same fence as others of this stream; false: it takes
+// startGet lets a read of one key wait for the same fence as others of this stream; false: it takes
 // a goroutine. What it answers is what read does.
-func (c *session) askGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
+func (c *session) startGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, read := c.Service, request.GetRead()
 	if read.GetGet() == nil || read.Consistency > wirepb.Consistency_CONSISTENCY_LINEARIZABLE || s.Hooks.AfterRead != nil ||
 		c.Member.Node.Load() == nil || c.Member.Node.Load().Outage() != nil { // a read that times out here would not hear the cause
@@ -97,9 +97,9 @@ func (c *session) askGet(request *wirepb.SessionRequest, now, deadline time.Time
 		c.ready = append(c.ready, c.refusal(request, refused))
 		return true
 	}
-	a := &ask{asks: c.asks, id: request.Id, query: read, began: now, deadline: deadline}
-	c.asks.out[a.id] = a
-	c.asks.expect(deadline)
+	a := &asyncCall{async: c.async, id: request.Id, query: read, began: now, deadline: deadline}
+	c.async.pending[a.id] = a
+	c.async.expireBy(deadline)
 	c.gets = append(c.gets, a)
 	return true
 }
@@ -115,7 +115,7 @@ func (c *session) readGets(ctx context.Context) {
 		s := c.Service
 		view, refused := s.View(ctx, c.Member.Node.Load(), node.Consistency{Kind: node.Linearizable})
 		leader := c.Member.Leader()
-		c.asks.show(all, func(a *ask) (answer *wirepb.ReadResponse) {
+		c.async.answerReads(all, func(a *asyncCall) (answer *wirepb.ReadResponse) {
 			defer func() {
 				if p := recover(); p != nil {
 					answer = s.FailedRead(s.Panicked(p, debug.Stack()))
@@ -129,9 +129,9 @@ func (c *session) readGets(ctx context.Context) {
 	})
 }
 
-// readAsked is the answer to a read that waited.
-func (c *session) readAsked(a *ask) *wirepb.SessionResponse {
-	answer := a.shown
+// answerOfGet is the answer to a read that waited.
+func (c *session) answerOfGet(a *asyncCall) *wirepb.SessionResponse {
+	answer := a.readAnswer
 	if answer == nil {
 		r := refusal.ResultOf(a.err)
 		r.Proposed = boardpb.Proposed_PROPOSED_NO
@@ -140,10 +140,10 @@ func (c *session) readAsked(a *ask) *wirepb.SessionResponse {
 	return &wirepb.SessionResponse{Id: a.id, Answer: &wirepb.SessionResponse_Read{Read: answer}}
 }
 
-// settle makes answers of what came of asks. What was not done goes on with a goroutine, while
+// collectAnswers makes answers of what came of asks. What was not done goes on with a goroutine, while
 // there is time: it waits for the next leader.
-func (c *session) settle(ctx context.Context) {
-	done := c.asks.taken()
+func (c *session) collectAnswers(ctx context.Context) {
+	done := c.async.takeAnswered()
 	if len(done) == 0 {
 		return
 	}
@@ -152,7 +152,7 @@ func (c *session) settle(ctx context.Context) {
 		leader, took := cmp.Or(a.leader, known), now.Sub(a.began)
 		if a.query != nil {
 			s.Leave()
-			answer := c.readAsked(a)
+			answer := c.answerOfGet(a)
 			c.Metrics.Read(metrics.Session, a.query, answer.GetRead().Failure, took)
 			c.ready = append(c.ready, answer)
 			continue
@@ -164,8 +164,8 @@ func (c *session) settle(ctx context.Context) {
 		if a.err != nil {
 			r = refusal.ResultOf(a.err)
 		}
-		if again := refusal.WasNotDone(r) && !a.left; again || r.File != nil || query.NeedsMarks(r) {
-			c.goOn(ctx, a, r, a.leader)
+		if again := refusal.WasNotDone(r) && !a.abandoned; again || r.File != nil || query.NeedsMarks(r) {
+			c.finishInGoroutine(ctx, a, r, a.leader)
 			continue
 		}
 		s.Leave()
@@ -180,8 +180,8 @@ func (c *session) settle(ctx context.Context) {
 	}
 }
 
-// goOn finishes an ask as apply does, with a goroutine that may wait.
-func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *wirepb.Leader) {
+// finishInGoroutine finishes an ask as apply does, with a goroutine that may wait.
+func (c *session) finishInGoroutine(ctx context.Context, a *asyncCall, r *boardpb.Result, leader *wirepb.Leader) {
 	s := c.Service
 	call, cancel := transfer.WithTimeout(ctx, time.Until(a.deadline))
 	c.calls[a.id] = cancel
@@ -201,16 +201,16 @@ func (c *session) goOn(ctx context.Context, a *ask, r *boardpb.Result, leader *w
 	})
 }
 
-// leaveAsks gives up what is out when the stream ends. Nobody hears what comes of it.
-func (c *session) leaveAsks() {
-	c.asks.end()
-	for range c.asks.out {
+// abandonAsync gives up what is out when the stream ends. Nobody hears what comes of it.
+func (c *session) abandonAsync() {
+	c.async.end()
+	for range c.async.pending {
 		c.Service.Leave()
 	}
 }
 
-// nextLook returns when to see whether the session's calls wait for a slow link between the nodes, or nil if none can.
-func (c *session) nextLook() <-chan time.Time {
+// nextLinkCheck returns when to see whether the session's calls wait for a slow link between the nodes, or nil if none can.
+func (c *session) nextLinkCheck() <-chan time.Time {
 	if c.inFlight() == len(c.waiting) {
 		return nil
 	}
@@ -222,7 +222,7 @@ func (c *session) waitForLink() {
 	if !c.Forward.Transferring() && !service.Replicating(c.Member.Node.Load()) {
 		return
 	}
-	c.asks.extend()
+	c.async.extend()
 	if c.packs {
 		c.ready = append(c.ready, &wirepb.SessionResponse{Forwarding: true})
 	}

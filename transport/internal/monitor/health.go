@@ -67,25 +67,25 @@ func (s *Monitor) alive() error {
 	if err := n.Failure(); err != nil {
 		return err
 	}
-	return s.looking.within(applyStuck, func() { n.Status() })
+	return s.probe.within(applyStuck, func() { n.Status() })
 }
 
-// looks keeps at most one look at the node below in flight, for all who ask meanwhile. If
+// sharedProbe keeps at most one look at the node below in flight, for all who ask meanwhile. If
 // it hangs for ever, so does the node, and no probe adds another that waits.
-type looks struct {
+type sharedProbe struct {
 	mu   sync.Mutex
 	done chan struct{} // of the look in flight; nil without one
 }
 
 // within answers nil when the look that is in flight, or this one, ends within most.
-func (l *looks) within(most time.Duration, look func()) error {
+func (l *sharedProbe) within(most time.Duration, check func()) error {
 	l.mu.Lock()
 	done := l.done
 	if done == nil {
 		done = make(chan struct{})
 		l.done = done
 		go func() { // ends with the look
-			look()
+			check()
 			l.mu.Lock()
 			l.done = nil
 			l.mu.Unlock()

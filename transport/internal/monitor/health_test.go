@@ -11,20 +11,20 @@ import (
 
 func TestProbesOfANodeThatHangsShareOneLook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l looks
+		var l sharedProbe
 		var begun atomic.Int32
 		hang := make(chan struct{})
-		look := func() {
+		check := func() {
 			begun.Add(1)
 			<-hang
 		}
 		failed := make(chan error, 20)
 		for range 10 { // ten probes at once, and ten later
-			go func() { failed <- l.within(applyStuck, look) }()
+			go func() { failed <- l.within(applyStuck, check) }()
 		}
 		time.Sleep(time.Minute)
 		for range 10 {
-			go func() { failed <- l.within(applyStuck, look) }()
+			go func() { failed <- l.within(applyStuck, check) }()
 		}
 		for range 20 {
 			if err := <-failed; err == nil {

@@ -56,7 +56,7 @@ type Monitor struct {
 	AdmitsNodes bool          // this node holds the key of the authority
 	CertTTL     time.Duration // 0 unless this node renews its own certificate
 
-	looking        looks
+	probe          sharedProbe
 	toldToStop     atomic.Bool  // see AwaitSpare
 	ExpectedVoters atomic.Int64 // the --bootstrap-expect of a node that joined instead of founding
 }
@@ -141,10 +141,10 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 // judge says how the cluster is, in words.
 func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	answer.Voters = uint32(voters)
-	reachable, troubled, fed := 0, 0, false
+	reachable, troubled, isReceivingLog := 0, 0, false
 	for _, n := range answer.Nodes {
 		if n.Id == answer.NodeId { // what a leader sends may fill a thin link, so that the others' answers come too late
-			fed = isBehind(n.Condition)
+			isReceivingLog = isBehind(n.Condition)
 		}
 		if answeringVoter(n) {
 			reachable++
@@ -153,7 +153,7 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 			troubled++
 		}
 	}
-	if answer.NoMajority = !local && !fed && voters > 0 && reachable <= voters/2; answer.NoMajority {
+	if answer.NoMajority = !local && !isReceivingLog && voters > 0 && reachable <= voters/2; answer.NoMajority {
 		answer.Warnings = append(answer.Warnings,
 			"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
 	}

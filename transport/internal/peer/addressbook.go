@@ -71,8 +71,8 @@ func OpenAddressBook(path string, logger hclog.Logger) *AddressBook {
 // learn takes down what a node says of itself, or what the cluster record says of it.
 func (b *AddressBook) learn(n *boardpb.Node) { b.put(n, true) }
 
-// hearsay takes down what a third node says, if nothing better is known.
-func (b *AddressBook) hearsay(n *boardpb.Node) { b.put(n, false) }
+// learnSecondHand takes down what a third node says, if nothing better is known.
+func (b *AddressBook) learnSecondHand(n *boardpb.Node) { b.put(n, false) }
 
 func (b *AddressBook) put(n *boardpb.Node, firsthand bool) {
 	if n.GetId() == "" || n.GetRaftAddr() == "" || n.Removed {

@@ -45,7 +45,7 @@ func (p *Links) State(ctx context.Context, id string) (*wirepb.NodeState, error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.patience(id))
 	defer cancel()
-	answer, err := peer.NodeStatus(p.sign(ctx), &wirepb.NodeStatusRequest{UptimeMs: time.Since(p.started).Milliseconds()})
+	answer, err := peer.NodeStatus(p.withIdentity(ctx), &wirepb.NodeStatusRequest{UptimeMs: time.Since(p.started).Milliseconds()})
 	if err != nil {
 		return nil, err
 	}

@@ -85,7 +85,7 @@ type ForwardCall struct {
 	stream   *forwardStream
 	id       uint64
 	transfer transfer.Call                // ends when the call leaves pending
-	ask      receiver                     // who is told the answer; nil: it is waited for
+	receiver receiver                     // who is told the answer; nil: it is waited for
 	answer   chan *wirepb.ForwardResponse // has room for the one answer
 	state    atomic.Int32                 // queued, then sent or abandoned, whichever comes first
 }
@@ -150,11 +150,11 @@ func (f *Forwarder) await(ctx context.Context, call *ForwardCall) (*boardpb.Resu
 
 // newCall registers a call on the stream to the leader, or says why there is no such stream.
 func (f *Forwarder) newCall(to string, term uint64, c *boardpb.Command, a receiver) (*ForwardCall, *boardpb.Result) {
-	lane, size := forCommands, proto.Size(c)
+	kind, size := forCommands, proto.Size(c)
 	if size < pieceBytes && (c.GetLoopKeepalive() != nil || c.GetHeartbeat() != nil) {
-		lane = forRenewals
+		kind = forRenewals
 	}
-	s, err := f.stream(lane, to, term)
+	s, err := f.stream(kind, to, term)
 	if err != nil {
 		return nil, refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", to, err), "repeat it; any node will do")
 	}
@@ -222,13 +222,13 @@ func (s *forwardStream) lost(call *ForwardCall) *boardpb.Result {
 
 // stream answers the stream to this leader in this term, opening it if need be. A stream
 // to anybody else, or of an older term, is ended.
-func (f *Forwarder) stream(lane int, to string, term uint64) (*forwardStream, error) {
+func (f *Forwarder) stream(kind int, to string, term uint64) (*forwardStream, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
 		return nil, fmt.Errorf("this node is stopping")
 	}
-	if s := f.current[lane]; s != nil {
+	if s := f.current[kind]; s != nil {
 		switch {
 		case s.to != to || s.term != term:
 			s.cancel()
@@ -237,20 +237,20 @@ func (f *Forwarder) stream(lane int, to string, term uint64) (*forwardStream, er
 		case s.alive():
 			return s, nil
 		}
-		f.current[lane] = nil
+		f.current[kind] = nil
 	}
 	peer, err := f.links.to(to)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(f.links.sign(context.Background()))
+	ctx, cancel := context.WithCancel(f.links.withIdentity(context.Background()))
 	s := &forwardStream{
 		to: to, term: term, opened: time.Now(), cancel: cancel,
 		out: make(chan outgoing, forwardQueue), ended: make(chan struct{}),
 		pending: map[uint64]*ForwardCall{},
 	}
 	f.running.Go(func() { s.run(ctx, peer) })
-	f.current[lane] = s
+	f.current[kind] = s
 	return s, nil
 }
 
@@ -259,10 +259,10 @@ func (f *Forwarder) Heard(leader string, term uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.leaderless = leader == ""
-	for lane, s := range f.current {
+	for kind, s := range f.current {
 		if s != nil && (s.term < term || leader != "" && s.to != leader) {
 			s.cancel()
-			f.current[lane] = nil
+			f.current[kind] = nil
 		}
 	}
 }
@@ -339,18 +339,18 @@ func (s *forwardStream) receive(stream grpc.BidiStreamingClient[wirepb.ForwardRe
 		if message.Packs {
 			s.packs.Store(true)
 		}
-		told := s.hand(nil, message, message.Leader)
+		told := s.deliver(nil, message, message.Leader)
 		for _, answer := range message.More {
-			told = s.hand(told, answer, message.Leader)
+			told = s.deliver(told, answer, message.Leader)
 		}
 		for _, call := range told {
-			call.ask.Wake()
+			call.receiver.Wake()
 		}
 	}
 }
 
-// hand gives one answer to who waits for it, and adds an ask to those that were told.
-func (s *forwardStream) hand(told []*ForwardCall, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*ForwardCall {
+// deliver gives one answer to who waits for it, and adds an ask to those that were told.
+func (s *forwardStream) deliver(told []*ForwardCall, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*ForwardCall {
 	s.mu.Lock()
 	call := s.takeLocked(answer.Id) // one answer each
 	s.mu.Unlock()
@@ -359,8 +359,8 @@ func (s *forwardStream) hand(told []*ForwardCall, answer *wirepb.ForwardResponse
 	}
 	switch {
 	case call == nil:
-	case call.ask != nil:
-		call.ask.Forwarded(answer.Result, leader)
+	case call.receiver != nil:
+		call.receiver.Forwarded(answer.Result, leader)
 		told = append(told, call)
 	default:
 		answer.Leader = leader
@@ -379,9 +379,9 @@ func (s *forwardStream) end(why error) {
 	close(s.ended)
 	for _, call := range left {
 		call.transfer.End()
-		if call.ask != nil {
-			call.ask.Forwarded(s.lost(call), nil)
-			call.ask.Wake()
+		if call.receiver != nil {
+			call.receiver.Forwarded(s.lost(call), nil)
+			call.receiver.Wake()
 		}
 	}
 }
@@ -398,7 +398,7 @@ func (s *forwardStream) register(a receiver, meter *transfer.Meter, size int) *F
 		return nil
 	}
 	s.next++
-	call := &ForwardCall{stream: s, id: s.next, ask: a, transfer: meter.Begin(size)}
+	call := &ForwardCall{stream: s, id: s.next, receiver: a, transfer: meter.Begin(size)}
 	if a == nil {
 		call.answer = make(chan *wirepb.ForwardResponse, 1)
 	}

@@ -13,7 +13,7 @@ import (
 func TestTheHintOfAnOlderLeaderCanBeWordedWithRoutes(t *testing.T) {
 	s := &forwardStream{pending: map[uint64]*ForwardCall{}}
 	call := s.register(nil, &transfer.Meter{}, 0)
-	s.hand(nil, &wirepb.ForwardResponse{Id: call.id, Result: &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "full",
+	s.deliver(nil, &wirepb.ForwardResponse{Id: call.id, Result: &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Message: "full",
 		Hint: "save what you need, then remove finished items with raftboard purge '**' --state done; or delete keys, or raise max_board_bytes with raftboard board settings" +
 			"; or summarize old messages with raftboard transcript digest, then free them with raftboard transcript archive FILE"}}, nil)
 	r := (<-call.answer).Result

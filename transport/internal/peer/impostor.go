@@ -110,7 +110,7 @@ func (e *Enlistment) Claim(ctx context.Context) error {
 		return e.rivalError(rival)
 	}
 	for _, a := range answers {
-		e.takeDown(a)
+		e.noteAnswer(a)
 	}
 	return e.replacedError()
 }
@@ -150,7 +150,7 @@ func (e *Enlistment) renew(ctx context.Context, n *node.Node) {
 			switch {
 			case err != nil:
 			case hello.Refused != "":
-				e.sayRefused(helloAnswer{addr: r.Name, hello: hello})
+				e.logRefusal(helloAnswer{addr: r.Name, hello: hello})
 			case hello.GetNode().GetId() == r.Id:
 				e.book.learn(hello.Node)
 			}
@@ -170,8 +170,8 @@ func (e *Enlistment) greetMember(ctx context.Context, id string) (*wirepb.HelloR
 	return peer.Hello(ctx, &wirepb.HelloRequest{ClusterId: e.ClusterID(), To: id, Node: e.self, Timing: timingOf(e.cfg.GivenTiming)})
 }
 
-// sayRefused logs a refusal, and the way back where there is one.
-func (e *Enlistment) sayRefused(a helloAnswer) {
+// logRefusal logs a refusal, and the way back where there is one.
+func (e *Enlistment) logRefusal(a helloAnswer) {
 	e.noticeRecovery(a)
 	e.refusals.Do(func() {
 		if at := e.rivalOf(a); at != "" {

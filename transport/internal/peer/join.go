@@ -126,7 +126,7 @@ func (e *Enlistment) Founder() (node.Intent, bool, error) {
 func (e *Enlistment) Run(ctx context.Context) error {
 	said := time.Now().Add(-progressEvery)
 	for {
-		waits, err := e.step(ctx)
+		waits, err := e.tryToEnlist(ctx)
 		if err != nil {
 			return err
 		}
@@ -157,8 +157,8 @@ func (e *Enlistment) Waiting() string {
 	return e.waits
 }
 
-// step does what can be done now and answers what it waits for.
-func (e *Enlistment) step(ctx context.Context) (waits string, err error) {
+// tryToEnlist does what can be done now and answers what it waits for.
+func (e *Enlistment) tryToEnlist(ctx context.Context) (waits string, err error) {
 	in, founder, err := e.Founder()
 	if err != nil {
 		return "", err
@@ -325,7 +325,7 @@ type helloAnswer struct {
 func (e *Enlistment) round(ctx context.Context) (answers []helloAnswer, rival string) {
 	answers, rival = e.greetAll(ctx, e.targets(ctx))
 	for _, a := range answers {
-		e.takeDown(a)
+		e.noteAnswer(a)
 	}
 	return answers, rival
 }
@@ -361,7 +361,7 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 		switch {
 		case a.hello == nil:
 		case a.hello.Refused != "":
-			e.sayRefused(a)
+			e.logRefusal(a)
 		case a.hello.GetNode().GetId() != e.self.Id: // --join may list this node too
 			answers = append(answers, a)
 		}
@@ -369,20 +369,20 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 	return answers, rival
 }
 
-// takeDown notes what an answer says of who is where.
-func (e *Enlistment) takeDown(a helloAnswer) {
+// noteAnswer notes what an answer says of who is where.
+func (e *Enlistment) noteAnswer(a helloAnswer) {
 	ours := e.ClusterID()
 	switch {
 	case a.hello.Fresh && ours == "":
 		if sameTiming(a.hello.Timing, e.cfg.Timing) {
-			e.sight(a.hello.Node, a.hello.Seen)
+			e.noteFreshNode(a.hello.Node, a.hello.Seen)
 		} else {
 			e.logger.Warn("a founding node has other timing; it must be equal everywhere", "node", a.hello.Node.GetName())
 		}
 	case ours != "" && a.hello.ClusterId == ours:
 		e.book.learn(a.hello.Node)
 		for _, n := range a.hello.Nodes {
-			e.book.hearsay(n)
+			e.book.learnSecondHand(n)
 		}
 	}
 }
@@ -395,8 +395,8 @@ func (e *Enlistment) ownHello() *wirepb.HelloRequest {
 	return &wirepb.HelloRequest{ClusterId: cluster, Node: e.self, Timing: timingOf(timing), Seen: e.seenIDs()}
 }
 
-// sight notes a fresh node. Who called without saying what it sees keeps what it said before.
-func (e *Enlistment) sight(n *boardpb.Node, sees []string) {
+// noteFreshNode notes a fresh node. Who called without saying what it sees keeps what it said before.
+func (e *Enlistment) noteFreshNode(n *boardpb.Node, sees []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s := e.seen[n.Id]; s != nil && sees == nil {

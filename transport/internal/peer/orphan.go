@@ -67,7 +67,7 @@ func (e *Enlistment) lost(id string) {
 
 // greeted is told that a member is there. One that was down is waited for, with pauses that have grown.
 func (e *Enlistment) greeted(id string) {
-	e.Links.again(id)
+	e.Links.reconnectNow(id)
 	if n := e.member.Node.Load(); n != nil {
 		n.Greeted(id)
 	}
@@ -111,12 +111,12 @@ func (a askPeers) Orphan(ctx context.Context, nodeID, leader string) (node.Orpha
 	if nodeID == a.links.self {
 		return a.own(ctx, leader)
 	}
-	a.links.again(nodeID) // a node that was restarted a moment ago may be waited for
+	a.links.reconnectNow(nodeID) // a node that was restarted a moment ago may be waited for
 	conn, err := a.links.Conn(nodeID)
 	if err != nil {
 		return node.Orphan{}, err
 	}
-	answer, err := wirepb.NewPeerClient(conn).Orphan(a.links.sign(ctx), &wirepb.OrphanRequest{LeaderId: leader}, grpc.WaitForReady(true))
+	answer, err := wirepb.NewPeerClient(conn).Orphan(a.links.withIdentity(ctx), &wirepb.OrphanRequest{LeaderId: leader}, grpc.WaitForReady(true))
 	if err != nil || !answer.Orphan {
 		return node.Orphan{}, err
 	}

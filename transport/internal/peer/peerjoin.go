@@ -92,7 +92,7 @@ func (e *Enlistment) answerHello(ctx context.Context, request *wirepb.HelloReque
 	case caller.Id == e.self.Id: // --join may list this node too
 	case ours == "" && request.ClusterId == "":
 		if sameTiming(request.Timing, e.cfg.Timing) {
-			e.sight(caller, request.Seen)
+			e.noteFreshNode(caller, request.Seen)
 		}
 	case ours != "" && request.ClusterId == ours && e.member.NodeByID(caller.Id) != nil:
 		e.book.learn(caller)
@@ -126,7 +126,7 @@ func (f *Handler) Intent(ctx context.Context, request *wirepb.IntentRequest) (*w
 		return refused(err.Error())
 	}
 	for _, n := range request.Members {
-		e.book.hearsay(e.current(n, nil))
+		e.book.learnSecondHand(e.current(n, nil))
 	}
 	if err := e.dir.SetCluster(in.ClusterID, in.ClusterName); err != nil {
 		return refused(err.Error())
@@ -268,7 +268,7 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 		}
 		answers, _ := e.greetAll(ctx, addrs) // a member that runs does not end for a rival: it was here first
 		for _, a := range answers {
-			e.takeDown(a)
+			e.noteAnswer(a)
 		}
 		if err := e.replacedError(); err != nil {
 			return err
@@ -334,7 +334,7 @@ func (e *Enlistment) FollowRecord(ctx context.Context, n *node.Node) {
 			case r.Removed:
 				e.book.forget(r.Id)
 			case before == nil || n.Ready() != nil:
-				e.book.hearsay(r)
+				e.book.learnSecondHand(r)
 			default:
 				e.book.learn(r)
 			}

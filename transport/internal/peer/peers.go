@@ -97,9 +97,9 @@ func (p *Links) Conn(id string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// again ends the pause between two attempts to connect to a node: the next call has a connection that
+// reconnectNow ends the pause between two attempts to connect to a node: the next call has a connection that
 // begins anew. (ResetConnectBackoff reads a map of gRPC without its lock, which can end the process.)
-func (p *Links) again(id string) {
+func (p *Links) reconnectNow(id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if link := p.links[id]; link != nil && link.conn.GetState() == connectivity.TransientFailure {
@@ -108,8 +108,8 @@ func (p *Links) again(id string) {
 	}
 }
 
-// sign adds who we are to an outgoing Peer call.
-func (p *Links) sign(ctx context.Context) context.Context {
+// withIdentity adds who we are to an outgoing Peer call.
+func (p *Links) withIdentity(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, clusterHeader, p.cluster(), nodeHeader, p.self)
 }
 
@@ -139,7 +139,7 @@ func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, fenceTry)
 	defer cancel()
-	answer, err := peer.Fence(a.links.sign(ctx), &wirepb.FenceRequest{From: a.links.self})
+	answer, err := peer.Fence(a.links.withIdentity(ctx), &wirepb.FenceRequest{From: a.links.self})
 	if err != nil {
 		return 0, err
 	}
@@ -158,7 +158,7 @@ func (a askPeers) Digest(ctx context.Context, nodeID string, index uint64) (sum 
 	if err != nil {
 		return sum, false, err
 	}
-	answer, err := peer.Digest(a.links.sign(ctx), &wirepb.DigestRequest{Index: index})
+	answer, err := peer.Digest(a.links.withIdentity(ctx), &wirepb.DigestRequest{Index: index})
 	if err != nil {
 		return sum, false, err
 	}

@@ -183,8 +183,8 @@ func TestP27TheAddressBookSurvivesARestartAndADamagedFileIsForgotten(t *testing.
 	path := filepath.Join(t.TempDir(), "addresses.json")
 	book := OpenAddressBook(path, hclog.NewNullLogger())
 	book.learn(&boardpb.Node{Id: "b", Name: "nb", RaftAddr: "h:1", GrpcAddr: "h:2"})
-	book.hearsay(&boardpb.Node{Id: "b", Name: "nb", RaftAddr: "wrong:1"})
-	book.hearsay(&boardpb.Node{Id: "c", Name: "nc", RaftAddr: "h:3", GrpcAddr: "h:4"})
+	book.learnSecondHand(&boardpb.Node{Id: "b", Name: "nb", RaftAddr: "wrong:1"})
+	book.learnSecondHand(&boardpb.Node{Id: "c", Name: "nc", RaftAddr: "h:3", GrpcAddr: "h:4"})
 	book.learn(&boardpb.Node{Id: "b", Name: "nb", RaftAddr: "moved:1", GrpcAddr: "h:2"})
 	again := OpenAddressBook(path, hclog.NewNullLogger())
 	for id, want := range map[string]string{"b": "moved:1", "c": "h:3"} {

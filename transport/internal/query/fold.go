@@ -7,8 +7,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// given replaces a default by what a caller named.
-func given(value, named *uint64) {
+// override replaces a default by what a caller named.
+func override(value, named *uint64) {
 	if named != nil {
 		*value = *named
 	}
@@ -17,8 +17,8 @@ func given(value, named *uint64) {
 func quorumOf(q *wirepb.Quorum) transcript.Quorum {
 	out := transcript.DefaultQuorum()
 	if q != nil {
-		given(&out.Threshold, q.Threshold)
-		given(&out.Window, q.Window)
+		override(&out.Threshold, q.Threshold)
+		override(&out.Window, q.Window)
 		out.Ungrounded, out.Evidential, out.RefutationCap = q.Ungrounded, q.Evidential, q.RefutationCap
 	}
 	return out
@@ -27,13 +27,13 @@ func quorumOf(q *wirepb.Quorum) transcript.Quorum {
 func expertiseOf(e *wirepb.Expertise) transcript.Expertise {
 	out := transcript.DefaultExpertise()
 	if e != nil {
-		given(&out.Window, e.Window)
-		given(&out.HalfLife, e.HalfLife)
-		given(&out.Specialisation, e.Specialisation)
-		given(&out.Credibility, e.Credibility)
-		given(&out.Prior, e.Prior)
-		given(&out.Discredit, e.Discredit)
-		given(&out.Floor, e.Floor)
+		override(&out.Window, e.Window)
+		override(&out.HalfLife, e.HalfLife)
+		override(&out.Specialisation, e.Specialisation)
+		override(&out.Credibility, e.Credibility)
+		override(&out.Prior, e.Prior)
+		override(&out.Discredit, e.Discredit)
+		override(&out.Floor, e.Floor)
 	}
 	return out
 }
@@ -97,8 +97,8 @@ func directory(b *state.Board, q *wirepb.DirectoryQuery, answer *wirepb.ReadResp
 func bids(b *state.Board, q *wirepb.BidsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	floor := transcript.DefaultFloor()
 	floor.Quorum, floor.Declared, floor.DeferCap = quorumOf(q.Quorum), declaredOf(q.Declared), q.DeferCap
-	given(&floor.DominanceCap, q.DominanceCap)
-	given(&floor.RepetitionCap, q.RepetitionCap)
+	override(&floor.DominanceCap, q.DominanceCap)
+	override(&floor.RepetitionCap, q.RepetitionCap)
 	window := floor.Quorum.Window
 	if q.Expertise != nil {
 		expertise := expertiseOf(q.Expertise)
@@ -139,7 +139,7 @@ func bids(b *state.Board, q *wirepb.BidsQuery, answer *wirepb.ReadResponse) *boa
 // episode adds what comes next in an episode.
 func episode(b *state.Board, q *wirepb.BidsQuery, room transcript.Room, floor transcript.Floor, all []transcript.Bid, out *wirepb.BidsAnswer) *boardpb.Result {
 	e := transcript.Episode{After: q.Episode.After, Turns: transcript.DefaultTurns}
-	given(&e.Turns, q.Episode.Turns)
+	override(&e.Turns, q.Episode.Turns)
 	heard, refused := transcript.Heard(b, q.Desk, e.After, room.At)
 	if refused != nil {
 		return refused

@@ -59,7 +59,7 @@ type Indexes struct {
 	files, diskBytes atomic.Int64
 
 	mu       sync.Mutex
-	slots    map[slotName]*slot
+	slots    map[slotName]*indexSlot
 	bytes    int
 	searches map[string]uint64
 	closed   bool
@@ -70,8 +70,8 @@ type slotName struct{ board, member string }
 // bytes is what a slot without an index counts.
 func (n slotName) bytes() int { return bytesPerIndex + len(n.member) }
 
-// A slot holds one index.
-type slot struct {
+// A indexSlot holds one index.
+type indexSlot struct {
 	name     slotName
 	turn     sync.Mutex   // held from taking a View until the index is held at that View
 	held     sync.RWMutex // guards index
@@ -115,7 +115,7 @@ func (b *Build) Unfinished() *boardpb.Result {
 
 // NewIndexes returns a node's indexes, of which there are none until the first search.
 func NewIndexes(host Host) *Indexes {
-	return &Indexes{host: host, building: make(chan struct{}, 1), slots: map[slotName]*slot{},
+	return &Indexes{host: host, building: make(chan struct{}, 1), slots: map[slotName]*indexSlot{},
 		sizes:    indexSizes{largeBoard: 64 << 20, scannedBoard: 1 << 30, shortUpdate: 1 << 20, round: 64 << 20, batch: 16 << 20, smallSegment: 64 << 10},
 		searches: map[string]uint64{byIndex: 0, scanNarrow: 0, scanBuilding: 0, scanMemory: 0, scanDisk: 0, scanFailed: 0, scanUnindexed: 0}}
 }
@@ -169,7 +169,7 @@ func (c *Indexes) Search(ctx context.Context, newest func() *state.View, actor *
 }
 
 // choose returns the slot for a search and whether it should wait for a build, or else the way in which it scans.
-func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) (s *slot, way string, waits bool) {
+func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) (s *indexSlot, way string, waits bool) {
 	b, name := view.Board(request.Board), slotName{request.Board, request.GetFind().GetMember()}
 	needsScan := request.AtRev > 0 || request.GetFind().GetSelect() != nil
 	if b == nil || needsScan || MayRead(view, actor, request) != nil {
@@ -183,7 +183,7 @@ func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb
 }
 
 // slotFor returns nil if there is no room for the index.
-func (c *Indexes) slotFor(view *state.View, name slotName) *slot {
+func (c *Indexes) slotFor(view *state.View, name slotName) *indexSlot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.slots[name]
@@ -191,7 +191,7 @@ func (c *Indexes) slotFor(view *state.View, name slotName) *slot {
 		if c.closed || !c.makePlace(name) || !c.makeRoom(view, name.bytes()) {
 			return nil
 		}
-		s = &slot{name: name}
+		s = &indexSlot{name: name}
 		s.ctx, s.cancel = context.WithCancel(context.Background())
 		c.slots[name] = s
 		c.resize(s, name.bytes())
@@ -202,7 +202,7 @@ func (c *Indexes) slotFor(view *state.View, name slotName) *slot {
 
 // hold brings an index to the newest View, and locks it for reading if the way is byIndex. A long update goes on
 // without its caller.
-func (c *Indexes) hold(ctx context.Context, s *slot, newest func() *state.View) (view *state.View, way string, build *Build) {
+func (c *Indexes) hold(ctx context.Context, s *indexSlot, newest func() *state.View) (view *state.View, way string, build *Build) {
 	s.turn.Lock()
 	defer s.turn.Unlock()
 	build = s.updating.Load() // before the View is taken, or the index could be ahead of it
@@ -232,7 +232,7 @@ func (c *Indexes) hold(ctx context.Context, s *slot, newest func() *state.View) 
 }
 
 // holdAt locks the index for reading if it shows this state of its board.
-func (s *slot) holdAt(b *state.Board) bool {
+func (s *indexSlot) holdAt(b *state.Board) bool {
 	s.held.RLock()
 	if s.ctx.Err() == nil && s.index.shows(b) {
 		return true
@@ -242,7 +242,7 @@ func (s *slot) holdAt(b *state.Board) bool {
 }
 
 // update calls proceed when it is done, or has turned out to be long.
-func (c *Indexes) update(s *slot, b *state.Board, newest func() *state.View, proceed func()) {
+func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View, proceed func()) {
 	defer proceed()
 	defer close(s.updating.Load().Done)
 	defer s.updating.Store(nil)
@@ -269,7 +269,7 @@ func (c *Indexes) update(s *slot, b *state.Board, newest func() *state.View, pro
 }
 
 // round gives the index up if anything goes wrong.
-func (c *Indexes) round(s *slot, b *state.Board, newest func() *state.View, pace func(spent int)) {
+func (c *Indexes) round(s *indexSlot, b *state.Board, newest func() *state.View, pace func(spent int)) {
 	everything, _ := state.ParsePattern("**")
 	u := &update{index: &s.index, all: &records{b: b, pattern: everything}, scan: &scan{ctx: s.ctx, member: s.name.member}, roundBytes: c.sizes.round}
 	progress := &s.updating.Load().read

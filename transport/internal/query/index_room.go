@@ -64,7 +64,7 @@ func (c *Indexes) freeDisk(view *state.View) int {
 }
 
 // storage is that of one update, whose goroutine holds the index.
-func (c *Indexes) storage(s *slot, newest func() *state.View) rank.Storage {
+func (c *Indexes) storage(s *indexSlot, newest func() *state.View) rank.Storage {
 	const batchShare = 24 // of the budget
 	storage := rank.Storage{BatchBytes: min(int(c.budget(newest()).Bytes/batchShare), c.sizes.batch), SmallBytes: c.sizes.smallSegment}
 	if c.host.Create == nil {
@@ -89,7 +89,7 @@ func (c *Indexes) storage(s *slot, newest func() *state.View) rank.Storage {
 }
 
 // account notes the size of an index, and gives it up if it does not fit.
-func (c *Indexes) account(s *slot, u *update, view *state.View) {
+func (c *Indexes) account(s *indexSlot, u *update, view *state.View) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.ctx.Err() != nil {
@@ -106,7 +106,7 @@ func (c *Indexes) account(s *slot, u *update, view *state.View) {
 }
 
 // fail gives an index up after an error.
-func (c *Indexes) fail(s *slot, wait time.Duration, why string) {
+func (c *Indexes) fail(s *indexSlot, wait time.Duration, why string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.giveUp(s, shortage{way: scanFailed, until: time.Now().Add(wait)}, why)
@@ -155,7 +155,7 @@ func (c *Indexes) tidy(newest func() *state.View) {
 // The callers of the following methods hold mu.
 
 // trimJournal keeps an index that nobody searches from holding ever more of the journal.
-func (c *Indexes) trimJournal(s *slot, b *state.Board) {
+func (c *Indexes) trimJournal(s *indexSlot, b *state.Board) {
 	switch x := &s.index; {
 	case s.updating.Load() != nil, b == nil, x.origin.journal == nil:
 	case x.origin.journal != b.Journal().Of:
@@ -167,7 +167,7 @@ func (c *Indexes) trimJournal(s *slot, b *state.Board) {
 	}
 }
 
-func (c *Indexes) isOutdated(s *slot, b *state.Board) bool {
+func (c *Indexes) isOutdated(s *indexSlot, b *state.Board) bool {
 	if s.updating.Load() != nil {
 		return false
 	}
@@ -179,7 +179,7 @@ func (c *Indexes) isOutdated(s *slot, b *state.Board) bool {
 }
 
 // mayFitNow tells that an index which was given up deserves another try.
-func (c *Indexes) mayFitNow(s *slot, view *state.View, freeDisk int) bool {
+func (c *Indexes) mayFitNow(s *indexSlot, view *state.View, freeDisk int) bool {
 	switch lack := s.lacks; {
 	case lack.way == "":
 		return false
@@ -193,14 +193,14 @@ func (c *Indexes) mayFitNow(s *slot, view *state.View, freeDisk int) bool {
 }
 
 // oldestFirst lists the slots by their last search.
-func (c *Indexes) oldestFirst() []*slot {
-	return slices.SortedFunc(maps.Values(c.slots), func(a, b *slot) int { return a.used.Compare(b.used) })
+func (c *Indexes) oldestFirst() []*indexSlot {
+	return slices.SortedFunc(maps.Values(c.slots), func(a, b *indexSlot) int { return a.used.Compare(b.used) })
 }
 
-func (c *Indexes) resize(s *slot, bytes int) { s.bytes, c.bytes = bytes, c.bytes+bytes-s.bytes }
+func (c *Indexes) resize(s *indexSlot, bytes int) { s.bytes, c.bytes = bytes, c.bytes+bytes-s.bytes }
 
 // empty stops the update of an index, and frees it when its last search has ended.
-func (c *Indexes) empty(s *slot) {
+func (c *Indexes) empty(s *indexSlot) {
 	s.cancel()
 	s.disk = 0
 	c.closing.Go(func() {
@@ -210,13 +210,13 @@ func (c *Indexes) empty(s *slot) {
 	})
 }
 
-func (c *Indexes) drop(s *slot) {
+func (c *Indexes) drop(s *indexSlot) {
 	c.empty(s)
 	c.resize(s, 0)
 	delete(c.slots, s.name)
 }
 
-func (c *Indexes) giveUp(s *slot, lack shortage, why string) {
+func (c *Indexes) giveUp(s *indexSlot, lack shortage, why string) {
 	if s.ctx.Err() != nil {
 		return
 	}
@@ -226,11 +226,11 @@ func (c *Indexes) giveUp(s *slot, lack shortage, why string) {
 	s.lacks = lack
 }
 
-func (c *Indexes) lackDisk(s *slot, bytes int) {
+func (c *Indexes) lackDisk(s *indexSlot, bytes int) {
 	c.giveUp(s, shortage{way: scanDisk, until: time.Now().Add(indexIdle), disk: bytes}, "it does not fit into its share of the disk")
 }
 
-func (s *slot) isUnusedFor(d time.Duration) bool {
+func (s *indexSlot) isUnusedFor(d time.Duration) bool {
 	return time.Since(s.used) > d && s.lacks.way == "" && s.updating.Load() == nil
 }
 
@@ -252,7 +252,7 @@ func (c *Indexes) makePlace(name slotName) bool {
 	if name.member == "" {
 		return true
 	}
-	members := slices.DeleteFunc(c.oldestFirst(), func(s *slot) bool { return s.name.board != name.board || s.name.member == "" })
+	members := slices.DeleteFunc(c.oldestFirst(), func(s *indexSlot) bool { return s.name.board != name.board || s.name.member == "" })
 	if len(members) == maxMemberIndexes && members[0].isUnusedFor(indexIdle) {
 		c.drop(members[0])
 		return true

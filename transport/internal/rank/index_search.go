@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// A search passes the postings twice: for the weights, and for the scores. It keeps up to keptBytes from files in
+// A search passes the postings twice: for the weights, and for the scores. It keeps up to cachedBytes from files in
 // between, and reads the others again.
-const keptBytes, bytesPerList = 1 << 20, 48
+const cachedBytes, bytesPerList = 1 << 20, 48
 
 // A lookup finds the postings of a query's stems. The number of a stem is half that of its terms.
 type lookup struct {
 	query    *query
 	families [][]uint32 // for each stem
 	reader   segmentReader
-	kept     map[stemIn][]list
+	cached   map[stemIn][]list
 	room     int // for more of those
 }
 
@@ -31,7 +31,7 @@ type list struct {
 }
 
 func newLookup(q *query) *lookup {
-	l := &lookup{query: q, families: make([][]uint32, len(q.terms)), kept: map[stemIn][]list{}, room: keptBytes}
+	l := &lookup{query: q, families: make([][]uint32, len(q.terms)), cached: map[stemIn][]list{}, room: cachedBytes}
 	for stem, term := range q.terms { // sqlite3 is its own stem, and lies with sqlite
 		l.families[term/2] = slices.Compact([]uint32{hashOf(stem), familyOf(stem)})
 	}
@@ -40,15 +40,15 @@ func newLookup(q *query) *lookup {
 
 // each visits the words of a segment that count for a stem.
 func (l *lookup) each(s *segment, stem int, visit func(list)) {
-	lists, isKept := l.kept[stemIn{s, stem}]
-	if isKept {
+	lists, isCached := l.cached[stemIn{s, stem}]
+	if isCached {
 		for _, one := range lists {
 			visit(one)
 		}
 		return
 	}
 	r := &l.reader
-	keeps := func(bytes int) bool {
+	caches := func(bytes int) bool {
 		if s.file == nil {
 			return false
 		}
@@ -62,14 +62,14 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 			}
 			if term := l.query.termOf(r.word); term>>1 == stem {
 				visit(list{term, r.postings})
-				if keeps(len(r.postings)) {
+				if caches(len(r.postings)) {
 					lists = append(lists, list{term, bytes.Clone(r.postings)})
 				}
 			}
 		}
 	}
-	if keeps(0) {
-		l.kept[stemIn{s, stem}] = lists
+	if caches(0) {
+		l.cached[stemIn{s, stem}] = lists
 	}
 }
 
@@ -80,7 +80,7 @@ func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b i
 		return nil, nil
 	}
 	r.Documents, r.words = selected.documents, selected.words
-	words, best := newLookup(r.query), leaders{n: n, order: order}
+	words, best := newLookup(r.query), topHits{n: n, order: order}
 	most := r.countDocuments(x, words, selected.parts)
 	sheet := scoreSheet{weights: r.weights(), average: float64(r.words) / float64(r.Documents), places: make([]uint16, min(len(x.lengths), segmentDocuments)),
 		notes: make([]note, 0, most), found: make([]uint16, 0, most)}
@@ -194,7 +194,7 @@ func (s *scoreSheet) addScores(stem int) {
 }
 
 // moveTo empties the sheet. from is the id of the segment's first document.
-func (s *scoreSheet) moveTo(best *leaders, from int) {
+func (s *scoreSheet) moveTo(best *topHits, from int) {
 	for i := range s.notes {
 		d := &s.notes[i]
 		if hit := (Hit{from + int(d.id), d.score, uint64(s.parts[d.id]&Last | (d.exact ^ exact))}); best.mayTake(hit) {

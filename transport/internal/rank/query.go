@@ -65,7 +65,7 @@ func (q *query) add(word string) {
 		}
 	}
 	for _, start := range starts {
-		if at := mesh([]byte(start)); !slices.Contains(q.starts[at], start) {
+		if at := sieveHash([]byte(start)); !slices.Contains(q.starts[at], start) {
 			q.sieve.add([]byte(start))
 			q.starts[at] = append(q.starts[at], start)
 		}
@@ -108,7 +108,7 @@ func isVersioned(term int) bool { return term%2 == 1 }
 // termOf is the number of a word's term, or -1.
 func (q *query) termOf(word []byte) int {
 	n := len(word)
-	mixed := uint64(mesh(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
+	mixed := uint64(sieveHash(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
 	recent := &q.recent[mixed*0x9e3779b97f4a7c15>>(64-recentBits)&uint64(len(q.recent)-1)]
 	if bytes.Equal(recent.word, word) {
 		return recent.term
@@ -117,7 +117,7 @@ func (q *query) termOf(word []byte) int {
 		q.recent = make([]recentWord, 1<<recentBits)
 	}
 	term := -1
-	if slices.ContainsFunc(q.starts[mesh(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
+	if slices.ContainsFunc(q.starts[sieveHash(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
 		if number, found := q.terms[stemOf(string(word))]; found {
 			term = number
 		} else if number, found := q.terms[stemOf(nameBeforeVersion(word))]; found {

@@ -81,7 +81,7 @@ func TestTheSieveLosesNoFormOfAWord(t *testing.T) {
 		for _, a := range endings {
 			q := parse(root + a)
 			for _, b := range endings {
-				if word := []byte(root + b); (q.sieve.words[mesh(word)] && q.termOf(word) == 0) != (stemOf(root+a) == stemOf(root+b)) {
+				if word := []byte(root + b); (q.sieve.words[sieveHash(word)] && q.termOf(word) == 0) != (stemOf(root+a) == stemOf(root+b)) {
 					t.Errorf("%s%s and %s", root, a, word)
 				}
 			}

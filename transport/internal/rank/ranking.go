@@ -119,19 +119,19 @@ func score(weight, count, length, average float64) float64 {
 	return weight * count * (saturation + 1) / (count + float64(saturation*(1-lengthWeight+lengthWeight*length/average)))
 }
 
-// leaders keeps the n best of some hits.
-type leaders struct {
+// topHits keeps the n best of some hits.
+type topHits struct {
 	n     int
 	order func(a, b int) int // of the ids of equal hits
 	hits  []Hit
 	bar   *Hit // n hits are at least this good
 }
 
-func (l *leaders) mayTake(hit Hit) bool {
+func (l *topHits) mayTake(hit Hit) bool {
 	return l.bar == nil || hit.tier < l.bar.tier || hit.tier == l.bar.tier && hit.Score >= l.bar.Score
 }
 
-func (l *leaders) add(hit Hit) {
+func (l *topHits) add(hit Hit) {
 	if l.bar != nil && l.compare(hit, *l.bar) > 0 {
 		return
 	}
@@ -141,18 +141,18 @@ func (l *leaders) add(hit Hit) {
 	}
 }
 
-func (l *leaders) compare(a, b Hit) int {
+func (l *topHits) compare(a, b Hit) int {
 	return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.Score, a.Score), l.order(a.ID, b.ID))
 }
 
-func (l *leaders) sorted() []Hit {
+func (l *topHits) sorted() []Hit {
 	slices.SortFunc(l.hits, l.compare)
 	return l.hits[:min(l.n, len(l.hits))]
 }
 
 // Best returns up to n hits, the best first, and equal ones in the order in which they were read. n must be positive.
 func (r *Ranking) Best(n int) []Hit {
-	weights, average, best := r.weights(), float64(r.words)/float64(r.Documents), leaders{n: n, order: cmp.Compare[int]}
+	weights, average, best := r.weights(), float64(r.words)/float64(r.Documents), topHits{n: n, order: cmp.Compare[int]}
 	for _, block := range r.blocks {
 		next := func() uint64 {
 			v, size := binary.Uvarint(block)

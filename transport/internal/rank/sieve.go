@@ -12,8 +12,8 @@ type sieve struct {
 	texts [1 << 16]uint8 // 1 for the first two bytes of each as a text may have them
 }
 
-// mesh is the place of a word in a sieve. Stemming changes the end of a word, and only that of one in ASCII.
-func mesh(word []byte) uint16 {
+// sieveHash is the place of a word in a sieve. Stemming changes the end of a word, and only that of one in ASCII.
+func sieveHash(word []byte) uint16 {
 	switch n := len(word); {
 	case n == 1:
 		return uint16(word[0])
@@ -39,7 +39,7 @@ func newSieve() *sieve {
 
 // add lets the words through that begin like one.
 func (s *sieve) add(word []byte) {
-	s.words[mesh(word)] = true
+	s.words[sieveHash(word)] = true
 	for second, class := range classes {
 		if len(word) == 1 && class == 0 || len(word) > 1 && word[1] == byte(second) {
 			s.texts[second<<8|int(word[0])], s.texts[second<<8|int(word[0]&^smallBit)] = 1, 1

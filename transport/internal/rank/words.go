@@ -49,7 +49,7 @@ type splitter struct {
 }
 
 func (s *splitter) emit(word []byte, at int) {
-	if s.wanted == nil || s.wanted.words[mesh(word)] {
+	if s.wanted == nil || s.wanted.words[sieveHash(word)] {
 		s.each(word, at)
 	}
 }

@@ -80,21 +80,21 @@ func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.R
 
 // exporter cuts the records of one export into messages.
 type exporter struct {
-	s     *Service
-	send  func(*wirepb.ExportResponse) error
-	pace  *exportPace
-	holds func() *boardpb.Result // nil while the caller's credential does
-	cut   *boardpb.Result        // why it goes no further
-	page  []*boardpb.SnapshotRecord
-	size  int
-	count uint64
+	s               *Service
+	send            func(*wirepb.ExportResponse) error
+	pace            *exportPace
+	checkCredential func() *boardpb.Result // nil while the caller's credential does
+	stopped         *boardpb.Result        // why it goes no further
+	page            []*boardpb.SnapshotRecord
+	size            int
+	count           uint64
 }
 
 // errCut ends the walk over the board; the reason is in the exporter.
 var errCut = errors.New("the export goes no further")
 
-func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
-	x := &exporter{s: s, send: send, holds: holds, pace: pace}
+func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, send func(*wirepb.ExportResponse) error, checkCredential func() *boardpb.Result) *boardpb.Result {
+	x := &exporter{s: s, send: send, checkCredential: checkCredential, pace: pace}
 	digest := backup.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
 		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.Self.Id}}})
@@ -108,8 +108,8 @@ func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, 
 		err = x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_End{End: &wirepb.ExportEnd{Records: x.count}}})
 	}
 	switch {
-	case x.cut != nil:
-		return x.cut
+	case x.stopped != nil:
+		return x.stopped
 	case err != nil:
 		return refusal.NotDone("the caller went away: "+err.Error(), "begin anew")
 	}
@@ -140,15 +140,15 @@ func (x *exporter) flush() error {
 func (x *exporter) put(m *wirepb.ExportResponse) error {
 	select {
 	case <-x.s.member.Draining:
-		x.cut = refusal.NotDone("this node is stopping", "begin anew at another node")
+		x.stopped = refusal.NotDone("this node is stopping", "begin anew at another node")
 		return errCut
 	default:
 	}
-	if x.cut = x.holds(); x.cut != nil {
+	if x.stopped = x.checkCredential(); x.stopped != nil {
 		return errCut
 	}
 	if err := x.pace.next(); err != nil {
-		x.cut = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v, and %v", exportPinned, err),
+		x.stopped = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v, and %v", exportPinned, err),
 			"write it to a faster disk, or nearer to the node; a snapshot of the whole cluster has no time limit")
 		return errCut
 	}

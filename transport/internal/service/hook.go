@@ -94,7 +94,7 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 	}
 	// A rule about a path must bind a write by id too. The hook sees the path, and is asked again if the file moves.
 	number := board.WrittenFileID(c)
-	h, op := &boardpb.Hooked{Edits: number > 0}, chosen(c)
+	h, op := &boardpb.Hooked{Edits: number > 0}, operationField(c)
 	if number > 0 && b != nil {
 		if f := b.File(number); f != nil && !f.Deleted {
 			c, h.FileRev, h.Incarnation = board.WithFilePath(c, f.Path), f.Rev, b.Incarnation()
@@ -145,13 +145,13 @@ func (s *Service) tellHook(ctx context.Context, e *Exchange) {
 	}
 }
 
-// chosen is the operation of a command, or what a query asks.
-func chosen(m proto.Message) protoreflect.FieldDescriptor {
+// operationField is the operation of a command, or what a query asks.
+func operationField(m proto.Message) protoreflect.FieldDescriptor {
 	r := m.ProtoReflect()
 	return r.WhichOneof(r.Descriptor().Oneofs().Get(0))
 }
 
-func operationOf(m proto.Message) string { return string(chosen(m).Name()) }
+func operationOf(m proto.Message) string { return string(operationField(m).Name()) }
 
 // textsOf adds the texts of a message, in the order of its fields.
 func textsOf(all []Text, at string, m protoreflect.Message) []Text {

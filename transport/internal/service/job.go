@@ -25,7 +25,7 @@ func (s *Service) applyJob(ctx context.Context, actor *boardpb.Actor, c *boardpb
 	defer s.heldGate.Leave()
 	of := claimOf{state.ClusterBoard, state.WaitID(state.Principal(actor), "", 0, c.IdempotencyKey)}
 	call := s.held.hold(of)
-	defer s.held.letGo(of, call)
+	defer s.held.release(of, call)
 	for {
 		r, leader := s.applyNow(ctx, actor, proto.CloneOf(c))
 		switch {

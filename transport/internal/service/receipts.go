@@ -80,7 +80,7 @@ func (r *receipts) take(on boardID, reader, loop string, all []shown) {
 			p.rows, p.find[key] = append(p.rows, row), row
 		}
 	}
-	r.ring()
+	r.wakeSender()
 }
 
 func (r *receipts) of(on boardID) *reads {
@@ -92,7 +92,7 @@ func (r *receipts) of(on boardID) *reads {
 	return p
 }
 
-func (r *receipts) ring() {
+func (r *receipts) wakeSender() {
 	concurrent.Notify(r.wake)
 }
 
@@ -122,8 +122,8 @@ func (s *Service) FlushReceipts(ctx context.Context) {
 	r.send(ctx, all, s.proposeReceipts)
 }
 
-// flushLoop is FlushReceipts for a board on which a loop has read, so that its wait does not report what it has just seen.
-func (r *receipts) flushLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
+// flushForLoop is FlushReceipts for a board on which a loop has read, so that its wait does not report what it has just seen.
+func (r *receipts) flushForLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
 	own := map[boardID]*reads{}
 	r.mu.Lock()
 	for on, p := range r.pending {
@@ -149,13 +149,13 @@ func (r *receipts) send(ctx context.Context, all map[boardID]*reads, propose fun
 		case result.Code == boardpb.Code_CODE_NOT_FOUND, result.Code == boardpb.Code_CODE_RESET,
 			result.Code == boardpb.Code_CODE_STOPPING:
 		default:
-			r.lose(on, p)
+			r.countAsDropped(on, p)
 		}
 	}
 }
 
-// lose counts what was in a command, to be told with the next one.
-func (r *receipts) lose(on boardID, p *reads) {
+// countAsDropped counts what was in a command, to be told with the next one.
+func (r *receipts) countAsDropped(on boardID, p *reads) {
 	n := p.dropped
 	for _, row := range p.rows {
 		n += row.Count
@@ -163,7 +163,7 @@ func (r *receipts) lose(on boardID, p *reads) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.of(on).dropped += n
-	r.ring()
+	r.wakeSender()
 }
 
 // proposeReceipts carries receipts to whoever leads, as any command.

@@ -22,9 +22,9 @@ const hookOverlap = 1024
 // HasReport tells whether a command must go through screenReports.
 func HasReport(c *boardpb.Command) bool { return c.GetWithReport() != nil || c.GetReport() != nil }
 
-// applyApart sends a report behind its command, because a result must not be refused for the size of its log.
+// applyReportApart sends a report behind its command, because a result must not be refused for the size of its log.
 // The counts go ahead, so that no crash keeps the result without its cost.
-func (s *Service) applyApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
+func (s *Service) applyReportApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
 	report := c.WithReport
 	c.WithReport = nil
 	if spent := counts.Only(report); spent != nil {

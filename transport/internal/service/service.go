@@ -80,7 +80,7 @@ func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wire
 	if WaitOf(c) > 0 {
 		answer = s.applyWaiting(ctx, actor, c)
 	} else if c.GetWithReport() != nil && proto.Size(c) > limits.MaxRequestBytes {
-		answer = s.applyApart(ctx, actor, c)
+		answer = s.applyReportApart(ctx, actor, c)
 	} else if c.MayRunAsJob() {
 		answer = s.applyJob(ctx, actor, c, nil)
 	} else {
@@ -114,7 +114,7 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 	}
 	c.Actor = actor
 	if c.GetFileWait().GetResume() {
-		s.receipts.flushLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
+		s.receipts.flushForLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
 	}
 	hooked := s.Hooks.BeforeWrite != nil && board.Says(c)
 	if n := s.member.Node.Load(); n == nil || !n.IsLeader() || hooked { // where it is proposed it is checked as well
@@ -154,7 +154,7 @@ func CheckFromClient(c *boardpb.Command) *boardpb.Result {
 		return refusal.BadField("command.hooked", "the command says what hooks made of it; only the server does", "leave hooked unset")
 	}
 	if fromAnyNode(c) {
-		return ofTheNodes()
+		return onlyFromNodes()
 	}
 	return checkFromOutside(c, limits.MaxRequestBytes)
 }
@@ -197,7 +197,7 @@ func CheckForwarded(c *boardpb.Command) *boardpb.Result {
 	return nil
 }
 
-func ofTheNodes() *boardpb.Result {
+func onlyFromNodes() *boardpb.Result {
 	return refusal.New(boardpb.Code_CODE_FORBIDDEN, "this command is proposed by the nodes themselves",
 		"use the Cluster service (raftboard node …)")
 }
@@ -214,7 +214,7 @@ func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 	switch c.Op.(type) {
 	case *boardpb.Command_Lead, *boardpb.Command_Tick, *boardpb.Command_Level,
 		*boardpb.Command_NodePut, *boardpb.Command_NodeDrop, *boardpb.Command_ScheduleDue:
-		return ofTheNodes()
+		return onlyFromNodes()
 	}
 	if size := proto.Size(c); size > most {
 		r := refusal.New(boardpb.Code_CODE_TOO_LARGE,

@@ -37,7 +37,7 @@ type heldCall struct{ told chan *boardpb.Result }
 func newHeldCalls() *heldCalls { return &heldCalls{calls: map[claimOf][]*heldCall{}} }
 
 // hold makes a place for what a claim comes to. It is made before the claim is proposed, so that
-// nothing is missed, and taken away by letGo.
+// nothing is missed, and taken away by release.
 func (h *heldCalls) hold(of claimOf) *heldCall {
 	call := &heldCall{told: make(chan *boardpb.Result, 1)}
 	h.mu.Lock()
@@ -46,7 +46,7 @@ func (h *heldCalls) hold(of claimOf) *heldCall {
 	return call
 }
 
-func (h *heldCalls) letGo(of claimOf, call *heldCall) {
+func (h *heldCalls) release(of claimOf, call *heldCall) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	rest := slices.DeleteFunc(h.calls[of], func(other *heldCall) bool { return other == call })
@@ -97,7 +97,7 @@ func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 	defer s.heldGate.Leave()
 	of := claimOf{c.GetBoard(), state.WaitID(state.Principal(actor), c.GetLoop(), c.GetSeq(), c.GetIdempotencyKey())}
 	call := s.held.hold(of)
-	defer s.held.letGo(of, call)
+	defer s.held.release(of, call)
 	if deadline, set := ctx.Deadline(); set {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-answerEarly))

@@ -16,13 +16,13 @@ import (
 // goroutine of every publication; this one wakes the thousand that watch, and nobody who watches
 // another board. While it does so, further publications become one.
 type bells struct {
-	mu     sync.Mutex
-	boards map[string]*watched   // those that are
-	access []*boardpb.Credential // as they were: who watches by one that ended hears of it at once
+	mu          sync.Mutex
+	boards      map[string]*watched   // those that are
+	credentials []*boardpb.Credential // as they were: who watches by one that ended hears of it at once
 }
 
 type watched struct {
-	seen  moment
+	seen  boardPosition
 	bells []*bell
 }
 
@@ -36,19 +36,19 @@ type bell struct {
 // answer to the write that they are told of, and the next write.
 const wokenAtOnce = 32
 
-// moment is what changes with everything that a watcher hears of.
-type moment struct {
+// boardPosition is what changes with everything that a watcher hears of.
+type boardPosition struct {
 	exists      bool
 	incarnation string
 	rev         uint64
 }
 
-func momentOf(v *state.View, board string) moment {
+func positionOf(v *state.View, board string) boardPosition {
 	b := v.Board(board)
 	if b == nil {
-		return moment{}
+		return boardPosition{}
 	}
-	return moment{exists: true, incarnation: b.Incarnation(), rev: b.Rev()}
+	return boardPosition{exists: true, incarnation: b.Incarnation(), rev: b.Rev()}
 }
 
 // enter gives a watcher of a board its bell, until leave.
@@ -60,7 +60,7 @@ func (b *bells) enter(board string, v *state.View) *bell {
 	}
 	w := b.boards[board]
 	if w == nil {
-		w = &watched{seen: momentOf(v, board)}
+		w = &watched{seen: positionOf(v, board)}
 		b.boards[board] = w
 	}
 	i := slices.IndexFunc(w.bells, func(one *bell) bool { return one.watchers < wokenAtOnce })
@@ -104,7 +104,7 @@ func (s *Hub) Run(ctx context.Context, n *node.Node) {
 	for {
 		changed := n.Changed()
 		s.Member.UpdateRoster(n.View())
-		for _, bell := range s.bells.look(n.View()) {
+		for _, bell := range s.bells.collectMoved(n.View()) {
 			runtime.Gosched()
 			bell.ring()
 		}
@@ -116,15 +116,15 @@ func (s *Hub) Run(ctx context.Context, n *node.Node) {
 	}
 }
 
-// look answers the bells of the boards that moved since it was called last.
-func (b *bells) look(v *state.View) (moved []*bell) {
+// collectMoved answers the bells of the boards that moved since it was called last.
+func (b *bells) collectMoved(v *state.View) (moved []*bell) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	access := v.Cluster().Credentials // replaced when one changes
-	other := len(access) != len(b.access) || len(access) > 0 && &access[0] != &b.access[0]
-	b.access = access
+	credentials := v.Cluster().Credentials // replaced when one changes
+	credentialsChanged := len(credentials) != len(b.credentials) || len(credentials) > 0 && &credentials[0] != &b.credentials[0]
+	b.credentials = credentials
 	for board, w := range b.boards {
-		if now := momentOf(v, board); now != w.seen || other {
+		if now := positionOf(v, board); now != w.seen || credentialsChanged {
 			w.seen, moved = now, append(moved, w.bells...)
 		}
 	}

@@ -35,7 +35,7 @@ func TestOnlyWatchersOfTheBoardThatMovedAreWoken(t *testing.T) {
 		bells[name] = b.enter(name, machine.View())
 	}
 	look := func() {
-		for _, bell := range b.look(machine.View()) {
+		for _, bell := range b.collectMoved(machine.View()) {
 			bell.ring()
 		}
 	}

@@ -10,32 +10,32 @@ import (
 	"raftboard/transport/internal/limits"
 )
 
-// outlet is a stream that takes one message after the other, and a timer that runs while it takes one.
-type outlet struct {
-	turn chan struct{} // holds one while a message is taken
-	send func(*Sending) error
-	slow *time.Timer
-	last int // bytes of the message before, which the stream must get rid of before it takes another
+// timedSender is a stream that takes one message after the other, and a timer that runs while it takes one.
+type timedSender struct {
+	sending       chan struct{} // holds one while a message is taken
+	send          func(*Sending) error
+	stalled       *time.Timer
+	previousBytes int // bytes of the message before, which the stream must get rid of before it takes another
 }
 
-func newOutlet(send func(*Sending) error) *outlet {
-	o := &outlet{turn: make(chan struct{}, 1), send: send, slow: time.NewTimer(limits.SlowAfter)}
-	o.slow.Stop()
+func newTimedSender(send func(*Sending) error) *timedSender {
+	o := &timedSender{sending: make(chan struct{}, 1), send: send, stalled: time.NewTimer(limits.SlowAfter)}
+	o.stalled.Stop()
 	return o
 }
 
-func (o *outlet) put(ctx context.Context, m *Sending) error {
+func (o *timedSender) put(ctx context.Context, m *Sending) error {
 	select {
-	case o.turn <- struct{}{}:
-		defer func() { <-o.turn }()
+	case o.sending <- struct{}{}:
+		defer func() { <-o.sending }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	before := o.last
-	if o.last = m.bytes.Len(); m.bytes == nil {
-		o.last = proto.Size(m.WatchResponse)
+	previous := o.previousBytes
+	if o.previousBytes = m.bytes.Len(); m.bytes == nil {
+		o.previousBytes = proto.Size(m.WatchResponse)
 	}
-	o.slow.Reset(max(limits.SlowAfter, transfer.Longest(max(before, o.last)))) // an HTTP stream writes this one before it returns
-	defer o.slow.Stop()
+	o.stalled.Reset(max(limits.SlowAfter, transfer.Longest(max(previous, o.previousBytes)))) // an HTTP stream writes this one before it returns
+	defer o.stalled.Stop()
 	return o.send(m)
 }

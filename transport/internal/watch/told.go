@@ -47,26 +47,26 @@ func (c ReadyCodec) Marshal(v any) (mem.BufferSlice, error) {
 	return c.CodecV2.Marshal(v)
 }
 
-// tellings are what watchers were told of late. The first who wants an event makes the message of it and
+// eventCache are what watchers were told of late. The first who wants an event makes the message of it and
 // encodes it, and all others send the same bytes. It keeps nothing alive: what is on its way to nobody
 // goes with the next collection.
-type tellings [toldAtMost]atomic.Pointer[weak.Pointer[telling]]
+type eventCache [eventCacheSize]atomic.Pointer[weak.Pointer[encodedEvent]]
 
-const toldAtMost = 1024
+const eventCacheSize = 1024
 
-// telling is an event as the only one of a message.
-type telling struct {
+// encodedEvent is an event as the only one of a message.
+type encodedEvent struct {
 	Sending
 	values bool
 }
 
-func (t *telling) event() *wirepb.WatchEvent { return t.GetEvents().Events[0] }
+func (t *encodedEvent) event() *wirepb.WatchEvent { return t.GetEvents().Events[0] }
 
 // of answers the message of an event. What is asked for by its pointer is the same event, of the same
 // board and incarnation; only very old ones have a new one each time. key is nil unless the value is wanted.
-func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *telling {
+func (t *eventCache) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *encodedEvent {
 	retained := key.Retains(e.Version)
-	place := &t[(e.Rev+uint64(e.Sub))%toldAtMost]
+	place := &t[(e.Rev+uint64(e.Sub))%eventCacheSize]
 	if last := place.Load(); last != nil && mark == nil {
 		if m := last.Value(); m != nil && m.event().Event == e && (m.event().Entry != nil) == retained && m.values == values {
 			return m
@@ -76,7 +76,7 @@ func (t *tellings) of(e *boardpb.Event, key *state.Key, values bool, mark *board
 	if retained {
 		one.Entry = key.Version(e.Version)
 	}
-	m := &telling{Sending: Sending{WatchResponse: eventsOf(one)}, values: values}
+	m := &encodedEvent{Sending: Sending{WatchResponse: eventsOf(one)}, values: values}
 	if bytes, err := proto.Marshal(m.WatchResponse); err == nil { // or the stream says what is wrong with it
 		m.bytes = mem.BufferSlice{mem.SliceBuffer(bytes)}
 	}
@@ -91,9 +91,9 @@ func eventsOf(events ...*wirepb.WatchEvent) *wirepb.WatchResponse {
 	return &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Events{Events: &wirepb.WatchEvents{Events: events}}}
 }
 
-// together makes one message of several. Each is a field with a list of one in it, so their lists go one
+// joinEvents makes one message of several. Each is a field with a list of one in it, so their lists go one
 // behind the other, under the tag of the first and the length of all.
-func together(page []*telling) *Sending {
+func joinEvents(page []*encodedEvent) *Sending {
 	if len(page) == 1 {
 		return &page[0].Sending
 	}

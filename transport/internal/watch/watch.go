@@ -45,8 +45,8 @@ type Hub struct {
 	Shared   *limits.Gate // those streams
 	AnyKey   bool         // a first write declares its namespace
 
-	bells    bells
-	tellings tellings
+	bells      bells
+	eventCache eventCache
 }
 
 // watch is one watcher: a cursor over the feed of a board, which is replicated state, so
@@ -92,13 +92,15 @@ func (s *Hub) ServeWatch(ctx context.Context, actor *boardpb.Actor, request *wir
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	out, ended := newOutlet(send), make(chan *boardpb.Result, 1)
+	out, ended := newTimedSender(send), make(chan *boardpb.Result, 1)
 	w.send = out.put
-	go func() { ended <- w.feed(ctx, func(ctx context.Context) *boardpb.Result { return w.run(ctx, first) }) }()
+	go func() {
+		ended <- w.runAndReport(ctx, func(ctx context.Context) *boardpb.Result { return w.run(ctx, first) })
+	}()
 	select {
 	case cut := <-ended:
 		return cut
-	case <-out.slow.C: // the feed waits for the stream, which ends with this call
+	case <-out.stalled.C: // the feed waits for the stream, which ends with this call
 		r := s.tooSlow("resume from the rev named, and read faster")
 		r.Rev = w.cursor.Load()
 		return r
@@ -110,15 +112,15 @@ func (s *Hub) tooSlow(hint string) *boardpb.Result {
 	return refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the reader took nothing for %v and its buffer is full", limits.SlowAfter), hint)
 }
 
-// feed does the work of a watch, and says why it ended: to the reader too, if it keeps up. Only who
+// runAndReport does the work of a watch, and says why it ended: to the reader too, if it keeps up. Only who
 // does not wait for the stream can end it, so this is a goroutine of its own, and the call's sleeps.
-func (w *watch) feed(ctx context.Context, run func(context.Context) *boardpb.Result) (cut *boardpb.Result) {
+func (w *watch) runAndReport(ctx context.Context, run func(context.Context) *boardpb.Result) (cut *boardpb.Result) {
 	switch cut = w.hub.Service.Survives(func() *boardpb.Result { return run(ctx) }); {
 	case cut == nil:
 	case cut.Code == boardpb.Code_CODE_SLOW_READER:
 		w.hub.Metrics.Dropped()
 	default:
-		w.put(ctx, cutOf(cut))
+		w.put(ctx, cutMessage(cut))
 	}
 	return cut
 }
@@ -313,23 +315,23 @@ func (w *watch) catchUp(ctx context.Context) (progress bool, cut *boardpb.Result
 		if cut != nil || b.Rev() < w.next {
 			return progress, cut
 		}
-		sent, cut := w.tell(ctx, b)
+		sent, cut := w.sendPage(ctx, b)
 		if progress = progress || sent; cut != nil {
 			return progress, cut
 		}
 	}
 }
 
-// upTo sends all that a board has and the watcher does not.
-func (w *watch) upTo(ctx context.Context, b *state.Board) (cut *boardpb.Result) {
+// sendUpTo sends all that a board has and the watcher does not.
+func (w *watch) sendUpTo(ctx context.Context, b *state.Board) (cut *boardpb.Result) {
 	for cut == nil && w.next <= b.Rev() {
-		_, cut = w.tell(ctx, b)
+		_, cut = w.sendPage(ctx, b)
 	}
 	return cut
 }
 
-// tell sends a message of what a board has and the watcher does not, if any of it matches.
-func (w *watch) tell(ctx context.Context, b *state.Board) (sent bool, cut *boardpb.Result) {
+// sendPage sends a message of what a board has and the watcher does not, if any of it matches.
+func (w *watch) sendPage(ctx context.Context, b *state.Board) (sent bool, cut *boardpb.Result) {
 	page, next, compacted := w.page(b)
 	if compacted != nil {
 		return false, compacted
@@ -338,11 +340,11 @@ func (w *watch) tell(ctx context.Context, b *state.Board) (sent bool, cut *board
 	if len(page) == 0 {
 		return false, nil
 	}
-	m := together(page)
+	m := joinEvents(page)
 	if next > b.Rev() {
 		m = m.live()
 	}
-	cut = w.hand(ctx, m)
+	cut = w.deliver(ctx, m)
 	return cut == nil, cut
 }
 
@@ -375,7 +377,7 @@ func (w *watch) current() (*state.Board, *boardpb.Result) {
 }
 
 // page collects matching events from next on, whole revs only, and the rev to go on from.
-func (w *watch) page(b *state.Board) (page []*telling, next uint64, compacted *boardpb.Result) {
+func (w *watch) page(b *state.Board) (page []*encodedEvent, next uint64, compacted *boardpb.Result) {
 	next = b.Rev() + 1
 	var bytes int
 	var last uint64
@@ -396,7 +398,7 @@ func (w *watch) page(b *state.Board) (page []*telling, next uint64, compacted *b
 		if b.Invalidations() > 0 && key.Retains(e.Version) {
 			mark = query.MarkOf(b, key.Version(e.Version))
 		}
-		m := w.hub.tellings.of(e, key, w.values, mark)
+		m := w.hub.eventCache.of(e, key, w.values, mark)
 		page, last = append(page, m), e.Rev
 		bytes += m.bytes.Len()
 		return true
@@ -442,12 +444,12 @@ func (w *watch) compacted(b *state.Board, oldest uint64) *boardpb.Result {
 
 // put is hand for a message that is for this watcher only.
 func (w *watch) put(ctx context.Context, m *wirepb.WatchResponse) *boardpb.Result {
-	return w.hand(ctx, &Sending{WatchResponse: m})
+	return w.deliver(ctx, &Sending{WatchResponse: m})
 }
 
-// hand gives a message to the stream. One that is gone ends the watch, with an empty Result, which
+// deliver gives a message to the stream. One that is gone ends the watch, with an empty Result, which
 // nobody reads.
-func (w *watch) hand(ctx context.Context, m *Sending) *boardpb.Result {
+func (w *watch) deliver(ctx context.Context, m *Sending) *boardpb.Result {
 	planted.Point("feed-send")
 	if err := w.send(ctx, m); err != nil || ctx.Err() != nil {
 		return &boardpb.Result{}
@@ -473,7 +475,7 @@ func bookmark(rev uint64) *wirepb.WatchResponse {
 	return &wirepb.WatchResponse{Live: true, Message: &wirepb.WatchResponse_Bookmark{Bookmark: &wirepb.Bookmark{Rev: rev}}}
 }
 
-func cutOf(why *boardpb.Result) *wirepb.WatchResponse {
+func cutMessage(why *boardpb.Result) *wirepb.WatchResponse {
 	return &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Cut{Cut: why}}
 }
 

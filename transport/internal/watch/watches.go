@@ -19,26 +19,26 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// watches are those of one client that go on together, on one stream. Who asks for the same is told the
+// sharedStream are those of one client that go on together, on one stream. Who asks for the same is told the
 // same: such watches are one, with several members, so an event is looked for once, encoded once and
 // sent once. A member that falls behind leaves, and comes back when it has caught up by a watch of its own.
-type watches struct {
+type sharedStream struct {
 	hub   *Hub
 	actor *boardpb.Actor
-	out   *outlet
+	out   *timedSender
 
 	mu     sync.Mutex
-	of     map[uint32]*crowd // by the client's number; nil: the stream is over
-	crowds map[string]*crowd // by what they ask for
+	byID   map[uint32]*watchGroup // by the client's number; nil: the stream is over
+	groups map[string]*watchGroup // by what they ask for
 }
 
-// crowd is a watch with several members; guarded by watches.mu.
-type crowd struct {
-	asks    string
-	members []uint32
-	coming  []*wirepb.WatchesRequest // not yet told what the members were
-	come    chan struct{}            // holds one when somebody is coming
-	end     context.CancelFunc
+// watchGroup is a watch with several members; guarded by watches.mu.
+type watchGroup struct {
+	key        string
+	members    []uint32
+	joining    []*wirepb.WatchesRequest // not yet told what the members were
+	hasJoining chan struct{}            // holds one when somebody is coming
+	end        context.CancelFunc
 }
 
 // ServeWatches takes in the watches of one stream until the client ends it. send is called by one
@@ -54,8 +54,8 @@ func (s *Hub) ServeWatches(ctx context.Context, actor *boardpb.Actor,
 	defer s.Shared.Leave()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	all := &watches{hub: s, actor: actor, out: newOutlet(send), of: map[uint32]*crowd{}, crowds: map[string]*crowd{}}
-	defer all.over()
+	all := &sharedStream{hub: s, actor: actor, out: newTimedSender(send), byID: map[uint32]*watchGroup{}, groups: map[string]*watchGroup{}}
+	defer all.leaveAll()
 	age := time.NewTimer(limits.StreamAge)
 	defer age.Stop()
 	ended := make(chan *boardpb.Result, 1)
@@ -65,7 +65,7 @@ func (s *Hub) ServeWatches(ctx context.Context, actor *boardpb.Actor,
 	select {
 	case why := <-ended:
 		return why
-	case <-all.out.slow.C: // whoever sends waits for the stream, which ends with this call
+	case <-all.out.stalled.C: // whoever sends waits for the stream, which ends with this call
 		return s.tooSlow("go on behind what was told, and read faster")
 	case <-age.C:
 		return refusal.NotDone("the stream is old", "open the watches anew, so that load spreads")
@@ -76,7 +76,7 @@ func (s *Hub) ServeWatches(ctx context.Context, actor *boardpb.Actor,
 
 // receive takes requests until there are no more, or one whose answers nobody could tell from another's.
 // Who is refused is cut off, and no other.
-func (a *watches) receive(ctx context.Context, next func() (*wirepb.WatchesRequest, error)) *boardpb.Result {
+func (a *sharedStream) receive(ctx context.Context, next func() (*wirepb.WatchesRequest, error)) *boardpb.Result {
 	for {
 		request, err := next()
 		if err != nil {
@@ -96,16 +96,16 @@ func (a *watches) receive(ctx context.Context, next func() (*wirepb.WatchesReque
 }
 
 // take has a watch join those that ask for the same.
-func (a *watches) take(ctx context.Context, request *wirepb.WatchesRequest) *boardpb.Result {
+func (a *sharedStream) take(ctx context.Context, request *wirepb.WatchesRequest) *boardpb.Result {
 	if where := board.UnknownIn(request); where != "" {
 		return refusal.NewerCaller(where)
 	}
 	if _, from := request.Watch.Start.(*wirepb.WatchRequest_FromRev); !from {
 		return refusal.BadField("start", "a watch goes on here with from_rev", "begin it with Watch")
 	}
-	asks := proto.CloneOf(request.Watch)
-	asks.Start = nil
-	key, err := proto.MarshalOptions{Deterministic: true}.Marshal(asks)
+	filter := proto.CloneOf(request.Watch)
+	filter.Start = nil
+	key, err := proto.MarshalOptions{Deterministic: true}.Marshal(filter)
 	if err != nil {
 		return refusal.BadField("watch", err.Error(), "")
 	}
@@ -114,140 +114,140 @@ func (a *watches) take(ctx context.Context, request *wirepb.WatchesRequest) *boa
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.of == nil {
+	if a.byID == nil {
 		a.hub.Together.Leave()
 		return nil
 	}
-	c := a.crowds[string(key)]
+	c := a.groups[string(key)]
 	if c == nil {
-		c = &crowd{asks: string(key), come: make(chan struct{}, 1)}
+		c = &watchGroup{key: string(key), hasJoining: make(chan struct{}, 1)}
 		ctx, c.end = context.WithCancel(ctx)
-		a.crowds[c.asks] = c
+		a.groups[c.key] = c
 		go a.serve(ctx, c)
 	}
-	a.of[request.Id], c.coming = c, append(c.coming, request)
-	concurrent.Notify(c.come)
+	a.byID[request.Id], c.joining = c, append(c.joining, request)
+	concurrent.Notify(c.hasJoining)
 	return nil
 }
 
-func (a *watches) has(id uint32) bool {
+func (a *sharedStream) has(id uint32) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.of[id] != nil
+	return a.byID[id] != nil
 }
 
 // refuse tells one watch why it ends, if the stream does not.
-func (a *watches) refuse(ctx context.Context, id uint32, why *boardpb.Result) {
-	_ = a.tell(ctx, &Sending{WatchResponse: cutOf(why)}, id)
+func (a *sharedStream) refuse(ctx context.Context, id uint32, why *boardpb.Result) {
+	_ = a.sendTo(ctx, &Sending{WatchResponse: cutMessage(why)}, id)
 	a.drop(id)
 }
 
 // drop forgets watches that ended; those that are gone already do not matter.
-func (a *watches) drop(ids ...uint32) {
+func (a *sharedStream) drop(ids ...uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, id := range ids {
-		c := a.of[id]
+		c := a.byID[id]
 		if c == nil {
 			continue
 		}
-		delete(a.of, id)
+		delete(a.byID, id)
 		a.hub.Together.Leave()
 		c.members = slices.DeleteFunc(c.members, func(m uint32) bool { return m == id })
-		c.coming = slices.DeleteFunc(c.coming, func(r *wirepb.WatchesRequest) bool { return r.Id == id })
-		if len(c.members)+len(c.coming) == 0 {
+		c.joining = slices.DeleteFunc(c.joining, func(r *wirepb.WatchesRequest) bool { return r.Id == id })
+		if len(c.members)+len(c.joining) == 0 {
 			c.end()
-			delete(a.crowds, c.asks)
+			delete(a.groups, c.key)
 		}
 	}
 }
 
-// over forgets all of them.
-func (a *watches) over() {
+// leaveAll forgets all of them.
+func (a *sharedStream) leaveAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for range a.of {
+	for range a.byID {
 		a.hub.Together.Leave()
 	}
-	a.of = nil
+	a.byID = nil
 }
 
 // serve tells a crowd what happens until it has no members. What cuts off the watch that they are ends
 // all of them; who was coming meanwhile is another one then.
-func (a *watches) serve(ctx context.Context, c *crowd) {
-	for request, w := a.next(ctx, c); w != nil; request, w = a.next(ctx, c) {
-		a.joins(c, request)
-		w.send = func(ctx context.Context, m *Sending) error { return a.tell(ctx, m, a.membersOf(c)...) }
-		w.joined, w.admit = c.come, func(ctx context.Context) *boardpb.Result { return a.admit(ctx, c, w) }
-		w.feed(ctx, w.follow)
+func (a *sharedStream) serve(ctx context.Context, c *watchGroup) {
+	for request, w := a.openNext(ctx, c); w != nil; request, w = a.openNext(ctx, c) {
+		a.makeMember(c, request)
+		w.send = func(ctx context.Context, m *Sending) error { return a.sendTo(ctx, m, a.membersOf(c)...) }
+		w.joined, w.admit = c.hasJoining, func(ctx context.Context) *boardpb.Result { return a.admit(ctx, c, w) }
+		w.runAndReport(ctx, w.follow)
 		a.drop(a.membersOf(c)...)
 	}
 }
 
 // admit has those that are coming go on with w. Each is first told what w's members were, a message at
 // a time, so that these never wait for long.
-func (a *watches) admit(ctx context.Context, c *crowd, w *watch) *boardpb.Result {
-	for request, late := a.next(ctx, c); late != nil; request, late = a.next(ctx, c) {
-		for level := false; !level && a.has(request.Id); level = late.next >= w.next {
+func (a *sharedStream) admit(ctx context.Context, c *watchGroup, w *watch) *boardpb.Result {
+	for request, joiner := a.openNext(ctx, c); joiner != nil; request, joiner = a.openNext(ctx, c) {
+		for caughtUp := false; !caughtUp && a.has(request.Id); caughtUp = joiner.next >= w.next {
 			b, cut := w.current()
 			if cut == nil {
-				cut = w.upTo(ctx, b)
+				cut = w.sendUpTo(ctx, b)
 			}
 			if cut != nil {
 				return cut
 			}
-			if late.next < w.next {
-				_, cut = late.tell(ctx, b)
+			if joiner.next < w.next {
+				_, cut = joiner.sendPage(ctx, b)
 			}
 			if cut != nil {
 				a.refuse(ctx, request.Id, cut)
 			}
 		}
-		a.joins(c, request)
+		a.makeMember(c, request)
 	}
 	return nil
 }
 
 // next opens the watch of the next that is coming, to be told alone. Who is refused hears why.
-func (a *watches) next(ctx context.Context, c *crowd) (request *wirepb.WatchesRequest, w *watch) {
+func (a *sharedStream) openNext(ctx context.Context, c *watchGroup) (request *wirepb.WatchesRequest, w *watch) {
 	for {
 		a.mu.Lock()
-		if ctx.Err() != nil || len(c.coming) == 0 {
+		if ctx.Err() != nil || len(c.joining) == 0 {
 			a.mu.Unlock()
 			return nil, nil
 		}
-		request = c.coming[0]
+		request = c.joining[0]
 		a.mu.Unlock()
 		refused := a.hub.Service.Survives(func() (refused *boardpb.Result) {
 			w, _, refused = a.hub.openWatch(ctx, a.actor, request.Watch)
 			return refused
 		})
 		if refused == nil {
-			w.send = func(ctx context.Context, m *Sending) error { return a.tell(ctx, m, request.Id) }
+			w.send = func(ctx context.Context, m *Sending) error { return a.sendTo(ctx, m, request.Id) }
 			return request, w
 		}
 		a.refuse(ctx, request.Id, refused)
 	}
 }
 
-// joins makes a member of who is coming, unless it left.
-func (a *watches) joins(c *crowd, request *wirepb.WatchesRequest) {
+// makeMember makes a member of who is coming, unless it left.
+func (a *sharedStream) makeMember(c *watchGroup, request *wirepb.WatchesRequest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if i := slices.Index(c.coming, request); i >= 0 {
-		c.coming, c.members = slices.Delete(c.coming, i, i+1), append(c.members, request.Id)
+	if i := slices.Index(c.joining, request); i >= 0 {
+		c.joining, c.members = slices.Delete(c.joining, i, i+1), append(c.members, request.Id)
 	}
 }
 
-func (a *watches) membersOf(c *crowd) []uint32 {
+func (a *sharedStream) membersOf(c *watchGroup) []uint32 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Clone(c.members)
 }
 
-// tell sends a message to some watches. It writes the fields of a WatchesResponse itself, since the
+// sendTo sends a message to some watches. It writes the fields of a WatchesResponse itself, since the
 // message in it has its bytes already.
-func (a *watches) tell(ctx context.Context, m *Sending, ids ...uint32) error {
+func (a *sharedStream) sendTo(ctx context.Context, m *Sending, ids ...uint32) error {
 	if len(ids) == 0 {
 		return nil
 	}
