@@ -19,10 +19,13 @@ type credentialEnds struct {
 // due tells whether a tick should record the time that has passed since the last entry.
 func (e *credentialEnds) due(cluster *boardpb.ClusterRecord, sinceStamp time.Duration) bool {
 	all, now := cluster.GetCredentials(), cluster.GetTMs()
-	if len(all) != len(e.seen) || len(all) > 0 && &all[0] != &e.seen[0] || e.next != 0 && e.next <= now {
+	listChanged := len(all) != len(e.seen) || len(all) > 0 && &all[0] != &e.seen[0]
+	nextHasExpired := e.next != 0 && e.next <= now
+	if listChanged || nextHasExpired {
 		e.seen, e.next = all, 0
 		for _, c := range all {
-			if c.RevokedBy == "" && c.ExpiresTMs > now && (e.next == 0 || c.ExpiresTMs < e.next) {
+			isValid := c.RevokedBy == "" && c.ExpiresTMs > now
+			if isValid && (e.next == 0 || c.ExpiresTMs < e.next) {
 				e.next = c.ExpiresTMs
 			}
 		}

@@ -60,7 +60,10 @@ func (g *guardedTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddres
 	for {
 		err := g.pastDeadConnections(func() error { return g.Transport.RequestPreVote(id, to, req, resp) })
 		decided := err == nil && (resp.Granted || resp.Term > req.Term)
-		if decided || g.askAgain == nil || !g.askAgain(req.Term) || g.campaign.Load() != req {
+		if decided || g.askAgain == nil || !g.askAgain(req.Term) {
+			return err
+		}
+		if g.campaign.Load() != req { // the next campaign began during the pause
 			return err
 		}
 	}

@@ -18,7 +18,10 @@ const busyAfter = 100 * time.Millisecond
 // The answer may pass a read fence: raft raises its term before it votes, so this node has voted in no newer one.
 func (g *guardedTransport) answerBusy(rpc *raft.RPC) bool {
 	r, isAppend := rpc.Command.(*raft.AppendEntriesRequest)
-	if !isAppend || !isHeartbeat(r) || g.muted.Load() || g.position == nil {
+	if !isAppend || !isHeartbeat(r) {
+		return false
+	}
+	if g.muted.Load() || g.position == nil {
 		return false
 	}
 	term, lastLog := g.position()

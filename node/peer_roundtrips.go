@@ -52,6 +52,11 @@ func (l *pingedLink) unreachable() bool {
 	return l.failures > 1 || l.inFlight && time.Since(l.began) > pingOverdue
 }
 
+// isFailingOrLate is a weaker sign than unreachable. A ping is not late while the member answers other requests.
+func (l *pingedLink) isFailingOrLate() bool {
+	return l.failures > 0 || l.inFlight && min(time.Since(l.began), time.Since(l.answered)) > pingOverdue/2
+}
+
 // toMajority is the round trip to the nearest majority of the voters, which a commit at this node would take.
 func (t *roundTrips) toMajority() time.Duration { return time.Duration(t.majority.Load()) }
 
@@ -98,7 +103,7 @@ func (t *roundTrips) votersMissing(members []raft.Server) (voters, missing int) 
 			continue
 		}
 		voters++
-		if l := t.links[s.ID]; l != nil && (l.failures > 0 || l.inFlight && min(time.Since(l.began), time.Since(l.answered)) > pingOverdue/2) {
+		if l := t.links[s.ID]; l != nil && l.isFailingOrLate() {
 			missing++
 		}
 	}

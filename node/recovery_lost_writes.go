@@ -157,7 +157,9 @@ func (g *historyGuard) wantsOverlap(mark *commitMark, r *raft.AppendEntriesReque
 		return false
 	}
 	ours := g.stored(mark.Index)
-	g.compared = ours == nil || ours.Term != mark.Term || len(r.Entries) > 0 && r.PrevLogEntry < mark.Index || !g.n.takesAppendAfter(mark.Index-1)
+	lacksMarkedEntry := ours == nil || ours.Term != mark.Term // then there is nothing to compare
+	overlapsAlready := len(r.Entries) > 0 && r.PrevLogEntry < mark.Index
+	g.compared = lacksMarkedEntry || overlapsAlready || !g.n.takesAppendAfter(mark.Index-1)
 	return !g.compared
 }
 

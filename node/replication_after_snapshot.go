@@ -12,7 +12,8 @@ type snapshotEnd struct{ index, term uint64 }
 func (n *Node) matchSnapshotEnd(request any) any {
 	r, isAppend := request.(*raft.AppendEntriesRequest)
 	end := n.restores.end.Load()
-	if !isAppend || end == nil || *end != (snapshotEnd{r.PrevLogEntry, r.PrevLogTerm}) || n.history.stored(end.index) != nil {
+	followsSnapshot := isAppend && end != nil && *end == (snapshotEnd{r.PrevLogEntry, r.PrevLogTerm})
+	if !followsSnapshot || n.history.stored(end.index) != nil {
 		return request
 	}
 	// A log that goes on in an older term never committed, and clearDivergentLog removes it at the next start.
@@ -28,5 +29,6 @@ func (n *Node) matchSnapshotEnd(request any) any {
 // that is sent back there goes on to a snapshot, which may be too old to help.
 func (n *Node) takesAppendAfter(index uint64) bool {
 	end := n.restores.end.Load()
-	return index == 0 || n.history.stored(index) != nil || end != nil && end.index == index
+	endsSnapshot := end != nil && end.index == index
+	return index == 0 || n.history.stored(index) != nil || endsSnapshot
 }

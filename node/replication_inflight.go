@@ -19,7 +19,11 @@ func (n *Node) Replicating() (bytes int, waited time.Duration) {
 	bytes, waited = p.flyingBytes, time.Since(p.movedAt)
 	slow := max(waited, p.round) > maxPending
 	p.mu.Unlock()
-	if bytes == 0 || !slow || !n.IsLeader() || n.raft.LastIndex() == n.raft.CommitIndex() || !n.hearsMajority() {
+	if bytes == 0 || !slow || !n.IsLeader() {
+		return 0, 0
+	}
+	waitsForOwnDisk := n.raft.LastIndex() == n.raft.CommitIndex() // all that is stored has committed
+	if waitsForOwnDisk || !n.hearsMajority() {
 		return 0, 0
 	}
 	return bytes, waited

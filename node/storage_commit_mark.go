@@ -79,7 +79,9 @@ func decodeMark(record []byte) (*commitMark, error) {
 // excludes tells whether no log can hold both the marked entry and an entry of this index and term.
 // Terms never fall along a log.
 func (m *commitMark) excludes(index, term uint64) bool {
-	return index > 0 && (index <= m.Index && term > m.Term || index >= m.Index && term < m.Term)
+	earlierWithHigherTerm := index <= m.Index && term > m.Term
+	laterWithLowerTerm := index >= m.Index && term < m.Term
+	return index > 0 && (earlierWithHigherTerm || laterWithLowerTerm)
 }
 
 // commitMarker keeps the mark of a running node.

@@ -16,11 +16,12 @@ const advertiseHint = "give the name or address by which the other nodes reach t
 // it may listen on a wildcard; checkJoin then lets nobody join it.
 func (c *Config) validateAdvertised() error {
 	for _, a := range []struct{ port, listen, told string }{{"grpc", c.GRPCAddr, c.AdvertiseGRPC}, {"raft", c.RaftAddr, c.AdvertiseRaft}} {
+		hasNoOwnAddress := a.told == "" && wire.Wildcard(a.listen)
 		switch {
 		case a.told != "" && !dialable(a.told):
 			return &ConfigError{Setting: "advertise", Problem: fmt.Sprintf("other nodes cannot dial %q", a.told),
 				Hint: fmt.Sprintf("%s, or with a port: --advertise-%s HOST:PORT", advertiseHint, a.port)}
-		case a.told == "" && wire.Wildcard(a.listen) && len(c.Join) > 0 && !c.ManagesCertificates():
+		case hasNoOwnAddress && len(c.Join) > 0 && !c.ManagesCertificates(): // a node that manages them chooses an address itself
 			return &ConfigError{Setting: a.port + "-addr", Problem: a.listen + " stands for all interfaces, so it needs --advertise", Hint: advertiseHint}
 		}
 	}
@@ -29,8 +30,11 @@ func (c *Config) validateAdvertised() error {
 
 func dialable(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
+	if err != nil || port == "" || wire.Wildcard(addr) {
+		return false
+	}
 	_, notIP := netip.ParseAddr(host)
-	return err == nil && port != "" && !wire.Wildcard(addr) && (notIP == nil || !strings.ContainsAny(host, ":/, "))
+	return notIP == nil || !strings.ContainsAny(host, ":/, ")
 }
 
 // warnOfLocalRaftPort catches a forgotten --raft-addr, with which nodes found a cluster and never elect a leader.

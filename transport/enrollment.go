@@ -41,7 +41,10 @@ type Enrollment struct {
 
 // ManagesCertificates tells whether the node issues its own certificates, because it is told to or did so before.
 func (c *Config) ManagesCertificates() bool {
-	return c.Enrollment.Init || c.Enrollment.JoinString != "" || c.TLS == (certs.Paths{}) && c.Auth == AuthToken && Enrolled(c.DataDir)
+	if c.Enrollment.Init || c.Enrollment.JoinString != "" {
+		return true
+	}
+	return c.TLS == (certs.Paths{}) && c.Auth == AuthToken && Enrolled(c.DataDir)
 }
 
 // Enrolled tells whether a data directory is that of a node which manages its own certificates.
@@ -101,7 +104,7 @@ func (s *Server) enroll(ctx context.Context) error {
 			Hint: fmt.Sprintf("run this as the node's user; if this is that user, run as root: chown -R %d %q", os.Geteuid(), store.Dir())}
 	case err != nil:
 		return &node.DirError{Dir: cfg.DataDir, What: err.Error(), Cause: err, Hint: "delete that file; a member does not need it"}
-	case member && (!store.Enrolled() || !store.HasAuthority() && s.holdsDevData()): // an adoption may have been cut short
+	case member && s.needsAdoption(store):
 		if err := s.adopt(); err != nil {
 			return err
 		}
@@ -111,8 +114,10 @@ func (s *Server) enroll(ctx context.Context) error {
 		in, _ = invite.Parse(cfg.Enrollment.JoinString, invite.Join) // Validate has read it
 	}
 
-	switch id, _, _ := SplitToken(in.Token); {
-	case id != "" && !member && (id != record.Credential || !store.HasAuthority()):
+	id, _, _ := SplitToken(in.Token)
+	wantsToJoin := id != "" && !member
+	switch {
+	case wantsToJoin && (id != record.Credential || !store.HasAuthority()): // the string is new, or its first use was cut short
 		record, err = s.askToJoin(ctx, in, id)
 	case id != "" && id != record.Credential:
 		err = s.checkSameCluster(in)
@@ -137,9 +142,16 @@ func (s *Server) enroll(ctx context.Context) error {
 	return s.issueCertificate()
 }
 
+// needsAdoption tells that the data of a member has never had an authority, or that its adoption was cut short.
+func (s *Server) needsAdoption(store enroll.Store) bool {
+	return !store.Enrolled() || !store.HasAuthority() && s.holdsDevData()
+}
+
 // needsOwnAddress tells whether a port listens on all interfaces, and nobody has said what to advertise for it.
 func (c *Config) needsOwnAddress() bool {
-	return c.AdvertiseGRPC == "" && wire.Wildcard(c.GRPCAddr) || c.AdvertiseRaft == "" && wire.Wildcard(c.RaftAddr)
+	grpcNeedsOne := c.AdvertiseGRPC == "" && wire.Wildcard(c.GRPCAddr)
+	raftNeedsOne := c.AdvertiseRaft == "" && wire.Wildcard(c.RaftAddr)
+	return grpcNeedsOne || raftNeedsOne
 }
 
 // orOwnAddress returns what to advertise for a port. Port 0 stands for the one that it listens on.

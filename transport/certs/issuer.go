@@ -14,7 +14,8 @@ func (f *Files) Issuer() *x509.Certificate {
 	var issuer *x509.Certificate
 	for _, cert := range chain {
 		for _, root := range bundle {
-			if (cert.Equal(root) || cert.CheckSignatureFrom(root) == nil) && (issuer == nil || root.NotAfter.After(issuer.NotAfter)) {
+			vouches := cert.Equal(root) || cert.CheckSignatureFrom(root) == nil
+			if vouches && (issuer == nil || root.NotAfter.After(issuer.NotAfter)) {
 				issuer = root
 			}
 		}

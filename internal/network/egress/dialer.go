@@ -61,8 +61,11 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		case <-askProxy:
 			tunnel = start(ctx, func() (net.Conn, error) { return via.tunnel(ctx, addr, d.open) })
 		case a := <-direct:
+			if a.err == nil {
+				return a.conn, nil
+			}
 			// A node that was reached directly has most likely stopped, and a proxy that hangs must not delay the failover.
-			if a.err == nil || tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
+			if tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
 				return a.conn, a.err
 			}
 			if failure.direct = a.err; tunnel == nil {

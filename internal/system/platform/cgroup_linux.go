@@ -51,7 +51,11 @@ func cgroupDirs(mountinfo, kind, group string) (dirs []string) {
 	for line := range strings.Lines(mountinfo) {
 		before, after, _ := strings.Cut(line, " - ")
 		mount, system := strings.Fields(before), strings.Fields(after)
-		if len(mount) < 5 || len(system) < 3 || system[0] != kind || kind == "cgroup" && !hasMemory(system[2]) {
+		if len(mount) < 5 || len(system) < 3 {
+			continue
+		}
+		// Version 1 mounts a hierarchy for each controller, and only that of the memory has the limit.
+		if system[0] != kind || kind == "cgroup" && !hasMemory(system[2]) {
 			continue
 		}
 		top, at := strings.TrimSuffix(mount[3], "/"), mount[4]

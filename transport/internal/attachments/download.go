@@ -141,13 +141,18 @@ func (s *Service) read(ctx context.Context, at place, file *boardpb.Attachment, 
 			before := from
 			err := s.readPart(ctx, at, p, from-start, end-start, func(data []byte) error { from += uint64(len(data)); return each(data) })
 			// A store hangs up on a slow reader, so a read that got somewhere is opened again.
-			if err != nil && (from == before || isLost(err) || refusalIn(err) != nil || errors.Is(err, blob.ErrSilent)) {
+			if err != nil && (from == before || !isBrokenRead(err)) {
 				return err
 			}
 		}
 		start += p.Size
 	}
 	return nil
+}
+
+// isBrokenRead tells an error of the connection to the store from one that another try would meet again.
+func isBrokenRead(err error) bool {
+	return !isLost(err) && refusalIn(err) == nil && !errors.Is(err, blob.ErrSilent)
 }
 
 func (s *Service) readPart(ctx context.Context, at place, p part, from, to uint64, each func([]byte) error) error {

@@ -328,7 +328,10 @@ func (s *Service) InUse() bool {
 		return false
 	}
 	files, _ := s.node().View().StoredTotals()
-	return s.Configured || files > 0 || s.own.last() != nil || s.recentFailure().isOutage()
+	if s.Configured || files > 0 {
+		return true
+	}
+	return s.own.last() != nil || s.recentFailure().isOutage() // somebody has tried in vain
 }
 
 func (s *Service) noteFailure(err error) {
@@ -418,7 +421,13 @@ func (s *Service) Review(ctx context.Context, nodes []*wirepb.NodeState) {
 		return
 	}
 	for _, n := range nodes {
-		if store := n.Attachments; store != nil && (store.Problem == "" && problem != "" || store.Problem == "not_shared" || store.Problem == "no_store") {
+		store := n.Attachments
+		if store == nil {
+			continue
+		}
+		isNew := store.Problem == "" && problem != ""
+		isAboutSharing := store.Problem == "not_shared" || store.Problem == "no_store"
+		if isNew || isAboutSharing {
 			store.Problem, store.Detail = problem, detail
 		}
 	}

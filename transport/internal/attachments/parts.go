@@ -48,7 +48,8 @@ func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) 
 				if err == nil {
 					m.HashState, err = hashState()
 				}
-				if err == nil && end < u.record.Size && (end == last || end-u.stored >= checkpointBytes || time.Since(checkpointAt) >= time.Second) {
+				checkpointIsDue := end == last || end-u.stored >= checkpointBytes || time.Since(checkpointAt) >= time.Second
+				if err == nil && end < u.record.Size && checkpointIsDue {
 					checkpointAt, err = time.Now(), u.putCheckpoint(ctx, m)
 				}
 				if err == nil {

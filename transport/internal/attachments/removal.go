@@ -77,7 +77,11 @@ func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nod
 // mayHaveFiles is false for a node that does not answer, or whose probe has found a store without the cluster's files.
 func mayHaveFiles(n *wirepb.NodeState) bool {
 	store := n.Attachments
-	return store != nil && (store.Proof != "" || store.Problem != "wrong_store" && store.Problem != "not_shared")
+	if store == nil {
+		return false
+	}
+	lacksFiles := store.Problem == "wrong_store" || store.Problem == "not_shared"
+	return store.Proof != "" || !lacksFiles
 }
 
 // dropPresent deletes from needed the hashes that this node's store has, or that the cluster never stored. It only lists

@@ -161,7 +161,7 @@ func uploadGone() error {
 func (u *upload) resume(ctx context.Context, view *state.View, token string) error {
 	id, checkpoint, _ := strings.Cut(token, ".")
 	known, own := view.Upload(id), u.record
-	if known == nil || !isID(checkpoint) || known.Owner != own.Owner || known.Board != own.Board || known.Principal != own.Principal || known.Size != own.Size {
+	if known == nil || !isID(checkpoint) || !isSameUpload(known, own) {
 		return uploadGone()
 	}
 	u.change(func() { u.at.upload, own.Id = id, id })
@@ -181,6 +181,12 @@ func (u *upload) resume(ctx context.Context, view *state.View, token string) err
 		}
 	}
 	return u.renew(ctx, "")
+}
+
+// isSameUpload keeps a caller from continuing an upload of another cluster, board or principal, or with another size.
+func isSameUpload(known *boardpb.Upload, own *boardpb.UploadBegin) bool {
+	sameOrigin := known.Owner == own.Owner && known.Board == own.Board && known.Principal == own.Principal
+	return sameOrigin && known.Size == own.Size
 }
 
 // limitRepeats ends an upload that so many more bytes would take past twice its size. The parts of a repeated piece cannot

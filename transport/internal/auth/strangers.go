@@ -45,5 +45,6 @@ func (s *Authenticator) knows(ctx context.Context) bool {
 	md, _ := metadata.FromIncomingContext(ctx)
 	token, refused := bearer(md)
 	cert, n := certs.Certificate(ctx), s.Member.Node.Load()
-	return refused == nil && n != nil && (token != "" || cert != nil) && findCaller(n.View(), token, cert) != nil
+	hasCredential := refused == nil && (token != "" || cert != nil)
+	return hasCredential && n != nil && findCaller(n.View(), token, cert) != nil
 }

@@ -43,7 +43,8 @@ func openBucket(location string) (*bucket, error) {
 	}
 	given := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
 	endpoint, err := url.Parse(cmp.Or(given, "https://s3.amazonaws.com"))
-	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
+	isHTTP := err == nil && (endpoint.Scheme == "http" || endpoint.Scheme == "https")
+	if !isHTTP || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("AWS_ENDPOINT_URL must be a URL without a path, such as https://s3.example.com:9000")
 	}
 	options := &minio.Options{Secure: endpoint.Scheme == "https", Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")), MaxRetries: 3}

@@ -107,7 +107,8 @@ func profileSettings(profile string) (settings []string, _ error) {
 		path := cmp.Or(given, filepath.Join(cmp.Or(home, "~"), ".aws", f.name))
 		paths = append(paths, path)
 		text, err := os.ReadFile(path)
-		if errors.Is(err, fs.ErrNotExist) || err != nil && profile == "" && given == "" { // a service is often locked out of its home
+		isOptional := profile == "" && given == "" // no setting names the file, and a service is often locked out of its home
+		if errors.Is(err, fs.ErrNotExist) || err != nil && isOptional {
 			continue
 		} else if err != nil {
 			return nil, err

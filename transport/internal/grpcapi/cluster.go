@@ -122,7 +122,10 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 		}
 	}
 	reachable, need := len(voters)-len(missing), len(voters)/2+1
-	if len(voters) == 0 || reachable >= need || ctx.Err() != nil || f.Member.Leader() != nil {
+	if len(voters) == 0 || reachable >= need {
+		return nil
+	}
+	if ctx.Err() != nil || f.Member.Leader() != nil { // the count was cut short, or is out of date
 		return nil
 	}
 	lost := refusal.NotDone(

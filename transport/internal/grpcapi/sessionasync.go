@@ -24,8 +24,12 @@ import (
 func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, cmd := c.Service, request.GetApply().GetCommand()
 	n := c.Member.Node.Load()
-	if cmd == nil || n == nil || s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil || service.HasReport(cmd) ||
-		service.WaitOf(cmd) > 0 || cmd.MayRunAsJob() || board.AboutFiles(cmd) {
+	hasHooks := s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil
+	if cmd == nil || n == nil || hasHooks {
+		return false
+	}
+	mayBeHeld := service.WaitOf(cmd) > 0 || cmd.MayRunAsJob()
+	if mayBeHeld || service.HasReport(cmd) || board.AboutFiles(cmd) {
 		return false
 	}
 	if s.MayDeclare(n, cmd) {
@@ -82,8 +86,11 @@ func (c *session) refuseCommand(id uint64, cmd *boardpb.Command, r *boardpb.Resu
 // a goroutine. What it answers is what read does.
 func (c *session) startGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, read := c.Service, request.GetRead()
-	if read.GetGet() == nil || read.Consistency > wirepb.Consistency_CONSISTENCY_LINEARIZABLE || s.Hooks.AfterRead != nil ||
-		c.Member.Node.Load() == nil || c.Member.Node.Load().Outage() != nil { // a read that times out here would not hear the cause
+	isLinearizableGet := read.GetGet() != nil && read.Consistency <= wirepb.Consistency_CONSISTENCY_LINEARIZABLE
+	if !isLinearizableGet || s.Hooks.AfterRead != nil {
+		return false
+	}
+	if c.Member.Node.Load() == nil || c.Member.Node.Load().Outage() != nil { // a read that times out here would not hear the cause
 		return false
 	}
 	refused := s.Enter()
@@ -164,7 +171,8 @@ func (c *session) collectAnswers(ctx context.Context) {
 		if a.err != nil {
 			r = refusal.ResultOf(a.err)
 		}
-		if again := refusal.WasNotDone(r) && !a.abandoned; again || r.File != nil || query.NeedsMarks(r) {
+		mayTryAgain := refusal.WasNotDone(r) && !a.abandoned
+		if mayTryAgain || r.File != nil || query.NeedsMarks(r) { // a file's status and the marks may have to wait for a View
 			c.finishInGoroutine(ctx, a, r, a.leader)
 			continue
 		}

@@ -166,8 +166,12 @@ func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn
 func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) bool {
 	sameSecret := func(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 	n := c.port.Member.Node.Load()
-	return slices.EqualFunc(c.md[auth.TokenHeader], tokens, sameSecret) && slices.Equal(c.md[auth.AsHeader], names) && c.md[auth.UserHeader][0] == defaultName &&
-		n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
+	sameTokens := slices.EqualFunc(c.md[auth.TokenHeader], tokens, sameSecret)
+	sameNames := slices.Equal(c.md[auth.AsHeader], names) && c.md[auth.UserHeader][0] == defaultName
+	if !sameTokens || !sameNames {
+		return false
+	}
+	return n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
 }
 
 // Drain refuses new requests, and waits until the running ones have answered or ctx ends.

@@ -20,7 +20,8 @@ const MaxAnswerBytes = MaxMessageBytes - 64<<10
 // FitResultOf is FitResult, but does not measure the answer to a plain write, which is always small. Measuring a
 // Result costs as much as encoding it.
 func FitResultOf(c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
-	if (c.GetSet() != nil || c.GetAppend() != nil) && r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && len(r.Ended) == 0 {
+	isPlainWrite := c.GetSet() != nil || c.GetAppend() != nil
+	if isPlainWrite && r.GetOutcome() == boardpb.Outcome_OUTCOME_OK && len(r.Ended) == 0 {
 		return r
 	}
 	return FitResult(r)

@@ -34,7 +34,11 @@ func (m *Local) Roster() *Roster {
 func (m *Local) UpdateRoster(view *state.View) {
 	old, nodes := m.Roster(), view.Cluster().Nodes
 	if old.HTTP != nil && slices.EqualFunc(old.nodes, nodes, func(a, b *boardpb.Node) bool {
-		return a == b || a.Id == b.Id && a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl && a.Removed == b.Removed
+		if a == b {
+			return true
+		}
+		sameAddresses := a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl
+		return a.Id == b.Id && sameAddresses && a.Removed == b.Removed
 	}) {
 		return
 	}

@@ -50,7 +50,8 @@ func (q quorum) canLose() (spare int) {
 	works := make([][]bool, len(able))
 	for i, a := range able {
 		for _, b := range able {
-			works[i] = append(works[i], !blocked(a, b) && !blocked(b, a) && !q.tooFar(a, b) && !q.tooFar(b, a))
+			connected := !blocked(a, b) && !blocked(b, a)
+			works[i] = append(works[i], connected && !q.tooFar(a, b) && !q.tooFar(b, a))
 		}
 	}
 	for survives(works, make([]bool, len(able)), 0, spare+1, q.voters/2+1) {
@@ -89,8 +90,10 @@ func survives(works [][]bool, lost []bool, first, more, majority int) bool {
 // helps tells whether a node could acknowledge the next write. Every node is unready for a moment after a start or an
 // election, which does not count against it.
 func (q quorum) helps(n *wirepb.NodeState) bool {
-	return answeringVoter(n) && !q.lags(n) && n.Condition != receivingSnapshot &&
-		(n.Ready || isBehind(n.Condition) || n.Condition == awaitsLeader)
+	if !answeringVoter(n) || q.lags(n) || n.Condition == receivingSnapshot {
+		return false
+	}
+	return n.Ready || isBehind(n.Condition) || n.Condition == awaitsLeader
 }
 
 func answeringVoter(n *wirepb.NodeState) bool {

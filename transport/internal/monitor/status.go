@@ -153,7 +153,8 @@ func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 			troubled++
 		}
 	}
-	if answer.NoMajority = !local && !isReceivingLog && voters > 0 && reachable <= voters/2; answer.NoMajority {
+	lacksMajority := voters > 0 && reachable <= voters/2
+	if answer.NoMajority = lacksMajority && !local && !isReceivingLog; answer.NoMajority {
 		answer.Warnings = append(answer.Warnings,
 			"this node reaches no majority of the voters: bring the others back, or, if they are gone for good, see `raftboard recover --help`")
 	}

@@ -69,7 +69,8 @@ func (s *Monitor) need(ctx context.Context) need {
 	others := slices.Delete(slices.Clone(states), i, i+1)
 	for _, a := range others { // one that lags, or reaches only this node, cannot stand in for it
 		linked := func(b *wirepb.NodeState) bool { return a != b && !blocked(a, b) && !blocked(b, a) }
-		a.Ready = a.Ready && !q.lags(a) && (len(others) == 1 || slices.ContainsFunc(others, linked))
+		reachesAnother := len(others) == 1 || slices.ContainsFunc(others, linked)
+		a.Ready = a.Ready && !q.lags(a) && reachesAnother
 	}
 	return needOf(self, others, s.Member.Leader() != nil)
 }

@@ -46,8 +46,9 @@ const firstContactMs = 10_000
 // raftPortWarnings names the nodes that answer on their gRPC port, but have never heard from the leader on their Raft port.
 func raftPortWarnings(leader *wirepb.Leader, nodes []*wirepb.NodeState) (warnings []string) {
 	for _, n := range nodes {
-		if leader != nil && n.Id != leader.NodeId && n.Role == "follower" && n.LastLog == 0 && n.LastContactMs < 0 && n.UptimeMs > firstContactMs &&
-			!isBehind(n.Condition) {
+		isFollower := leader != nil && n.Id != leader.NodeId && n.Role == "follower"
+		neverHeard := n.LastLog == 0 && n.LastContactMs < 0 && !isBehind(n.Condition)
+		if isFollower && neverHeard && n.UptimeMs > firstContactMs {
 			warnings = append(warnings, fmt.Sprintf("node %s has not heard from the leader: check that the other nodes can reach its Raft port, %s", n.Name, n.RaftAddr))
 		}
 	}

@@ -260,7 +260,11 @@ func (f *Forwarder) Heard(leader string, term uint64) {
 	defer f.mu.Unlock()
 	f.leaderless = leader == ""
 	for kind, s := range f.current {
-		if s != nil && (s.term < term || leader != "" && s.to != leader) {
+		if s == nil {
+			continue
+		}
+		toFormerLeader := leader != "" && s.to != leader
+		if s.term < term || toFormerLeader {
 			s.cancel()
 			f.current[kind] = nil
 		}

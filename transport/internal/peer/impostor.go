@@ -65,14 +65,18 @@ func (e *Enlistment) answersAs(ctx context.Context, addr string, n *boardpb.Node
 	ctx, cancel := context.WithTimeout(ctx, e.Links.patience(n.Id))
 	defer cancel()
 	hello, err := e.whoAnswers(ctx, addr, n.Id)
-	return err == nil && hello.Refused == "" && hello.GetNode().GetId() == n.Id && !sameAddrs(hello.Node, n)
+	if err != nil || hello.Refused != "" {
+		return false
+	}
+	return hello.GetNode().GetId() == n.Id && !sameAddrs(hello.Node, n)
 }
 
 // rivalOf reads from an answer where another process with this node's id runs: it is the
 // one that answered, or the one a refusal names in its list of nodes. "" is none.
 func (e *Enlistment) rivalOf(a helloAnswer) string {
 	if n := a.hello.GetNode(); n.GetId() == e.self.Id {
-		if a.hello.ClusterId != "" && (!sameAddrs(n, e.self) || a.process != "" && a.process != e.process) {
+		isOtherProcess := a.process != "" && a.process != e.process // older binaries do not say
+		if a.hello.ClusterId != "" && (!sameAddrs(n, e.self) || isOtherProcess) {
 			return a.addr
 		}
 		return ""

@@ -39,7 +39,13 @@ type written interface {
 
 // wrote relies on a worker's loop running one job at a time.
 func (c caller) wrote(w written) bool {
-	return w.GetAuthor() == c.name && (!c.isJob || c.item != nil && w.GetLoop() == c.loop && isSinceGrant(c.item, w))
+	if w.GetAuthor() != c.name {
+		return false
+	}
+	if !c.isJob {
+		return true
+	}
+	return c.item != nil && w.GetLoop() == c.loop && isSinceGrant(c.item, w)
 }
 
 func isSinceGrant(l *boardpb.Lease, w written) bool {

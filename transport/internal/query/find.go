@@ -155,7 +155,11 @@ func (s *scan) fetch(hits []rank.Hit, walkFrom func(key string, each func(record
 	ids := slices.Sorted(maps.Keys(places))
 	for i, from := range s.landmarks {
 		isNear := func() bool {
-			return len(ids) > 0 && (i+1 == len(s.landmarks) || ids[0] < s.landmarks[i+1].id) && s.spend(0)
+			if len(ids) == 0 {
+				return false
+			}
+			beforeNextLandmark := i+1 == len(s.landmarks) || ids[0] < s.landmarks[i+1].id
+			return beforeNextLandmark && s.spend(0)
 		}
 		if !isNear() {
 			continue

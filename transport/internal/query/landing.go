@@ -54,8 +54,11 @@ func completed(l *boardpb.Lease, generation uint64) bool {
 func landingOf(l *boardpb.Lease, stored *boardpb.ReviewNote) *wirepb.Landing {
 	const maxFiles, maxName, maxProblem, maxRef = 100, 256, 1024, 2048
 	var note landnote.Note
-	if json.Unmarshal(stored.Note, &note) != nil || note.Branch == "" || note.Commit != "" && !landnote.IsCommit(note.Commit) ||
-		len(note.Ref) > maxRef || !refForm.MatchString(note.Ref) {
+	if json.Unmarshal(stored.Note, &note) != nil || note.Branch == "" {
+		return nil
+	}
+	hasBadCommit := note.Commit != "" && !landnote.IsCommit(note.Commit)
+	if hasBadCommit || len(note.Ref) > maxRef || !refForm.MatchString(note.Ref) {
 		return nil
 	}
 	out := &wirepb.Landing{Branch: oneLine([]byte(note.Branch), maxName), Stage: stageOf(l, stored.Generation, note),
@@ -88,13 +91,15 @@ func stageOf(l *boardpb.Lease, generation uint64, note landnote.Note) string {
 	underWay := slices.Contains([]string{landnote.Working, landnote.Waiting, landnote.Checking, landnote.HeldUp}, note.Stage)
 	last := isLastAttempt(l, generation)
 	postponed := l.GetState() == boardpb.LeaseState_LEASE_STATE_FREE && l.EndedBy == boardpb.EndedBy_ENDED_BY_RELEASED
+	passesWorkOn := underWay && note.Next != nil
+	leftWorkBehind := note.Stage == landnote.Saved || note.Stage == landnote.HeldUp || passesWorkOn
 	switch {
 	case note.Stage == landnote.Unchanged,
 		note.Stage == landnote.Landed && note.Commit != "" && completed(l, generation),
 		note.Stage == landnote.HeldUp && last && postponed,
 		underWay && last && l.State == boardpb.LeaseState_LEASE_STATE_HELD:
 		return note.Stage
-	case (note.Stage == landnote.Saved || note.Stage == landnote.HeldUp || underWay && note.Next != nil) && hasSavedWork(note):
+	case leftWorkBehind && hasSavedWork(note):
 		return landnote.Saved
 	case underWay && note.Ref != "":
 		return landnote.Abandoned

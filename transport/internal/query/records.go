@@ -46,7 +46,14 @@ func (s *records) isEverything() bool { return s.pattern.String() == "**" }
 func (s *records) hasKey(key string) bool { return s.pattern.Match(key) && s.b.Scope().Reaches(key) }
 
 func (s *records) has(surface boardpb.Surface) bool {
-	return board.Has(s.b.Settings(), surface) == nil && (surface == boardpb.Surface_SURFACE_KV || !s.keysOnly && s.isEverything() && s.b.Scope() == nil)
+	if board.Has(s.b.Settings(), surface) != nil {
+		return false
+	}
+	if surface == boardpb.Surface_SURFACE_KV {
+		return true
+	}
+	// Messages and files have no key, so a pattern or a credential with a key scope leaves them out.
+	return !s.keysOnly && s.isEverything() && s.b.Scope() == nil
 }
 
 func (s *records) walk(from string, each func(record) bool) {
@@ -80,7 +87,8 @@ const prefetched = 16
 // walkKey visits what a key holds, and those of its older versions that were appended or that an item names.
 func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(record) bool) (more bool) {
 	return s.versions(key, k, 0, e, func(r record, searched bool) bool {
-		return !searched || s.isCopy(e) || s.copiesDeleted(e) || each(r)
+		isLeftOut := !searched || s.isCopy(e) || s.copiesDeleted(e)
+		return isLeftOut || each(r)
 	})
 }
 
@@ -196,8 +204,11 @@ func (s *records) isSuperseded(r record) bool {
 	if r.entry == nil {
 		return r.message != nil && s.b.SupersededBy(r.message.Sequence) > 0
 	}
+	if r.replaced || s.copiesReplaced(r.entry) {
+		return true
+	}
 	l := s.itemOf(r.entry)
-	return r.replaced || s.copiesReplaced(r.entry) || l.GetRetried() != nil && l.Retried.ResultRef == refOf(r.entry)
+	return l.GetRetried() != nil && l.Retried.ResultRef == refOf(r.entry) // a result that was sent back
 }
 
 func (s *records) isInvalidated(r record) bool {

@@ -18,7 +18,10 @@ import (
 // holdsUpNotices warns if a rule can keep the notices of a stall from their worker, and otherwise returns "".
 func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) string {
 	limits := r.Paused || r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
-	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED || !r.Matcher.HasItemsOf(t.Post) || !b.Scope().Overlaps(r.Matcher) {
+	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED {
+		return ""
+	}
+	if !r.Matcher.HasItemsOf(t.Post) || !b.Scope().Overlaps(r.Matcher) {
 		return ""
 	}
 	return fmt.Sprintf("the rule of %s covers %s*, so it can hold up the notices of the trigger %s; move the rule to a pattern that leaves them out", r.Pattern, t.Post, t.Name)

@@ -28,7 +28,8 @@ func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop str
 		request.Ranker, request.Passage = about.rankEntries, about.passage
 	}
 	request.Hides = hidesCopies(b, slices.Concat(request.Subscribe, q.Pinned))
-	if !q.Mine && !b.Past() && (q.Job != nil || loop != "") {
+	mayBeJob := q.Job != nil || loop != ""
+	if !q.Mine && !b.Past() && mayBeJob {
 		if job := inbox.NewReader(b, inbox.Query{Name: request.Viewer, Job: q.Job, HeldBy: loop}).Job; job != nil {
 			hideOnlyJob(b, &request, callerOf(b, request.Viewer, job))
 		}
@@ -104,7 +105,10 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 		if i < 0 && b.Past() { // a view must not fail because the history of another key is gone
 			return all.isInvalidated(record{entry: e})
 		}
-		return i >= 0 && viewed[i].isCopy(e) || all.copiesDeleted(e) || all.copiesReplaced(e) || all.isInvalidated(record{entry: e})
+		if i >= 0 && viewed[i].isCopy(e) { // the view shows the cause itself
+			return true
+		}
+		return all.copiesDeleted(e) || all.copiesReplaced(e) || all.isInvalidated(record{entry: e})
 	}
 }
 

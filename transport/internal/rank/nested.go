@@ -23,9 +23,9 @@ func (d *Decoder) Value(value []byte, source string) []byte {
 		return text
 	}
 	isString := value[0] == '"'
-	mayBePart := len(text) >= shortestPart || bytes.IndexByte(text, '"') >= 0
+	mayBePart := isString && (len(text) >= shortestPart || bytes.IndexByte(text, '"') >= 0)
 	switch {
-	case isString && mayBePart && !isDocument(text) && jsonFileSource.MatchString(source):
+	case mayBePart && !isDocument(text) && jsonFileSource.MatchString(source):
 		return d.nested().unescaped(text)
 	case isString:
 		return d.Plain(text)

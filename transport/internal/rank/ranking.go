@@ -128,7 +128,10 @@ type topHits struct {
 }
 
 func (l *topHits) mayTake(hit Hit) bool {
-	return l.bar == nil || hit.tier < l.bar.tier || hit.tier == l.bar.tier && hit.Score >= l.bar.Score
+	if l.bar == nil {
+		return true
+	}
+	return hit.tier < l.bar.tier || hit.tier == l.bar.tier && hit.Score >= l.bar.Score
 }
 
 func (l *topHits) add(hit Hit) {

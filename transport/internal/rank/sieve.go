@@ -41,7 +41,9 @@ func newSieve() *sieve {
 func (s *sieve) add(word []byte) {
 	s.words[sieveHash(word)] = true
 	for second, class := range classes {
-		if len(word) == 1 && class == 0 || len(word) > 1 && word[1] == byte(second) {
+		endsWord := len(word) == 1 && class == 0
+		continuesWord := len(word) > 1 && word[1] == byte(second)
+		if endsWord || continuesWord {
 			s.texts[second<<8|int(word[0])], s.texts[second<<8|int(word[0]&^smallBit)] = 1, 1
 		}
 	}

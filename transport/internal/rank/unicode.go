@@ -26,7 +26,10 @@ func hasNoSpaces(r rune) bool {
 // isAccent tells the marks that people leave out when they type: accents, the vowels of Hebrew and Arabic, the soft
 // hyphen and variation selectors. Other marks spell a word.
 func isAccent(r rune) bool {
-	return r == '\u00ad' || (r <= 0x06ff || 0xfe00 <= r && r <= 0xfe0f) && unicode.Is(unicode.Mn, r)
+	const softHyphen, lastArabic = '\u00ad', 0x06ff
+	isVariationSelector := 0xfe00 <= r && r <= 0xfe0f
+	mayBeLeftOut := r <= lastArabic || isVariationSelector
+	return r == softHyphen || mayBeLeftOut && unicode.Is(unicode.Mn, r)
 }
 
 // splitUnicode splits a run of bytes that has no separator of ASCII. Normalizing may shift places within the run.

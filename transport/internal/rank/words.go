@@ -117,7 +117,11 @@ func (s *splitter) endIdentifier(at int) {
 		} else if r != '_' {
 			s.folded = append(s.folded, byte(r)|smallBit)
 		}
-		if len(s.folded) > from && (i+1 == len(s.letters) || r == '_' || !isSmallASCII(s.letters[i+1]) && beginsPart(s.letters, i+1)) {
+		endsPart := i+1 == len(s.letters) || r == '_'
+		if !endsPart && !isSmallASCII(s.letters[i+1]) { // most letters are small, which saves the call
+			endsPart = beginsPart(s.letters, i+1)
+		}
+		if endsPart && len(s.folded) > from {
 			s.emit(s.folded[from:], at)
 			from, parts = len(s.folded), parts+1
 		}
@@ -134,5 +138,8 @@ func beginsPart(letters []rune, i int) bool {
 		return false
 	}
 	lowerAt := func(i int) bool { return i < len(letters) && isLower(letters[i]) }
-	return lowerAt(i-1) || lowerAt(i+1) && (letters[i+1] != 's' || lowerAt(i+2))
+	if lowerAt(i - 1) {
+		return true
+	}
+	return lowerAt(i+1) && (letters[i+1] != 's' || lowerAt(i+2)) // a lone s is the plural of an acronym
 }

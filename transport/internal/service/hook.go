@@ -60,7 +60,8 @@ func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*board
 		c.Hooked = s.askHook(ctx, c, b)
 		c.Hooked.Last = n == hookRepeats
 		r, leader := s.Propose(ctx, c)
-		if c.Hooked.Last || r.Replayed || r.Outcome != boardpb.Outcome_OUTCOME_CONFLICT || r.Field != board.FieldHook {
+		fileChanged := r.Outcome == boardpb.Outcome_OUTCOME_CONFLICT && r.Field == board.FieldHook
+		if c.Hooked.Last || r.Replayed || !fileChanged {
 			return r, leader
 		}
 	}

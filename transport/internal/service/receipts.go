@@ -297,7 +297,8 @@ func (s *Service) ReadResult(ctx context.Context, c *boardpb.Command, r *boardpb
 		return
 	}
 	all := showingResult(r, nil)
-	if s.Hooks.AfterRead != nil && (len(all) > 0 || c.GetFileView() != nil && r.Outcome == boardpb.Outcome_OUTCOME_OK) {
+	showsFile := c.GetFileView() != nil && r.Outcome == boardpb.Outcome_OUTCOME_OK
+	if s.Hooks.AfterRead != nil && (len(all) > 0 || showsFile) {
 		s.tellHook(ctx, &Exchange{Board: c.Board, Actor: c.Actor, Loop: c.Loop, CallID: c.CallId, Operation: operationOf(c), Message: r})
 	}
 	if n := s.member.Node.Load(); len(all) > 0 && n != nil {

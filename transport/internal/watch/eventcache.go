@@ -62,13 +62,18 @@ type encodedEvent struct {
 
 func (t *encodedEvent) event() *wirepb.WatchEvent { return t.GetEvents().Events[0] }
 
+// matches tells whether t is the message of this event, with its value or without as the watcher needs it.
+func (t *encodedEvent) matches(e *boardpb.Event, hasEntry, values bool) bool {
+	return t.event().Event == e && (t.event().Entry != nil) == hasEntry && t.values == values
+}
+
 // of answers the message of an event. What is asked for by its pointer is the same event, of the same
 // board and incarnation; only very old ones have a new one each time. key is nil unless the value is wanted.
 func (t *eventCache) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *encodedEvent {
 	retained := key.Retains(e.Version)
 	place := &t[(e.Rev+uint64(e.Sub))%eventCacheSize]
 	if last := place.Load(); last != nil && mark == nil {
-		if m := last.Value(); m != nil && m.event().Event == e && (m.event().Entry != nil) == retained && m.values == values {
+		if m := last.Value(); m != nil && m.matches(e, retained, values) {
 			return m
 		}
 	}
