@@ -6,7 +6,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// credentialTickEvery bounds the board time that an idle cluster loses, towards a credential's end, when its leader changes.
+// credentialTickEvery is the longest time between two ticks while a credential is due to expire. A change of the leader loses
+// the time since the last log entry, so this bounds how much later the credential then ends.
 const credentialTickEvery = time.Minute
 
 // credentialEnds finds out when the next credential expires. Board time moves only with log entries, so without a tick

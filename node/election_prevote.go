@@ -16,7 +16,8 @@ func (n *Node) campaignPause() time.Duration {
 	return patience + rand.N(patience)
 }
 
-// campaignLoop makes a follower campaign that has had no leader since its start, or none for a heartbeat timeout.
+// campaignLoop starts a campaign early on a follower that has had no leader since its start, or none for a heartbeat timeout. It
+// does not run if the operator has set that timeout.
 func (n *Node) campaignLoop() {
 	for n.given.Heartbeat == 0 {
 		select {
@@ -27,7 +28,8 @@ func (n *Node) campaignLoop() {
 		if n.raft.State() != raft.Follower || time.Since(n.raft.LastContact()) < n.cfg.Timing.Heartbeat {
 			continue
 		}
-		// Raft looks for its leader at once when its heartbeat timeout gets shorter.
+		// Raft has no call for that, but it checks for its leader at once when its heartbeat timeout gets shorter. So the loop
+		// lengthens the timeout by a nanosecond, and sets it back.
 		usual := n.raft.ReloadableConfig()
 		longer := usual
 		longer.HeartbeatTimeout++

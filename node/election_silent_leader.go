@@ -44,7 +44,7 @@ type leaderHeard struct {
 	at   time.Time
 }
 
-// note is told of each request when it arrives, and again when raft has taken it.
+// note is called for each request of a leader: with queued when it arrives, and without when raft has taken it.
 func (h *hearing) note(request any, queued bool) {
 	var term uint64
 	switch r := request.(type) {
@@ -106,6 +106,7 @@ func (n *Node) AwaitSilence(ctx context.Context) bool {
 	return n.staysQuiet(ctx, n.silentAfter())
 }
 
+// staysQuiet waits until no leader has been heard for so long. It returns false if one is heard first, or if ctx ends.
 func (n *Node) staysQuiet(ctx context.Context, length time.Duration) bool {
 	hearing, listen := &n.transport.hearing, n.listenFor()
 	for interval := listen; ; {

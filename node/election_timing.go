@@ -56,8 +56,9 @@ func (n *Node) patience() time.Duration {
 	return min(n.nearPatience()+3*n.transport.trips.farthestVoter(), n.cfg.Timing.Heartbeat)
 }
 
-// electionTrips is how many round trips pass between a leader's last word and the first commit of the next one: three in
-// patience, one each for the poll, the pre-vote and the vote, two to match the logs, and two for a retransmission.
+// electionTrips is how many round trips pass between a leader's last message and the first commit of the next leader: three in
+// patience, one to ask the other followers, one each for the pre-vote and the vote, two to match the logs, and two for a
+// retransmission.
 const electionTrips = 10
 
 // ElectionDelay is how much longer than on a local network it takes to replace a silent leader. It is zero

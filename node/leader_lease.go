@@ -15,7 +15,9 @@ import (
 const busyAfter = 100 * time.Millisecond
 
 // answerBusy answers a heartbeat of the current term, and reports whether it did. It changes nothing in raft (RAFT P1).
-// The answer may pass a read fence: raft raises its term before it votes, so this node has voted in no newer one.
+//
+// The leader may count this answer when it confirms its leadership for a read. That is safe, because raft raises its term before
+// it votes, so this node has voted in no newer term.
 func (g *guardedTransport) answerBusy(rpc *raft.RPC) bool {
 	r, isAppend := rpc.Command.(*raft.AppendEntriesRequest)
 	if !isAppend || !isHeartbeat(r) {
@@ -36,7 +38,8 @@ func isBusyAnswer(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesRespon
 	return isHeartbeat(req) && !resp.Success
 }
 
-// sendHeartbeat sends a heartbeat of raft's. Once that is overdue, the next answer on another connection ends the wait.
+// sendHeartbeat sends one of raft's heartbeats. Once that is overdue, any answer of the same follower on another connection
+// counts as its answer.
 func (g *guardedTransport) sendHeartbeat(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	ownReq, ownResp, done := *req, new(raft.AppendEntriesResponse), make(chan error, 1) // raft uses both again
 	g.running.Go(func() { done <- g.sendAppend(id, to, &ownReq, ownResp) })

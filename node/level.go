@@ -16,8 +16,9 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// levelSteps raises the feature level one at a time. A binary of level 2 stops at a level that it does not know
-// only if the cluster is at level 2 by then. At level 1 it would refuse the command and go on with the old rules.
+// levelSteps returns the commands that raise the feature level, one level each. No level may be skipped: a binary of level 2
+// stops at a level that it does not know only if the cluster is at level 2 by then. At level 1 it would refuse the command, and
+// go on with the old rules.
 func levelSteps(from, to uint32) (commands []*boardpb.Command) {
 	for level := max(from, 1) + 1; level <= to; level++ {
 		commands = append(commands, levelCommand(level))
@@ -106,7 +107,8 @@ func (n *Node) confirmLevel(ctx context.Context, id raft.ServerID, level uint32)
 	return err
 }
 
-// lockLevel keeps the level from rising between the admission of a node and its record.
+// lockLevel serialises the changes of the members' records and of the feature level. So the level cannot rise between the
+// admission of a node and the write of its record.
 func (n *Node) lockLevel(ctx context.Context) (unlock func(), err error) {
 	select {
 	case n.levelLock <- struct{}{}:
@@ -137,8 +139,8 @@ func checkLevel(cmd *boardpb.Command, cluster *boardpb.ClusterRecord) *boardpb.R
 	return refusal
 }
 
-// warnOfLateHold logs that the cluster is already above Config.MaxLevel, and tells whether it did.
-// The node keeps running, because its binary knows the rules and the cluster needs its vote.
+// warnOfLateHold logs a warning if the cluster is already above Config.MaxLevel, and tells whether it did. The node keeps
+// running, because its binary knows the rules and the cluster needs its vote.
 func (n *Node) warnOfLateHold() bool {
 	level := n.fsm.View().Cluster().GetLevel()
 	if level <= n.cfg.MaxLevel {

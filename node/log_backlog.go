@@ -68,7 +68,8 @@ func (p *pacedLog) GetLog(index uint64, entry *raft.Log) error {
 	}
 }
 
-// admits counts only earlier entries. Later ones may have been read for a follower, and cannot be applied before this one.
+// admits tells whether Raft may have this entry now, and notes its size. It counts only the earlier entries that wait to be
+// applied. Later ones may have been read for a follower, and cannot be applied before this one.
 func (p *pacedLog) admits(index uint64, size int) bool {
 	applied, entriesAhead, bytesAhead := p.progress.applied(), 0, 0
 	p.mu.Lock()

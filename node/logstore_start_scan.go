@@ -11,10 +11,11 @@ type skimmingLog interface {
 	Skim(index uint64, entry *raft.Log) (dataBytes int, err error)
 }
 
-// startScan follows the pass that raft makes at its start, in order, over the entries behind the snapshot. Raft looks
-// only for configurations then, and reads each entry again to apply it, so the pass gets commands without their data.
+// startScan speeds up a start. Raft then reads all entries after the snapshot in order, only to find the configurations, and
+// later reads each again to apply it. startScan recognises the reads of that first pass, so that they can skip the data of
+// commands.
 type startScan struct {
-	log  skimmingLog // nil: every read is a whole one
+	log  skimmingLog // nil if the log cannot skip data
 	next atomic.Uint64
 	last uint64
 }

@@ -11,6 +11,9 @@ import (
 	"raftboard/fsm/state"
 )
 
+// The default memory budget and disk budget follow the smallest member. So the leader asks each member for its memory and the
+// size of its volume, and keeps them in that member's record.
+
 const (
 	askCapacityEach = 10 * time.Second      // a member may have restarted with other limits, and volumes fill and grow
 	firstAskAgain   = 10 * time.Millisecond // the pause after a leadership or a level begins; it doubles up to housekeepEach
@@ -25,11 +28,11 @@ const (
 // capacityWatch is what a leader remembers of its questions to one member.
 type capacityWatch struct {
 	asked           time.Time
-	larger, smaller int // the answers in a row in which the volume was clearly so
+	larger, smaller int // the answers in a row in which the volume was clearly larger or smaller than its record
 }
 
-// followCapacity keeps each member's memory and volume in its record while this node leads, because the default
-// budgets follow the smallest. It starts as soon as a leadership or a level does: the first post may be a large one.
+// followCapacity keeps the records current while this node leads. It asks at once after an election or a rise of the feature
+// level, because the first write may be a large one.
 func (n *Node) followCapacity() {
 	if n.cfg.CapacityOf == nil && n.cfg.MemoryOf == nil {
 		return
@@ -86,7 +89,8 @@ func (n *Node) capacityOf(ctx context.Context, id string) (*boardpb.Node, error)
 	return &boardpb.Node{MemoryBytes: memory}, err
 }
 
-// recordCapacity logs memory and volume in one command, because a member with only the first ends the disk budget.
+// recordCapacity writes a member's memory and volume in one command, because a record with memory but no volume switches the
+// disk budget off.
 func (n *Node) recordCapacity(id string, watch *capacityWatch) error {
 	ctx, cancel := context.WithTimeout(n.ctx, dutyTimeout)
 	defer cancel()

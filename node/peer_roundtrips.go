@@ -125,6 +125,7 @@ func (t *roundTrips) all() map[string]time.Duration {
 	return all
 }
 
+// sumUpLocked computes the round trips to the nearest majority and to the farthest voter.
 func (t *roundTrips) sumUpLocked() {
 	voters, farthest := 1, time.Duration(0)
 	answering := []time.Duration{0} // this node

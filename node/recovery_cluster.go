@@ -47,7 +47,7 @@ func Replaces(clusterID, otherID string) bool {
 	return origin == otherOrigin && recovered > otherRecovered
 }
 
-// recoverAt calls moment after each change on the disk.
+// recoverAt is Recover at a given time. It calls afterChange after each change on the disk, so that tests can crash it there.
 func (s *Survivor) recoverAt(now time.Time, afterChange func()) (clusterID, oldDataDir string, err error) {
 	defer values.Recover(&err)
 	if s.fatal != nil {

@@ -18,16 +18,19 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// This file keeps a leader that lacks acknowledged writes from overwriting them.
+//
+// Raft promises that every later leader holds every committed entry, as long as no voter forgets what it stored.
+// A voter that starts from an old copy of its data has forgotten, and can elect a leader that lacks acknowledged
+// writes. The library would then overwrite them on the nodes that still have them. So each request of a leader is
+// compared with the commit mark, the newest entry that this node knows to be committed, before raft sees it.
+// Every refusal below is a proof that the promise was broken.
+//
 // The check has two gaps:
 //   - The node's log begins with its newest committed entry, and the other history used the same term twice. It compares only the
 //     index and the term of that entry, which agree.
 //   - The leader sends a snapshot, after 100 or more leader changes. The node may be unable to compare the two histories, and
 //     then takes the snapshot.
-
-// Raft promises that every later leader holds every committed entry, as long as no voter forgets what it stored.
-// A voter that starts from an old copy of its data has forgotten, and can elect a leader that lacks acknowledged
-// writes. The library would then overwrite them on the nodes that still have them. So each request of a leader is
-// compared with the commit mark before raft sees it. Every refusal below is a proof that the promise was broken.
 
 // ErrLostWrites is the cause of a node's stop when its leader lacks entries that the node knows to be committed.
 var ErrLostWrites = errors.New("acknowledged writes are missing from the cluster's log")
@@ -39,7 +42,7 @@ const LostWritesNote = "lacks acknowledged writes"
 // election takes fewer, and is spared that round trip.
 const silentHeartbeats = 10
 
-// historyGuard belongs to the goroutine that receives from peers.
+// historyGuard checks the requests of leaders against the commit mark. It belongs to the goroutine that receives from peers.
 type historyGuard struct {
 	n *Node
 

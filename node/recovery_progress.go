@@ -9,7 +9,7 @@ import (
 // reportTimer paces the log lines of work that may take long.
 type reportTimer struct{ last time.Time }
 
-// due is true once in each sayEvery after its first call.
+// due returns true once in each interval of sayEvery, counted from its first call.
 func (t *reportTimer) due() bool {
 	now := time.Now()
 	if t.last.IsZero() {

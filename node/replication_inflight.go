@@ -2,8 +2,9 @@ package node
 
 import "time"
 
-// flyingBytesFor bounds the entries that wait for a majority. Where the last one took far longer than a round trip, the link
-// or the disk is full, and more bytes would only delay the renewals behind them.
+// flyingBytesFor bounds the bytes of the entries that wait for a majority. round is how long the last entry took to commit, and
+// trip is the network's round trip. If the first is far longer, the link or the disk is saturated, and more bytes would only
+// delay the lease renewals behind them.
 func flyingBytesFor(round, trip time.Duration) int {
 	if round > 2*trip+maxPending/2 {
 		return maxBatchBytes
@@ -11,8 +12,9 @@ func flyingBytesFor(round, trip time.Duration) int {
 	return maxFlyingBytes
 }
 
-// Replicating returns the bytes of the entries that wait for a majority, and for how long none has got one. It returns
-// zeros unless commits are slow although this node leads, has stored them, and a majority answers its heartbeats.
+// Replicating describes a leader whose commits wait for a slow link. It returns the bytes of the entries that wait for a
+// majority, and the time since the last of them moved on. It returns zeros unless commits are slow although this node leads, has
+// stored the entries, and gets a majority's answers to its heartbeats.
 func (n *Node) Replicating() (bytes int, waited time.Duration) {
 	p := n.proposer
 	p.mu.Lock()

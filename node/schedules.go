@@ -9,10 +9,11 @@ import (
 	"raftboard/internal/schedule"
 )
 
-// dueAtOnce is how many due times are on their way at once, and so the most that one log entry holds.
+// dueAtOnce is how many commands for due schedules are proposed at once, and so the most that one log entry holds.
 const dueAtOnce = 32
 
-// runSchedules puts due times into the log while this node leads. Whatever fails is still due a second later.
+// runSchedules proposes a command for each schedule that is due, while this node leads. It needs no retry, because a schedule
+// whose command fails is still due a second later.
 func (n *Node) runSchedules() {
 	var planner schedule.Planner
 	var plannedIn uint64

@@ -12,8 +12,9 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// finishDespiteReaders takes the outcome of closing a snapshot on Windows. The library renames the new folder and
-// removes the oldest, and gives up if a virus scanner or a slow download has a file open. That would end the node.
+// finishDespiteReaders handles the error of closing a snapshot on Windows. At that point the library renames the new folder and
+// removes the oldest, and it gives up if a virus scanner or a slow download has a file open. That would end the node, so this
+// repeats the rename, and leaves a failed removal for later.
 func (s steadySnapshots) finishDespiteReaders(id string, err error) error {
 	if rename, is := errors.AsType[*os.LinkError](err); is {
 		const rounds = 30 // each waits for two seconds, and the scan of a large snapshot takes longer

@@ -2,7 +2,7 @@ package node
 
 import "github.com/hashicorp/raft"
 
-// stateSize is what a state says of its size without a walk.
+// stateSize holds the two sizes that a state keeps count of: its live bytes and its memory.
 type stateSize struct{ live, memory uint64 }
 
 func (n *Node) stateSize() stateSize {
@@ -13,7 +13,7 @@ func (n *Node) stateSize() stateSize {
 // noteSnapshotted is called when a snapshot of the present state is begun, or has been restored.
 func (n *Node) noteSnapshotted() { n.space.snapshotted.Store(new(n.stateSize())) }
 
-// nextSnapshotBytes estimates a snapshot of the present state from the kept ones, of which the newest comes first.
+// nextSnapshotBytes estimates the size of a snapshot of the present state. kept lists the stored snapshots, the newest first.
 func (n *Node) nextSnapshotBytes(kept []*raft.SnapshotMeta) uint64 {
 	now, then := n.stateSize(), n.space.snapshotted.Load()
 	if len(kept) == 0 || then == nil {
@@ -25,9 +25,9 @@ func (n *Node) nextSnapshotBytes(kept []*raft.SnapshotMeta) uint64 {
 	return now.snapshotBytes(*then, uint64(kept[0].Size))
 }
 
-// snapshotBytes estimates the snapshot of a state from that of an earlier one. Beside the live bytes, a snapshot holds
-// records such as leases and events, which shrink with the memory that they count. Each snapshot corrects the
-// estimate, so a wrong one causes no endless row of snapshots.
+// snapshotBytes estimates the size of a snapshot of s, given that the earlier state then had one of bytesThen. Beside the live
+// bytes, a snapshot holds records such as leases and events, which are taken to shrink in proportion to the state's memory. Each
+// snapshot corrects the estimate, so a wrong one cannot cause an endless series of snapshots.
 func (s stateSize) snapshotBytes(then stateSize, bytesThen uint64) uint64 {
 	const mostJobLogs = 256 << 20 // which count neither as live bytes nor as memory
 	// Anything beyond this bound was the second copy of a board that was being forked.

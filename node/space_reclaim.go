@@ -16,9 +16,9 @@ import (
 // whose volume gets tight gives them up, because it would otherwise stop for certain.
 
 const (
-	fitShare       = 16      // a snapshot begins only if this fraction of its estimate is free beside it
-	roomCheckBytes = 1 << 20 // of a snapshot are written between two looks at the free space
-	abandonBelow   = 4 << 20 // free bytes
+	fitShare       = 16      // a snapshot begins only if its estimated size and a sixteenth more are free
+	roomCheckBytes = 1 << 20 // so much of a snapshot is written between two checks of the free space
+	abandonBelow   = 4 << 20 // with fewer free bytes, a running snapshot is given up
 
 	recheckAfter = 5 * time.Minute // a failed read of a snapshot may have had a temporary cause, such as too many open files
 )
@@ -86,8 +86,8 @@ func (n *Node) makeRoomForSnapshot(bytes uint64) bool {
 	return free >= needed
 }
 
-// roomToGoOn gives up a snapshot of snapshotLoop before it fills the volume. It did fit at its beginning, but other nodes
-// on the volume may have begun theirs at the same time.
+// roomToGoOn returns an error that ends a snapshot of snapshotLoop before it fills the volume. The snapshot did fit at its
+// beginning, but other nodes on the volume may have begun theirs at the same time.
 func (n *Node) roomToGoOn() error {
 	if !n.space.optionalSnapshot.Load() || !n.isTight() {
 		return nil
@@ -109,7 +109,8 @@ func (n *Node) giveUpSpares() error {
 	return err
 }
 
-// notingDamage wraps the start's restore, so that keepOneSnapshot never relies on a snapshot which that has refused.
+// notingDamage wraps the function that restores a snapshot at the start. It notes the snapshots that fail, so that
+// keepOneSnapshot never relies on one of them.
 func (s *space) notingDamage(restore func(id string) error) func(id string) error {
 	return func(id string) error {
 		err := restore(id)
@@ -133,7 +134,7 @@ func (n *Node) keepOneSnapshot() uint64 {
 	}
 	newest := kept[0]
 	isRecheckDue := n.space.damage != nil && time.Since(n.space.checkedAt) >= recheckAfter
-	if n.space.checked != newest.ID || isRecheckDue { // guardedLog's proof may be weeks old
+	if n.space.checked != newest.ID || isRecheckDue { // the check when it was written may be weeks old
 		n.space.checked, n.space.damage = newest.ID, n.cuts.verify(newest.ID)
 		n.space.checkedAt = time.Now()
 		if n.space.damage != nil {
@@ -166,7 +167,8 @@ func (n *Node) removeSnapshot(meta *raft.SnapshotMeta) error {
 	return os.RemoveAll(path + ".tmp")
 }
 
-// cutLogBefore keeps what a running follower still lacks, because that one may have no room to receive a snapshot.
+// cutLogBefore deletes the log entries before an index, but for a short tail. It keeps what a running follower still lacks,
+// because that follower may have no room to receive a snapshot.
 func (n *Node) cutLogBefore(index uint64) error {
 	for _, follower := range n.Status().Contacts {
 		if follower.Alive {

@@ -15,7 +15,7 @@ const (
 	reserveFileName = "reserve"
 	reserveBytes    = 2 * wal.DefaultSegment
 	reserveStep     = 2 << 20            // written in one second where space cannot be allocated, so that the log never waits long for the disk
-	reserveFrom     = wal.DefaultSegment // of live bytes; with fewer, a purge frees nothing worth it
+	reserveFrom     = wal.DefaultSegment // with fewer live bytes there is no reserve, because a purge would free too little
 )
 
 func (s Stores) reservePath() string { return filepath.Join(s.raftDir, reserveFileName) }

@@ -10,7 +10,7 @@ import "raftboard/internal/system/platform"
 //	1.5  the log back to the oldest snapshot, since one is due when the log has grown by half of it
 //	0.5  the search indexes
 //
-// Results may go a quarter beyond the budget, which makes 8.75.
+// That makes 7. The results of jobs may take the boards a quarter beyond the disk budget, which makes 8.75.
 const volumeCopies = 9
 
 // Volume returns how many bytes this node's data may take on its volume, and how many copies of the disk budget must

@@ -91,7 +91,7 @@ type commitMarker struct {
 	mark    atomic.Pointer[commitMark]
 	dirty   atomic.Bool
 	failing atomic.Bool
-	refused bool // of the goroutine that applies: nothing is applied any more
+	refused bool // admit has found a conflict; only the goroutine that applies uses it
 }
 
 // load reads the stored mark. A snapshot that is restored afterwards may raise it.
@@ -175,7 +175,7 @@ type markFile struct {
 
 	mu     sync.Mutex
 	file   *os.File
-	linked bool // its name is durable; of Sync
+	linked bool // its name is durable; only Sync uses it
 }
 
 func (f *markFile) Load() ([]byte, error) {

@@ -11,6 +11,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A node keeps large values in a scratch file and not in memory (package valuefile). The space of a removed value becomes free
+// only after a garbage collection. So this file starts collections when the boards have shrunk, and returns the free space to
+// the file system.
+
 const (
 	valuesFileName = "values"
 	trimValuesEach = 2 * time.Second
@@ -82,7 +86,8 @@ type shrinkWatch struct {
 	looksLeft  int // of those that follow a shrink
 }
 
-// needsCollection takes the size of the boards, and that of the values in the file.
+// needsCollection is called at each look, with the size of the boards and that of the values in the file. It tells whether to
+// collect garbage now.
 func (w *shrinkWatch) needsCollection(size, stored uint64) bool {
 	w.peak = max(w.peak, size)
 	stillShrinks := size < w.last

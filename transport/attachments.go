@@ -8,7 +8,7 @@ import (
 	"raftboard/transport/internal/blob"
 )
 
-// assembleAttachments does not reach for the store, because one that is down must not keep a node from starting.
+// assembleAttachments makes no call to the store, because one that is down must not keep a node from starting.
 func (s *Server) assembleAttachments() error {
 	store, err := s.cfg.attachmentStore()
 	if err != nil {

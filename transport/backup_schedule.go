@@ -83,7 +83,7 @@ func (s *Server) takeBackups(n *node.Node) {
 	}
 }
 
-// backupSource shows a node to its schedule.
+// backupSource implements backups.Source for a node.
 type backupSource struct {
 	*node.Node
 	service *service.Service

@@ -6,7 +6,7 @@ const (
 	// AsHeader is the metadata by which a caller states its name under --auth off, and by which an
 	// operator acts as somebody else. As NAME:ROLE,ROLE it gives up its other roles.
 	AsHeader = auth.AsHeader
-	// UserHeader is whom a caller takes itself for under --auth off if it states no name.
+	// UserHeader is the metadata with the default name of a caller under --auth off. It counts only without AsHeader.
 	UserHeader = auth.UserHeader
 	// ClientHeader is the metadata by which a client program names itself and its version.
 	ClientHeader = auth.ClientHeader

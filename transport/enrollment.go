@@ -214,7 +214,8 @@ func (s *Server) checkSameCluster(in invite.Invitation) error {
 		Hint: "to join that one, move the directory's contents aside or give another --data-dir; to stay, leave the string out"}
 }
 
-// assembleEnrollment lets the holders of strings in. Without TLS there is nothing for a string to pin.
+// assembleEnrollment serves the holders of join strings and login strings. That needs TLS, because such a string names the
+// cluster by its certificate authority.
 func (s *Server) assembleEnrollment(cluster *grpcapi.ClusterFace, callers *auth.Authenticator) {
 	if s.wire.Files == nil {
 		return

@@ -10,18 +10,18 @@ import (
 	"raftboard/transport/internal/service"
 )
 
-// Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for
-// each call and before the call goes anywhere else, so every node needs the same ones. Nil is none,
-// and costs nothing. A hook must return when its context ends, after one second, and may run many
-// times at once. What it is given it must not change. It gets each step of a work batch as if that were a
-// command of its own.
+// Hooks are an operator's own rules (SPEC SM-49). The node that a caller talks to runs them, once for each call and before the
+// call goes anywhere else, so every node needs the same ones. A nil hook costs nothing.
+//
+// A hook must return when its context ends, which is after one second. It may be called concurrently, and must not change its
+// argument. It gets each step of a work batch as if that were a command of its own.
 type Hooks struct {
-	// BeforeWrite is asked about every command that stores or deletes what its author says, before it
-	// is proposed. It answers why the command must not be done, in words for its author, or "". An
-	// error, or no answer in time, rejects it as well, and so is a txn that edits a part of a file.
+	// BeforeWrite is asked about every command that stores or deletes what its author says, before the command is proposed. It
+	// returns "" to allow the command, or else the reason for its author. An error or a late answer rejects the command too. A
+	// txn that edits a part of a file is always rejected, because the hook could not see the result.
 	BeforeWrite func(context.Context, *Exchange) (rejection string, err error)
-	// AfterRead is told of everything that shows a caller what the board holds, but for an operator's
-	// export, and decides nothing.
+	// AfterRead is told of everything that shows a caller what the board holds, except an operator's export. It cannot refuse
+	// anything.
 	AfterRead func(context.Context, *Exchange) error
 	// StepsAtOnce is how many steps of one work batch a hook gets at the same time; 0 is all of them. Set it
 	// for a hook that serves only so many calls at once, so that no step spends its second in a queue.
@@ -39,10 +39,11 @@ type Exchange struct {
 	Texts     []Text
 }
 
-// Text is one text of an Exchange, in plain: a JSON string as the text in it, other JSON without
-// needless escapes, so that a word cannot hide in \u0068. Of a write that changes a part of a file
-// the one At "file" is all that the file would then hold: who looks at what each call brings alone
-// misses a word that two calls put together.
+// Text is one text of an Exchange, decoded so that a word cannot hide behind an escape such as \u0068. A JSON string becomes the
+// text in it, and other JSON loses its needless escapes.
+//
+// For a write that changes a part of a file, the Text with At "file" is the whole file as it would be afterwards. A hook that
+// looked only at each change would miss a word that two calls put together.
 type Text struct {
 	At   string `json:"at"` // the field: "value", "ops/0/set/key"
 	Text string `json:"text"`

@@ -8,7 +8,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// capacityOf is the function by which a leader learns the memory and the volume of a member. It is nil if this node
+// capacityOf returns the function by which a leader learns the memory and the volume of a member. It returns nil if this node
 // does not know its own memory.
 func (s *Server) capacityOf() func(ctx context.Context, id string) (*boardpb.Node, error) {
 	if s.cfg.Memory == 0 {
@@ -19,7 +19,7 @@ func (s *Server) capacityOf() func(ctx context.Context, id string) (*boardpb.Nod
 		if err != nil {
 			return nil, err
 		}
-		if state.Term == 0 { // it would pass for a member without a volume, which ends the disk budget
+		if state.Term == 0 { // it would pass for a member without a volume, which switches the disk budget off
 			return nil, errors.New("the node is still opening its data")
 		}
 		return &boardpb.Node{MemoryBytes: state.MemoryBytes, VolumeBytes: state.VolumeBytes, VolumeCopies: state.VolumeCopies}, nil

@@ -8,7 +8,8 @@ import (
 	"raftboard/transport/internal/query"
 )
 
-// indexMargin lies between the search indexes and the free space that a node requires, so that they go before writes stop.
+// indexMargin is how much free space the search indexes leave above what a node requires for writes. So a volume that fills up
+// costs the indexes first, and the writes only later.
 const indexMargin = 64 << 20
 
 // newIndexes may run before the node is open, since nothing is searched until then.

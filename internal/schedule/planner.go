@@ -9,6 +9,10 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// Each schedule has a mark (Progress.MarkMs): the time up to which its due times have been handled. The leader proposes an item
+// when a due time lies between the mark and now. A wrong clock can put the mark into the future, and the leader then proposes to
+// rewind it.
+
 const (
 	// skewMs is how far a mark may lie ahead before it is rewound. Ordinary differences between clocks are waited out.
 	skewMs = 60_000
@@ -16,7 +20,7 @@ const (
 	fullRetryMs = 10_000
 )
 
-// A Planner makes the commands of one leadership. What it keeps only saves work. The zero value is ready.
+// A Planner makes the schedules' commands for one leadership. Its fields are only a cache. The zero value is ready for use.
 type Planner struct {
 	plans map[name]*plan
 	round uint64
@@ -33,7 +37,7 @@ type plan struct {
 	times   times // nil if this node cannot read them
 	nextMs  int64 // the first time after the mark
 	triedMs int64
-	round   uint64 // that last saw the schedule
+	round   uint64 // the last call of Due that saw the schedule
 
 	repeats bool // only under a planted bug
 }
@@ -102,8 +106,9 @@ func (p *plan) due(v *state.View, boardName string, nowMs int64) (due *boardpb.S
 
 func isAhead(p *boardpb.ScheduleProgress, nowMs int64) bool { return p.MarkMs > nowMs+skewMs }
 
-// handledThrough is the time after which due times still need an item. It differs from the mark only after a wrong clock: a
-// time that was posted before the mark was rewound stands for all earlier ones, once the clock has reached it again.
+// handledThrough is the time after which due times still need an item. It differs from the mark only after a wrong clock. The
+// times that were posted before the mark was rewound must not be posted again, so each such span counts as handled, with all
+// before it, once the clock has reached it again.
 func handledThrough(p *boardpb.ScheduleProgress, nowMs int64) int64 {
 	through := p.MarkMs
 	if isAhead(p, nowMs) {

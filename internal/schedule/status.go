@@ -10,7 +10,7 @@ import (
 
 const timesShown = 3
 
-// Status is how a schedule stands.
+// Status says when a schedule is due next, and why its item is late, if it is.
 type Status struct {
 	Next          []string
 	HeldUp        string

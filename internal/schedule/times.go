@@ -35,14 +35,16 @@ func (i interval) between(after, through int64) (uint64, int64) {
 	return uint64(max(0, through/ms-after/ms)), through / ms * ms
 }
 
-// calendar is due when the clocks of a zone show a reading that an expression matches. The library gets readings as
-// if they were in UTC, because in a zone it would return 02:30 twice on the day when the clocks go back.
+// A calendar is due when the clocks of a zone show a time that a cron expression matches. A reading is what those clocks show,
+// counted in milliseconds as if it were UTC. The cron library gets only readings, because in a zone it would return 02:30 twice
+// on the day when the clocks go back.
 type calendar struct {
 	spec *cron.SpecSchedule
 	zone *time.Location
 }
 
-// nextReading searches in steps, because the library looks five years ahead, and a fifth Monday in February can be 40 away.
+// nextReading returns the first matching reading after one, or never. It searches four years at a time, because the library
+// looks only five years ahead, and a fifth Monday in February can be 40 away.
 func nextReading(spec *cron.SpecSchedule, after int64) int64 {
 	for step := range int64(11) {
 		if t := spec.Next(time.UnixMilli(after + step*4*365*dayMs).UTC()); !t.IsZero() {
@@ -71,8 +73,9 @@ func (c calendar) period(at int64) (start, end int64) {
 	return from.UnixMilli(), to.UnixMilli()
 }
 
-// next takes a repeated reading the first time, and a skipped one at the moment of the change. But an expression that
-// matches every hour just follows the clocks, or it would rest for an hour each autumn.
+// next returns the first due time after one. When the clocks go back, a reading that comes twice is due only the first time.
+// When they go forward, a skipped reading is due at the moment of the change. But an expression that matches every hour just
+// follows the clocks, or it would rest for an hour each autumn.
 func (c calendar) next(after int64) int64 {
 	hourly := c.spec.Hour&allHours == allHours
 	start, end := c.period(after)

@@ -35,8 +35,11 @@ type attempt struct {
 	err  error
 }
 
-// Dial returns a *net.TCPConn, unless it goes through a proxy that itself speaks TLS. If it has asked a proxy in vain,
-// the error is an *Error.
+// Dial connects to addr. If a proxy applies, it tries directly first, asks the proxy too after a head start, and takes the first
+// connection that stands.
+//
+// The result is a *net.TCPConn, unless it goes through a proxy that itself speaks TLS. If Dial has asked a proxy in vain, the
+// error is an *Error.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	via := proxyFor(addr)
 	if via == nil {

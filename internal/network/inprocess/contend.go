@@ -4,8 +4,8 @@ import "context"
 
 type contendKey struct{}
 
-// WithContention makes Mutate neither wait for its turn nor pause after a conflict. The clients of the fault tests
-// share one process, and would otherwise spare the cluster the conflicts that those tests are about.
+// WithContention makes the Go client's Mutate neither queue behind the process's other calls nor pause after a conflict. The
+// clients of the fault tests share one process, and would otherwise spare the cluster the conflicts that those tests are about.
 func WithContention(ctx context.Context) context.Context {
 	return context.WithValue(ctx, contendKey{}, true)
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// LeaderWaitHeader is for an HTTP client that gives up sooner than a node stops waiting for a leader. Without an answer,
-// it could not know that nothing was done.
+// LeaderWaitHeader lets an HTTP client limit how long the node waits for a leader. A client that timed out first would get no
+// answer, and so could not know that nothing was done.
 const LeaderWaitHeader = "Raftboard-Leader-Wait-Ms"
 
 type leaderWaitKey struct{}

@@ -9,6 +9,9 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
+// One HTTP request may take several calls to the node, and each of them counts against the caller's rate limit. This file
+// decides which of them wait for that limit instead of being refused.
+
 // How long a call waits for its turn under the rate limit: a later call of a request, and one that is Patient.
 const laterCallWait, patientWait = 3 * time.Second, 10 * time.Second
 
@@ -22,8 +25,8 @@ func BeginRequest(ctx context.Context) context.Context {
 	return context.WithValue(ctx, callsKey{}, new(atomic.Int64))
 }
 
-// Patient returns a context whose calls always wait for their turn, and wait longer. It is for
-// steps whose refusal would leave a request half done.
+// Patient returns a context whose calls always wait for the rate limit, and wait longer. It is for calls whose refusal would
+// leave a request half done.
 func Patient(ctx context.Context) context.Context {
 	return context.WithValue(ctx, patientKey{}, true)
 }

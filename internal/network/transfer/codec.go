@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Piece receives a message that usually has only one large field of bytes. Decoding it in the usual way
-// would clear a pooled buffer, copy the bytes twice and leave them as garbage.
+// A Piece is the target for decoding a message that usually has only one large field of bytes, such as a part of an upload.
+// Decoding it in the usual way would clear a pooled buffer, copy the bytes twice and leave them as garbage.
 type Piece struct {
 	Message proto.Message
 	Field   protowire.Number

@@ -18,8 +18,8 @@ func WithTimeout(parent context.Context, timeout time.Duration) (context.Context
 	return c, func() { c.timer.Stop(); cancel(nil) }
 }
 
-// Excuse says that the next Step is spent on a transfer that makes progress. It does not count against the timeouts that
-// WithTimeout has put on ctx. Other deadlines stay as they are.
+// Excuse extends the timeouts that WithTimeout has put on ctx by one Step, because a transfer is making progress. Other
+// deadlines stay as they are.
 func Excuse(ctx context.Context) {
 	until := time.Now().Add(Step)
 	for c := elasticOf(ctx); c != nil; c = elasticOf(c.Context) {
@@ -56,8 +56,9 @@ func ExcuseWhile(ctx context.Context, moving func() bool) (stop func()) {
 
 var errExpired = errors.New("the timeout has passed")
 
-// elastic takes its values from its parent and not from inner. So the contexts below it do not find inner, and take
-// their error from Err.
+// elastic is a context whose deadline can move. inner supplies its Done channel. It takes its values from its parent and not
+// from inner, so that package context cannot find inner and attach derived contexts to it directly. They then take their error
+// from Err, and so report DeadlineExceeded.
 type elastic struct {
 	context.Context
 	inner context.Context

@@ -15,8 +15,9 @@ const (
 	// Step is how often a call that has outlasted its timeout looks at its connection again.
 	Step = 250 * time.Millisecond
 
-	// A node confirms what it receives only in pieces of this size, a quarter of its gRPC window. So it is
-	// silent for a while during an upload, which is believed to run at likelyRate unless the node is known to be alive.
+	// A node confirms what it receives only in pieces of confirmedBytes, a quarter of its gRPC window. So it is silent for a
+	// while during an upload. Progressing allows for the time that such a piece takes at likelyRate, or at LeastRate if the node
+	// is known to be alive.
 	confirmedBytes = 256 << 10
 	likelyRate     = 128 << 10
 )
@@ -77,7 +78,7 @@ func (m *Meter) Quiet() time.Duration {
 	return time.Since(time.Time{})
 }
 
-// Discount takes back bytes that say nothing about the calls.
+// Discount takes bytes out of the count that belong to no call.
 func (m *Meter) Discount(bytes int) { m.moved.Add(-int64(bytes)) }
 
 // Under returns credentials whose connections the meter counts. A dialer could not do that, because gRPC sets the

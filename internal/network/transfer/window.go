@@ -74,7 +74,8 @@ func (f *Flow) Next(left int64) int64 {
 	return n
 }
 
-// Confirm notes that the file has arrived up to an offset. In a round trip, the window doubles or halves.
+// Confirm notes that the file has arrived up to an offset. The window doubles with each round trip while confirmations come
+// quickly, and halves while they are late.
 func (f *Flow) Confirm(offset int64) {
 	w := f.window
 	w.mu.Lock()

@@ -16,7 +16,7 @@ func Start[T any](work func() T) (wait func() T) {
 	return func() T { <-done; return result }
 }
 
-// Each runs step for every index below n, in groups of atOnce. It returns the error that a plain loop would
+// Each runs work for every index below n, in groups of atOnce. It returns the error that a plain loop would
 // return, and starts no group after a failure.
 func Each(n, atOnce int, work func(i int) error) error {
 	for first := 0; first < n; first += atOnce {

@@ -25,8 +25,8 @@ func FilledPipe(data []byte) *os.File {
 	return os.NewFile(uintptr(ends[0]), "|0")
 }
 
-// OutputPipe carries an output of a child. Go's poller learns of it only in Rest, because waking the poller and
-// a goroutine for each event is a large part of what a short command costs.
+// OutputPipe carries the stdout or stderr of a child. It is registered with Go's poller only when Rest is called, because waking
+// the poller and a goroutine for each event is a large part of what a short command costs.
 type OutputPipe struct {
 	W     *os.File // the child's end
 	Early []byte   // what ReadBriefly has read

@@ -34,8 +34,9 @@ func EndedChild() int {
 // Reap removes a child from the process table, if it has ended.
 func Reap(pid int) { _, _ = syscall.Wait4(pid, nil, syscall.WNOHANG, nil) }
 
-// onlyZombies tells that all members of a group have ended. Linux counts them until they are reaped, which the
-// first process of a container may never do. g.member saves the search for as long as that process runs.
+// onlyZombies tells whether all members of a group have ended. Linux counts them as members until they are reaped, which the
+// first process of a container may never do. g.member remembers a process that was running, which saves the search through /proc
+// for as long as it runs.
 func (g *Group) onlyZombies() bool {
 	group := strconv.Itoa(g.Cmd.Process.Pid)
 	if _, runs := memberState(g.member, group); runs {

@@ -9,8 +9,8 @@ func SleptSince(t time.Time) time.Duration {
 	return slept(now.Round(0).Sub(t)-now.Sub(t), sleptSinceBoot)
 }
 
-// slept explains why the wall clock ran ahead of the monotonic one. Somebody may also have set it, so no more counts
-// than the kernel's total.
+// slept returns how much of the wall clock's lead over the monotonic clock is due to sleep. Somebody may also have set the
+// clock, so the result is at most the total sleep that the kernel reports.
 func slept(wallAhead time.Duration, total func() time.Duration) time.Duration {
 	const noise = 100 * time.Millisecond // two clocks are never read at the same instant
 	if wallAhead < noise {

@@ -5,12 +5,12 @@ import "os"
 const (
 	writebackBytes = 1 << 20
 	cachedBytes    = 64 << 20 // a file of this size stays in the page cache, since a job is about to read it
-	unwrittenBytes = 8 << 20  // of the rest, so much may be on its way to the disk
+	unwrittenBytes = 8 << 20  // beyond that size, so much may be on its way to the disk before a write waits
 )
 
-// SteadyWriter fills a new file, and has the disk follow in small steps. The kernel would collect the bytes and
-// write them all at once, and every sync on that disk would wait meanwhile. It also keeps a large file from pushing
-// everything else out of the page cache.
+// SteadyWriter fills a new file, and makes the kernel write it to the disk a little at a time. The kernel would otherwise
+// collect the bytes and write them all at once, and every sync on that disk would wait meanwhile. It also keeps a large file
+// from pushing everything else out of the page cache.
 type SteadyWriter struct {
 	File             *os.File
 	written, flushed int64
@@ -27,5 +27,6 @@ func (w *SteadyWriter) Write(data []byte) (int, error) {
 	return n, err
 }
 
-// StartWriteback has the disk follow a writer that jumps within its file, for the same reason. It does not wait.
+// StartWriteback makes the kernel begin to write a range to the disk, and does not wait. It serves the purpose of SteadyWriter
+// for a file that is not written in order.
 func StartWriteback(f *os.File, offset, length int64) { startWriteback(f, offset, length) }

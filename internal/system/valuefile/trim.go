@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	trimStepBytes  = 8 << 20  // writes wait while the file system frees blocks, so it gets no more at once
-	leastHole      = 64 << 10 // a shorter gap is only reused, until space is short
+	trimStepBytes  = 8 << 20  // the most that is freed in one call, because writes wait meanwhile
+	leastHole      = 64 << 10 // a shorter gap goes back to the file system only through TrimShortGaps
 	leastShortHole = 4 << 10  // a block
 	holesPerTrim   = 1024
 	shortGapRounds = 8

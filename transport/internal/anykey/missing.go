@@ -17,7 +17,7 @@ type Missing struct {
 	Mentioned []*boardpb.Namespace
 
 	schema     *state.Schema
-	bareQueues []string
+	bareQueues []string // keys such as "jobs" that the command uses as a queue; see addQueue
 }
 
 // MissingFor looks at a command, which need not be valid. The board may be nil.
@@ -126,7 +126,8 @@ func (m *Missing) addTrigger(t *boardpb.TriggerAdd) {
 	}
 }
 
-// addQueue never declares a bare key, which would be a queue of one item. The board refuses that key.
+// addQueue declares the namespace of a queue. For a key without a slash, such as "jobs", it declares jobs/**, because the key
+// alone would be a queue of one item. The board then refuses that key.
 func (m *Missing) addQueue(key string) {
 	if !strings.Contains(key, "/") && PatternFor(m.schema, key) != "" {
 		m.bareQueues = append(m.bareQueues, key)

@@ -129,7 +129,7 @@ func (s *Service) findCopies(ctx context.Context, sum string) (copies []place, _
 	return copies, err
 }
 
-// read passes on the bytes from from to below to, each after its block has matched its checksum.
+// read passes on the bytes in the range [from, to), each after its block has matched its checksum.
 func (s *Service) read(ctx context.Context, at place, file *boardpb.Attachment, from, to uint64, each func([]byte) error) error {
 	m, err := s.manifestOf(ctx, at, file)
 	if err != nil {

@@ -19,12 +19,16 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file checks that the store works, and that all nodes use the same one. Each node writes a proof into the store: a small
+// object whose text it also reports in its status. Another node shares the store if it finds that text there. A separate object,
+// the marker, tells the cluster's store from an empty or unmounted one.
+
 const (
 	goodFor      = 5 * time.Second        // a test that has passed is not repeated so soon
 	statusWait   = 300 * time.Millisecond // after this, a status shows the last result of a test
 	failureShown = 10 * time.Minute       // the status mentions a failed upload so long, unless one succeeds
 	leastOutage  = 10 * time.Second       // a single failed upload counts as a problem so long
-	rewriteEvery = 5 * time.Minute        // a bucket charges for each write of a proof or a mark, and may keep every version
+	rewriteEvery = 5 * time.Minute        // a bucket charges for each write, and may keep every version
 	proofMargin  = 5 * time.Second        // for the time that a proof takes to reach the node that asked for it
 	markerText   = "This directory holds the attachments of a raftboard cluster.\n"
 )
@@ -36,9 +40,9 @@ var (
 
 // health is what a node knows of its store. It is tested only when somebody asks.
 type health struct {
-	own, shared cachedTest
-	marking     cachedTest
-	identity    string // as last logged; only the probe uses it
+	own, shared cachedTest // whether this node can use the store, and whether the others share it
+	marking     cachedTest // writes the marker
+	identity    string     // as last logged; only the probe uses it
 	runID       string
 	started     time.Time
 	proved      atomic.Pointer[proof] // nil unless the last probe has written or found one
@@ -57,16 +61,16 @@ type proof struct {
 type uploadFailure struct {
 	err       error
 	since, at time.Time // of the first and the last in a row
-	bytes     uint64    // that the cluster had stored. If they change, another node has stored a file or made room
+	bytes     uint64    // the cluster's total at that time; if it changes, another node has stored a file or made room
 }
 
-// isOutage grows more patient with a row of failures, because the workers wait ever longer between their tries.
-// A cluster that was never given a store has no outage.
+// isOutage tells whether the store still counts as down. The longer uploads have been failing, the longer that lasts, because
+// the workers wait ever longer between their tries. A cluster that was never given a store has no outage.
 func (f *uploadFailure) isOutage() bool {
 	return f != nil && !errors.Is(f.err, errNotShared) && time.Since(f.at) < max(leastOutage, 2*f.at.Sub(f.since))
 }
 
-// cachedTest runs a test for one caller at a time, and lets the others share its result.
+// cachedTest runs a task, usually a test, for one caller at a time, and lets the others share its result.
 type cachedTest struct {
 	run func() error
 
@@ -166,6 +170,7 @@ func (s *Service) findMarker(ctx context.Context, view *state.View) (found bool,
 	return false, errWrongStore
 }
 
+// probe tests whether this node can use its store, and logs each change of that.
 func (s *Service) probe(ctx context.Context) error {
 	next, err := s.prove(ctx)
 	s.proved.Store(next)
@@ -283,7 +288,8 @@ func (s *Service) prepareWrite(ctx context.Context, view *state.View) error {
 	return err
 }
 
-// putMarker may race with other nodes, of which a bucket may let only one write.
+// putMarker writes the marker unless it exists. Other nodes may write it at the same time, and a bucket may refuse all but one
+// of them.
 func (s *Service) putMarker(ctx context.Context) error {
 	exists := func() bool { _, err := s.Store.Get(ctx, s.markerName()); return err == nil }
 	if exists() {
@@ -351,7 +357,8 @@ func (s *Service) recentFailure() *uploadFailure {
 	return nil
 }
 
-// State is this node's view of its store. It asks no other node. Lost files are a detail without a problem, because the store works.
+// State describes this node's store. It asks no other node. Lost files appear in Detail but not in Problem, because the store
+// itself works.
 func (s *Service) State() *wirepb.AttachmentStoreState {
 	if s == nil || s.node() == nil {
 		return nil

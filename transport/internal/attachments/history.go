@@ -14,13 +14,15 @@ import (
 	"raftboard/transport/internal/blob"
 )
 
-// A copy of a data directory has the id of the original, so each would delete files that the other still needs. To find
-// that out, the leader keeps a mark in the store that says how far its history has come. A leader that finds a mark from
-// outside its own past replaces it with one that stops the deletions of both.
+// A cluster that runs on a copy of a data directory has the id of the original, so each would delete files that the other still
+// needs. To detect that, the leader keeps a historyMark in the store, which names its leadership and its board time. A leader
+// that finds a mark from outside its own past objects: it writes a mark with Forked set, which stops the deletions of both
+// clusters.
 
 const (
 	readMarkEvery = 10 * time.Second
-	// A new leader cannot tell its predecessor from an original that still runs, so it leaves that one time to object.
+	// A new leader cannot tell the mark of its predecessor from that of another cluster that still runs. So it deletes nothing
+	// for this long, in which the other cluster would object.
 	objectionWait = 3 * readMarkEvery
 
 	forkedWarning = "no attached file is deleted, because another cluster with the same id has used the store, probably from a copy of a data directory; " +
@@ -102,6 +104,7 @@ func (s *Service) ownsStore(ctx context.Context) (bool, error) {
 	return !h.forked.Load() && !h.readAt.Before(h.waitUntil), nil
 }
 
+// followMark reads the mark, objects if it is from another history, and otherwise brings it up to date.
 func (s *Service) followMark(ctx context.Context, view *state.View) (hasStore bool, _ error) {
 	h, own := &s.history, markOf(view)
 	found, err := s.getMark(ctx)

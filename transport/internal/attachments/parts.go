@@ -17,11 +17,12 @@ const (
 	partsAtOnce     = 3                // that wait for the store to confirm them, while the next one arrives
 	checkpointBytes = 64 << 20         // an upload that moves to another node repeats at most this, or about a second of work
 	longPause       = 10 * time.Second // a store may drop the request of a caller who sends nothing for so long
-	// Together these bound a manifest.
+	// An upload may have minParts parts, and one more for each smallPieceBytes of its size. That bounds its manifest.
 	minParts, smallPieceBytes = 1000, 64 << 10
 )
 
-// writeParts returns when so many more bytes are durable. Unless they end the file, a checkpoint covers them.
+// writeParts stores the next length bytes, and returns when they are durable. Unless they end the file, a checkpoint covers
+// them. It receives the next part while the store confirms the earlier ones, and it handles those confirmations in order.
 func (u *upload) writeParts(ctx context.Context, body io.Reader, length uint64) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(1 + partsAtOnce)

@@ -65,7 +65,8 @@ func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder st
 	return folder, refused
 }
 
-// sharesStoreWith takes the word of a node whose store is down, which is often the reason for its removal.
+// sharesStoreWith tells whether node n uses the same store as the others. It needs no proof from a node whose store is down,
+// because that is often the reason for its removal.
 func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState, n *wirepb.NodeState) bool {
 	if errors.Is(s.compare(ctx, uptime, nodes), errNotShared) {
 		return false

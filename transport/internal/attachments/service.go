@@ -115,8 +115,9 @@ func (s *Service) propose(ctx context.Context, c *boardpb.Command) (r *boardpb.R
 	return r, refuse(r)
 }
 
-// serve runs the work of one stream, and sends heartbeats meanwhile. The work sends through the function that it is
-// given, which makes each message when its turn has come. A stop of the node or the end of the credential cancels it.
+// serve runs the work of one stream, and sends heartbeats meanwhile. The work sends through the function that it is given. That
+// takes a function which builds the message only when the stream is free, so that a heartbeat never overtakes it with newer
+// progress. The work is cancelled when the node stops or the caller's credential ends.
 func serve[M any](ctx context.Context, s *Service, actor *boardpb.Actor, send func(*M) error, heartbeat func() *M,
 	work func(ctx context.Context, send func(func() *M) error) error) *boardpb.Result {
 	if s.node() == nil {

@@ -14,8 +14,12 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
+// The leader has three background tasks. A sweep tells the state machine which files and uploads are no longer used, so that it
+// discards them. The second task deletes the discarded bytes from the store, and the third copies restored files under this
+// cluster's prefix.
+
 const (
-	sweepPause         = time.Second            // the least
+	sweepPause         = time.Second            // the least between two rounds of a task
 	sweepRestRatio     = 50                     // a sweep reads the record of every file, so it rests so many times as long
 	forcedPause        = 100 * time.Millisecond // the least between sweeps that refused uploads ask for
 	longestForcedPause = 5 * time.Second
@@ -64,7 +68,8 @@ func (s *Service) Run(ctx context.Context) {
 	})
 }
 
-// whileLeading calls work on the leader: when the state has changed, and after the time that it returns, unless that is 0.
+// whileLeading calls work while this node leads: after each change of the state, and after the time that work returns, unless
+// that is 0.
 func (s *Service) whileLeading(ctx context.Context, what string, work func(*state.View) (time.Duration, error)) {
 	for n, failing := s.node(), false; concurrent.Sleep(ctx, sweepPause) == nil; {
 		changed, leaderChanged := n.Changed(), n.LeaderChanged()
@@ -170,7 +175,7 @@ func (s *Service) copyLoop(ctx context.Context) {
 }
 
 func (s *Service) copyRestored(ctx context.Context, view *state.View) (missing int, _ error) {
-	// A check goes forwards, so the two copy few files twice.
+	// An operator's check copies these files too, from the front. Going backwards, this loop rarely copies the same one.
 	for _, file := range slices.Backward(distinctFiles(view, view.BoardNames())) {
 		if !s.node().IsLeader() {
 			break

@@ -27,10 +27,11 @@ import (
 const (
 	cleanupWait     = 3 * time.Second // after a failed upload; the sweep does what is left
 	spareBytes      = 1 << 20         // for the checkpoints of an upload
-	listingsPerFile = 16              // on average, while its pieces arrive
+	listingsPerFile = 16              // how often limitRepeats lists the parts of one file, on average
 )
 
-// upload is one stream's share of an upload.
+// An upload is the state of one stream that stores a file, or a piece of it. A later stream, on any node, can continue from its
+// checkpoint.
 type upload struct {
 	s      *Service
 	record *boardpb.UploadBegin
@@ -38,7 +39,7 @@ type upload struct {
 	hash   *transfer.Hasher
 	sum    string // once all bytes are there
 	parts  []part
-	paused bool         // for long, so the store may not be to blame for a failure
+	paused bool         // the caller sent nothing for long, so a failure may not be the store's fault
 	report func() error // tells the caller how far it is
 
 	mu         sync.Mutex
@@ -224,7 +225,7 @@ func (u *upload) propose(ctx context.Context, c *boardpb.Command) (*boardpb.Resu
 	return r, err
 }
 
-// renewalLoop keeps the sweep from taking the upload for abandoned. If a renewal is refused, so is the end.
+// renewalLoop keeps the sweep from taking the upload for abandoned. It ignores errors, because finish meets any refusal again.
 func (u *upload) renewalLoop(ctx context.Context) {
 	for concurrent.Sleep(ctx, 6*time.Second) == nil {
 		_ = u.renew(ctx, "")
@@ -252,6 +253,8 @@ func (u *upload) store(ctx context.Context, name string, body io.Reader, length 
 	return u.finish(ctx, &boardpb.Attachment{Name: name, Size: u.record.Size, Sha256: u.sum})
 }
 
+// finish writes the manifest of a complete upload, and records the file in the log. If the cluster has a sound copy of that
+// content already, the log discards the new one.
 func (u *upload) finish(ctx context.Context, file *boardpb.Attachment) error {
 	s := u.s
 	if err := u.renew(ctx, u.sum); err != nil { // so that a sweep finds the manifest, should this node die now
@@ -306,12 +309,13 @@ func (u *upload) cleanUp(ctx context.Context, cause error) {
 	u.removeIfDiscarded(ctx)
 }
 
-// discard may fail, because the sweep discards an upload that nobody renews.
+// discard asks the log to discard the upload. It ignores errors, because the sweep discards any upload that nobody renews.
 func (u *upload) discard(ctx context.Context) {
 	_, _ = u.propose(ctx, &boardpb.Command{Op: &boardpb.Command_UploadEnd{UploadEnd: &boardpb.UploadEnd{Id: u.at.upload}}})
 }
 
-// removeIfDiscarded also covers an upload that a sweep has forgotten while this node went on writing.
+// removeIfDiscarded deletes the upload's bytes if the log has discarded it. A sweep may even have forgotten the upload while
+// this node went on writing. It is then recorded and discarded once more.
 func (u *upload) removeIfDiscarded(ctx context.Context) {
 	view, err := u.s.freshView(ctx)
 	if err == nil && view.Upload(u.at.upload) == nil {

@@ -31,7 +31,7 @@ const (
 	ClientHeader = "x-raftboard-client"
 	TokenHeader  = "authorization"
 
-	newsWait = 2 * time.Second // for news of a credential that this node has not heard of
+	newsWait = 2 * time.Second // for this node to catch up, when it does not know a credential
 
 	// A client's last try lasts 450 ms. A refusal that misses it turns "nothing was done" into "unknown".
 	newsWaitInOutage = 50 * time.Millisecond
@@ -46,12 +46,12 @@ type Authenticator struct {
 	Metrics     interface{ Stranger() }
 }
 
-// ResolveActor is the one function through which an actor enters the system: it turns
-// the credential of a call into who the call is from. With auth "off" the credential is
-// the name the caller states, with the roles of rolesWithoutAuth. Else it is a token, or a
-// certificate that an operator has let in; a node's certificate is an operator's. It answers
-// unauthenticated without a credential, forbidden for a name that is not the credential's, and
-// bad_request for one outside the grammar.
+// ResolveActor turns the credential of a call into the caller's name and roles. It is the only function through which an actor
+// enters the system.
+//
+// With auth off, the credential is the name that the caller states, and rolesWithoutAuth gives the roles. Otherwise it is a
+// token, or a certificate that an operator has registered; a node's certificate counts as an operator's. The refusal is
+// unauthenticated without a credential, forbidden for a name that is not the credential's, and bad_request for a malformed name.
 func (s *Authenticator) ResolveActor(ctx context.Context) (*boardpb.Actor, *boardpb.Result) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	roles := cutRoles(md)
@@ -111,12 +111,12 @@ func EveryRole() []boardpb.Role {
 	}
 }
 
-// NodeOperator is who a node's certificate stands for: whoever has one can do anything to the cluster
-// anyway. Its name is reserved, so no other credential carries it.
+// NodeOperator is the name of a caller with a node's certificate. It is an operator, because whoever has such a certificate can
+// do anything to the cluster anyway. The name is reserved, so no other credential carries it.
 const NodeOperator = "operator"
 
-// authenticate finds the record of a caller's credential. What it reaches, and whether it still holds,
-// is asked again with each command and each read (board.Admit).
+// authenticate finds the record of a caller's credential. Each command and each read checks again whether the credential is
+// still valid, and what it may reach (board.Admit).
 func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated string) (*boardpb.Actor, *boardpb.Result) {
 	cert := certs.Certificate(ctx)
 	token, refused := bearer(md)
@@ -124,7 +124,7 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 		return nil, refused
 	}
 	if token == "" && certs.IsNode(ctx) {
-		if len(md.Get(HopHeader)) > 0 && stated != "" { // another node sends on what its operator asked for
+		if len(md.Get(HopHeader)) > 0 && stated != "" { // another node forwards the request of this operator
 			return &boardpb.Actor{Principal: stated, Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}, nil
 		}
 		return actingAs(&boardpb.Actor{Principal: NodeOperator, Roles: []boardpb.Role{boardpb.Role_ROLE_OPERATOR}}, stated)
@@ -138,7 +138,7 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 		return nil, s.Member.NoMember()
 	}
 	c := findCaller(n.View(), token, cert)
-	if c == nil { // it may be younger than what this node has applied
+	if c == nil { // the credential may be newer than this node's state
 		view, err := n.Read(ctx, node.Consistency{Kind: node.Linearizable, Within: timeForNews(ctx, n)})
 		if err != nil {
 			if outage := n.Outage(); outage != nil {
@@ -163,7 +163,8 @@ func (s *Authenticator) authenticate(ctx context.Context, md metadata.MD, stated
 	return actingAs(&boardpb.Actor{Principal: c.Principal, Roles: c.Roles, Credential: c.Id}, stated)
 }
 
-// timeForNews leaves time for a refusal to reach the caller. A stream does not tell how long its first call waits.
+// timeForNews is how long to wait for a current state in which to look for an unknown credential. It leaves time for a refusal
+// to reach the caller. The wait is short in an outage, because a stream does not tell how long its first call will wait.
 func timeForNews(ctx context.Context, n *node.Node) time.Duration {
 	wait := newsWait
 	if n.Unapplied() > 0 || n.Outage() != nil {
@@ -209,8 +210,8 @@ func actingAs(a *boardpb.Actor, stated string) (*boardpb.Actor, *boardpb.Result)
 	return a, nil
 }
 
-// bearer is the token that a call brings, or "". What cannot be read as one is refused and not passed
-// over, and never repeated: it may be a secret.
+// bearer returns the token of a call, or "". It refuses a malformed header rather than ignore it, and never quotes it, because
+// it may hold a secret.
 func bearer(md metadata.MD) (string, *boardpb.Result) {
 	all := md.Get(TokenHeader)
 	if len(all) == 0 {

@@ -11,14 +11,15 @@ import (
 	"raftboard/transport/internal/refusal"
 )
 
-// MaxStrangers bounds what callers without a known credential can make a node hold: a message of up to
-// limits.MaxMessageBytes is read before a call's handler can ask whose it is.
+// MaxStrangers bounds the open calls whose credential this node does not know. gRPC reads a message of up to
+// limits.MaxMessageBytes before a handler can check the caller, so strangers could otherwise fill the memory.
 const MaxStrangers = 64
 
-// AtTheDoor runs when the headers of a call are there and nothing else is. It runs on the goroutine that
-// reads the connection, so it asks this node's own state and never the leader: who has a credential that
-// is younger than that is a stranger for a moment, and passes like the others while there is room. gRPC
-// keeps the context of a call that is refused here until the deadline that its caller chose.
+// AtTheDoor enforces MaxStrangers. gRPC calls it when the headers of a call have arrived, before it reads any message.
+//
+// It runs on the goroutine that reads the connection, so it looks only at this node's state and never asks the leader. A caller
+// whose credential is newer than that state counts as a stranger until Known is called. If a call is refused here, gRPC keeps
+// its context until the deadline that the caller chose.
 func (s *Authenticator) AtTheDoor(ctx context.Context, _ *tap.Info) (context.Context, error) {
 	if s.Off || certs.IsNode(ctx) || s.knows(ctx) {
 		return ctx, nil
@@ -33,8 +34,7 @@ func (s *Authenticator) AtTheDoor(ctx context.Context, _ *tap.Info) (context.Con
 
 type strangerKey struct{}
 
-// Known gives the place of a stranger back whose credential this node has heard of meanwhile: its call may
-// last for long.
+// Known stops counting a call as a stranger's once its credential has been checked, because the call may last for long.
 func Known(ctx context.Context) {
 	if leave, _ := ctx.Value(strangerKey{}).(func()); leave != nil {
 		leave()

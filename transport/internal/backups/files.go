@@ -149,8 +149,8 @@ func (r stoppableReader) Read(b []byte) (int, error) {
 	return r.r.Read(b)
 }
 
-// prune removes the files beyond the retention. A verified backup that is newer than all of them takes one place.
-// It returns how many of them remain.
+// prune removes the oldest of these files, so that they and one newer, verified backup make no more than Keep. It returns how
+// many of them remain.
 func (s *Schedule) prune(older []file) (remain int, err error) {
 	remain = len(older)
 	for _, f := range older[min(s.Keep-1, len(older)):] {

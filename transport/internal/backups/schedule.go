@@ -167,8 +167,8 @@ func (s *Schedule) awaitDue(ctx context.Context, src Source) bool {
 	return ctx.Err() == nil
 }
 
-// outgrown tells that the newest backup lacks most of the data, as that of a new cluster does after the first writes or a
-// restore. It never holds when an early backup would push out an old one.
+// outgrown tells whether to take a backup early, because the state has more than doubled since the last one. That happens after
+// the first writes to a new cluster, or after a restore. It is false if the early backup would push out an old one.
 func (s *Schedule) outgrown(src Source) bool {
 	return s.saved != nil && src.StateBytes() > *s.saved*2 && s.files < s.Keep
 }

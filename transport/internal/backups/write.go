@@ -14,11 +14,11 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// syncEveryBytes are written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log
+// syncEveryBytes is how much is written between two syncs. If the kernel gathered a whole backup, the next write to the Raft log
 // would wait for all of it.
 const syncEveryBytes = 4 << 20
 
-// hopedRatio is how well text compresses. A backup that turns out larger stops at the step for which there is no room.
+// hopedRatio is how well text usually compresses. If a backup turns out larger, steadyWriter stops it when the room runs out.
 const hopedRatio = 4
 
 // errNoRoom marks a failure whose text has its own next step.
@@ -71,7 +71,7 @@ func (s *Schedule) checkRoom(src Source, bytes uint64) error {
 	if err != nil {
 		return fmt.Errorf("the free space of %s cannot be measured: %w", s.Dir, err)
 	}
-	// The log may grow by the quarter, and Raft may be writing a snapshot of its own.
+	// The quarter is a margin for the growth of the log, and Raft may be writing a snapshot of its own.
 	required := src.RequiredSpace()
 	if needed := bytes + required + required/4 + src.StateBytes(); free < needed {
 		return fmt.Errorf("%w: %s are free in %s, and it takes %s to leave the node room for writes; "+
@@ -80,7 +80,7 @@ func (s *Schedule) checkRoom(src Source, bytes uint64) error {
 	return nil
 }
 
-// steadyWriter writes a file in steps. It checks the room after each, because the size of a backup is only
+// steadyWriter syncs its file every syncEveryBytes. It also checks the room each time, because the size of a backup is only
 // estimated, and others may be writing to the volume too.
 type steadyWriter struct {
 	ctx             context.Context

@@ -115,7 +115,8 @@ func (b *bucket) send(ctx context.Context, name string, size int64, data io.Read
 	return b.core.PutObject(ctx, b.name, path.Join(b.prefix, name), data, size, md5Base64, "", options)
 }
 
-// sendWhole outlasts a limit of one write a second to each name, which the library's own retries are too quick for.
+// sendWhole sends an object that is in memory, and tries again after a second. Some stores allow only one write a second to each
+// name, and the library's own retries are too quick for that.
 func (b *bucket) sendWhole(ctx context.Context, name string, data *bytes.Reader, md5Base64 string) (minio.UploadInfo, error) {
 	for try := 1; ; try++ {
 		info, err := b.send(ctx, name, data.Size(), io.NewSectionReader(data, 0, data.Size()), md5Base64)

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	heldBytes   = 1 << 20     // of an object that waits in memory for its checksum
-	demandLasts = time.Minute // a passing failure looks like a demand, so the node tries again
+	heldBytes   = 1 << 20     // the most of an object that is buffered to compute its checksum first
+	demandLasts = time.Minute // a passing failure looks like a demand for checksums, so the node tries without one again
 )
 
 // checksumDemand is what the node has learned of whether a bucket wants a checksum before the data, as it does under Object Lock.

@@ -19,7 +19,8 @@ func (p progress) Read(sent []byte) (int, error) {
 	return len(sent), nil
 }
 
-// waitWhileSending allows any time as long as bytes move. An object that waited for its checksum sets out only after its last Write.
+// waitWhileSending waits for the end of an upload to a bucket, for as long as its bytes move. A fixed limit would not do,
+// because an object that was buffered for its checksum is sent only after its last Write.
 func (w *Writer) waitWhileSending(ctx context.Context) error {
 	for {
 		select {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	patience = 20 * time.Second // for one step, such as a listing or a block of data
+	patience = 20 * time.Second // for one call, such as a listing or a block of data
 	maxStuck = 256              // each call that hangs in the kernel, as on a lost mount, keeps a thread
 )
 
@@ -80,7 +80,8 @@ func (s *Store) Expires() bool {
 	return is && b.expires.Load()
 }
 
-// callInTime runs one call of the backend. It leaves the call behind if that takes too long, or if ctx ends.
+// callInTime runs one call of the backend. It stops waiting if that takes too long, or if ctx ends, and counts the call as stuck
+// until it returns.
 func callInTime[T any](ctx context.Context, s *Store, call func(context.Context) (T, error)) (none T, _ error) {
 	if s.stuck.Load() >= maxStuck {
 		return none, ErrSilent

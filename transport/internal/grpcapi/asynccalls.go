@@ -12,36 +12,37 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// asks are calls of one stream that need no goroutine, context or timer of their own: commands on
-// their way into this node's log, and reads that wait for a fence together. The loop of the stream
-// begins them, and is woken once for all that were answered together. That loop alone touches them,
-// but for what mu guards.
+// asyncCalls are the calls of one stream that need no goroutine, context or timer of their own: commands on their way into the
+// log, and reads that wait together for the leader's confirmation.
+//
+// The stream's main loop starts them. Other goroutines put the answers into answered, and wake that loop once for all that came
+// together. Only the fields below mu and the answer of each call are shared; the loop owns the rest.
 type asyncCalls struct {
 	pending map[uint64]*asyncCall
-	wake    chan struct{} // one token: somebody was answered
+	wake    chan struct{} // signals that there are answers
 	expiry  *time.Timer   // fires when a deadline may have passed
-	due     time.Time     // when it does; zero: it was not set
+	due     time.Time     // when expiry fires; zero if it is not set
 
 	mu       sync.Mutex
 	answered []*asyncCall
-	spare    []*asyncCall // what the loop has done with, to be filled again
+	spare    []*asyncCall // the slice that takeAnswered returned last, for reuse
 }
 
-// asyncCall is one of them.
+// An asyncCall is a command or a read.
 type asyncCall struct {
 	async     *asyncCalls
-	id        uint64 // the caller's
+	id        uint64 // chosen by the caller
 	began     time.Time
 	deadline  time.Time
 	abandoned bool // the caller gave up, or its time is over
 
 	command *boardpb.Command
-	route   interface{ GiveUp(error) error } // into this node's log, or to the leader; nil: it was refused
+	route   interface{ GiveUp(error) error } // the command's place in this node's queue, or on the stream to the leader; nil if it was refused
 	result  *boardpb.Result
 	err     error          // *node.NotDone or *node.Unknown
-	leader  *wirepb.Leader // whom the other node named
+	leader  *wirepb.Leader // the leader that the answering node named
 
-	query      *wirepb.ReadRequest // of a read; it has no command
+	query      *wirepb.ReadRequest // set instead of command for a read
 	readAnswer *wirepb.ReadResponse
 }
 
@@ -51,7 +52,7 @@ func newAsyncCalls() *asyncCalls {
 	return &asyncCalls{pending: map[uint64]*asyncCall{}, wake: make(chan struct{}, 1), expiry: expiry}
 }
 
-// Answer and Wake are called by the node below.
+// Answer and Wake implement node.Asker.
 func (a *asyncCall) Answer(r *boardpb.Result, err error) {
 	a.async.mu.Lock()
 	defer a.async.mu.Unlock()
@@ -60,10 +61,10 @@ func (a *asyncCall) Answer(r *boardpb.Result, err error) {
 
 func (a *asyncCall) Wake() { a.async.wakeLoop() }
 
-// isAnswered tells an ask that was answered: what its caller hears first stays. It is called with mu held.
+// isAnswered tells whether a call has its answer. Only the first answer counts. The caller holds mu.
 func (a *asyncCall) isAnswered() bool { return a.result != nil || a.err != nil || a.readAnswer != nil }
 
-// note is called with mu held.
+// note records an answer, unless the call has one. The caller holds mu.
 func (calls *asyncCalls) note(a *asyncCall, r *boardpb.Result, err error) {
 	if !a.isAnswered() {
 		a.result, a.err = r, err
@@ -89,7 +90,8 @@ func (calls *asyncCalls) wakeLoop() {
 	concurrent.Notify(calls.wake)
 }
 
-// begin enqueues a command; n.Kick must follow. Its answer comes with taken, also a refusal.
+// begin queues a command for this node's log. The caller must then call n.Kick. The answer comes through takeAnswered, even if
+// it is an immediate refusal.
 func (calls *asyncCalls) begin(n *node.Node, a *asyncCall) {
 	a.async = calls
 	calls.pending[a.id] = a
@@ -103,7 +105,7 @@ func (calls *asyncCalls) begin(n *node.Node, a *asyncCall) {
 	calls.expireBy(a.deadline)
 }
 
-// committed tells a command that this node's log answered.
+// committed tells whether the answer came from this node's own log.
 func (a *asyncCall) committed() bool {
 	_, here := a.route.(node.Enqueued)
 	return here && a.err == nil
@@ -129,7 +131,7 @@ func (a *asyncCall) Forwarded(r *boardpb.Result, leader *wirepb.Leader) {
 	a.async.note(a, r, nil)
 }
 
-// expireBy sees to it that late fires no later than a deadline.
+// expireBy makes the timer fire no later than a deadline.
 func (calls *asyncCalls) expireBy(deadline time.Time) {
 	if calls.due.IsZero() || deadline.Before(calls.due) {
 		calls.due = deadline
@@ -137,7 +139,8 @@ func (calls *asyncCalls) expireBy(deadline time.Time) {
 	}
 }
 
-// takeAnswered answers those whose answers came since the last time. They are out no more.
+// takeAnswered returns the calls that were answered since its last call, and removes them from pending. The slice is valid until
+// the next call.
 func (calls *asyncCalls) takeAnswered() []*asyncCall {
 	calls.mu.Lock()
 	defer calls.mu.Unlock()
@@ -150,7 +153,7 @@ func (calls *asyncCalls) takeAnswered() []*asyncCall {
 	return done
 }
 
-// giveUp ends the wait for a command, if it is out.
+// giveUp ends the wait for a call, if it is pending.
 func (calls *asyncCalls) giveUp(id uint64, cause error) {
 	a := calls.pending[id]
 	if a == nil || a.abandoned {
@@ -161,14 +164,14 @@ func (calls *asyncCalls) giveUp(id uint64, cause error) {
 	case a.query != nil:
 		a.Answer(nil, &node.NotDone{Why: "the read fence did not pass in time", Cause: cause})
 	case a.route == nil:
-		return // it was refused, and is about to be taken
+		return // it was refused, and that answer is waiting already
 	default:
 		a.Answer(nil, a.route.GiveUp(cause))
 	}
 	a.Wake()
 }
 
-// extend leaves each command at least a second.
+// extend moves the deadline of each command to at least a second from now.
 func (calls *asyncCalls) extend() {
 	least := time.Now().Add(time.Second)
 	for _, a := range calls.pending {
@@ -178,7 +181,7 @@ func (calls *asyncCalls) extend() {
 	}
 }
 
-// expire gives up what is past its deadline, when late fired.
+// expire gives up the calls whose deadlines have passed, and sets the timer for the next.
 func (calls *asyncCalls) expire() {
 	now, next := time.Now(), time.Time{}
 	for id, a := range calls.pending {
@@ -194,7 +197,7 @@ func (calls *asyncCalls) expire() {
 	}
 }
 
-// end gives up everything, with the stream.
+// end gives up all calls when the stream ends.
 func (calls *asyncCalls) end() {
 	calls.expiry.Stop()
 	for id := range calls.pending {

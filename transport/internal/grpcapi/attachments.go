@@ -31,6 +31,7 @@ type transferStream struct {
 	buffer, unread []byte
 }
 
+// inTime sends or receives one message, and ends the transfer if that takes longer than transferStall.
 func (t *transferStream) inTime(move func(any) error, message any) error {
 	defer time.AfterFunc(transferStall, t.stalled).Stop()
 	return move(message)
@@ -54,7 +55,8 @@ func sendOn[M any](t *transferStream) func(*M) error {
 	return func(m *M) error { return t.inTime(t.SendMsg, m) }
 }
 
-// serve runs the work apart from the handler, because only the handler's return ends a blocked send or receive.
+// serve authenticates the caller and runs the work in another goroutine, because only the handler's return ends a blocked send
+// or receive.
 func (f *AttachmentsFace) serve(stream grpc.ServerStream, failure func(*boardpb.Result) any, work func(*transferStream, *boardpb.Actor) *boardpb.Result) error {
 	stalled, cancel := context.WithCancel(stream.Context())
 	defer cancel()

@@ -20,8 +20,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// BoardFace is the gRPC face for workers: the session stream and its unary doubles, which
-// are the same calls with a refusal as an error.
+// BoardFace implements the gRPC service Board, which workers use. Apply and Read are the unary forms of the calls on a Session,
+// and return a refusal as an error.
 type BoardFace struct {
 	wirepb.UnimplementedBoardServer
 	Member     *member.Local
@@ -74,8 +74,8 @@ func (f *BoardFace) Read(ctx context.Context, request *wirepb.ReadRequest) (*wir
 	return answer, nil
 }
 
-// Watch ends with a status that carries why, and before it, if the reader keeps up, the
-// same as a message.
+// Watch streams the events of a board. Its final status says why it ended. A reader that keeps up also gets that reason as the
+// last message.
 func (f *BoardFace) Watch(request *wirepb.WatchRequest, stream grpc.ServerStreamingServer[wirepb.WatchResponse]) error {
 	ctx := stream.Context()
 	actor, refused := f.Auth.ResolveActor(ctx)
@@ -92,7 +92,7 @@ func (f *BoardFace) Watch(request *wirepb.WatchRequest, stream grpc.ServerStream
 	return ctx.Err()
 }
 
-// Watches ends with a status that carries why.
+// Watches streams many watches at once. Its final status says why it ended.
 func (f *BoardFace) Watches(stream grpc.BidiStreamingServer[wirepb.WatchesRequest, wirepb.WatchesResponse]) error {
 	ctx := stream.Context()
 	actor, refused := f.Auth.ResolveActor(ctx)
@@ -103,7 +103,8 @@ func (f *BoardFace) Watches(stream grpc.BidiStreamingServer[wirepb.WatchesReques
 	return refusal.StatusOf(refused, f.Member.Leader())
 }
 
-// Export is for operators: it holds what no other read shows, such as the windows of loops.
+// Export streams a whole board. It is for operators, because it holds what no other read shows, such as the answers that the
+// board remembers for retries.
 func (f *BoardFace) Export(request *wirepb.ExportRequest, stream grpc.ServerStreamingServer[wirepb.ExportResponse]) error {
 	actor, refused := f.Auth.ResolveActor(stream.Context())
 	if refused == nil {

@@ -42,7 +42,7 @@ type reporter interface {
 	AskStates(ctx context.Context, ids []string) []*wirepb.NodeState
 }
 
-// ClusterFace is the gRPC face for operators.
+// ClusterFace implements the gRPC service Cluster, which operators use.
 type ClusterFace struct {
 	wirepb.UnimplementedClusterServer
 	Member  *member.Local
@@ -55,7 +55,7 @@ type ClusterFace struct {
 	Attachments *attachments.Service
 }
 
-// operator resolves who calls and requires the operator role.
+// operator authenticates the caller, and requires the role operator.
 func (f *ClusterFace) operator(ctx context.Context) (*boardpb.Actor, error) {
 	return f.privileged(ctx, false)
 }
@@ -77,9 +77,9 @@ func (f *ClusterFace) privileged(ctx context.Context, onlyReads bool) (*boardpb.
 	return actor, refusal.StatusOf(refused, f.Member.Leader())
 }
 
-// onLeader runs an operator's act where it belongs: here if this node leads, else by asking
-// the leader, one hop at most. What was not done is tried again while there is time, since
-// an act may begin with handing the leadership over.
+// onLeader runs an operator's action on the leader: it calls here if this node leads, and otherwise forwards the request, one
+// hop at most. It repeats an action that was not done while there is time, because the action may begin by handing the
+// leadership over.
 func onLeader[Request, Response any](ctx context.Context, f *ClusterFace, act, target string,
 	method func(wirepb.ClusterClient, context.Context, Request, ...grpc.CallOption) (Response, error), request Request,
 	here func(context.Context, *node.Node) error) error {
@@ -112,8 +112,8 @@ func (f *ClusterFace) logAct(actor *boardpb.Actor, act, target string) {
 	f.Logger.Info("an operator acts on the cluster", "act", act, "node", refusal.Clip(target, 64), "by", actor.Principal, "acting_for", actor.ActingFor)
 }
 
-// majorityLost answers, when so few voters answer that there can be no leader, which ones have
-// to come back and how; nil when enough do.
+// majorityLost returns a refusal that names the voters to bring back, if too few answer to elect a leader. Otherwise it returns
+// nil.
 func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardpb.Result {
 	var missing []string
 	for _, n := range f.Monitor.AskStates(ctx, voters) {
@@ -136,6 +136,7 @@ func (f *ClusterFace) majorityLost(ctx context.Context, voters []string) *boardp
 	return lost
 }
 
+// tryOnLeader makes one try: it calls here if this node leads, and otherwise calls there with a client of the leader.
 func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 	here func(context.Context, *node.Node) error, there func(context.Context, wirepb.ClusterClient) error) error {
 	n := f.Member.Node.Load()
@@ -164,7 +165,7 @@ func (f *ClusterFace) tryOnLeader(ctx context.Context, actor *boardpb.Actor,
 		return refusal.StatusOf(refusal.NotDone(err.Error(), "repeat it"), f.Member.Leader())
 	}
 	ctx = metadata.AppendToOutgoingContext(ctx, auth.HopHeader, f.Member.Self.Id)
-	if actor.Principal != auth.NodeOperator { // else it is whom our certificate stands for
+	if actor.Principal != auth.NodeOperator { // without a name, the leader takes this node's certificate for that operator
 		ctx = metadata.AppendToOutgoingContext(ctx, auth.AsHeader, actor.Principal)
 	}
 	err = there(ctx, wirepb.NewClusterClient(conn))
@@ -318,9 +319,8 @@ func (f *ClusterFace) Snapshot(request *wirepb.SnapshotRequest, stream grpc.Serv
 	}
 }
 
-// Status is the cluster as seen from here: the record, and every node's word on itself. A
-// node that does not answer in time is shown as unreachable; status itself never fails for
-// lack of a leader.
+// Status returns the cluster's record, and what each node says of itself. A node that does not answer in time is shown as
+// unreachable. Status never fails for lack of a leader.
 func (f *ClusterFace) Status(ctx context.Context, request *wirepb.StatusRequest) (*wirepb.StatusResponse, error) {
 	actor, refused := f.Auth.ResolveActor(ctx)
 	if refused != nil {
@@ -338,7 +338,7 @@ func (f *ClusterFace) Nodes(ctx context.Context, _ *wirepb.NodesRequest) (*wirep
 	return &wirepb.NodesResponse{Nodes: f.Monitor.Status(ctx, actor, false).Nodes}, nil
 }
 
-// Members is how clients keep up with the nodes: what this node's own state says, at once.
+// Members lets clients keep their list of nodes current. It answers at once, from this node's own state.
 func (f *ClusterFace) Members(ctx context.Context, _ *wirepb.MembersRequest) (*wirepb.MembersResponse, error) {
 	actor, refused := f.Auth.ResolveActor(ctx)
 	if refused != nil {

@@ -25,8 +25,8 @@ import (
 
 const maxForwarded = 4096 // commands of one peer that are being proposed here
 
-// PeerFace is the face for the other nodes. Only here a command may arrive with an actor:
-// the node that sends it has resolved the credential.
+// PeerFace implements the gRPC service Peer, which the other nodes use. Only here may a command arrive with an actor, because
+// the node that sends it has checked the credential.
 type PeerFace struct {
 	*peer.Handler
 	Member  *member.Local
@@ -37,7 +37,7 @@ type PeerFace struct {
 	Attachments *attachments.Service
 }
 
-// Fence answers the index that a follower's read has to reach (RAFT, the read fence).
+// Fence returns the log index that a follower must have applied before it answers a linearizable read.
 func (f *PeerFace) Fence(ctx context.Context, _ *wirepb.FenceRequest) (*wirepb.FenceResponse, error) {
 	n, err := f.CheckCaller(ctx)
 	if err != nil {
@@ -72,8 +72,8 @@ func (f *PeerFace) NodeStatus(ctx context.Context, request *wirepb.NodeStatusReq
 	return &wirepb.NodeStatusResponse{State: f.Monitor.OwnState()}, nil
 }
 
-// Forward proposes what other nodes were asked. It never forwards further: who does not
-// lead any more answers that nothing was done, and who might lead now.
+// Forward proposes the commands that other nodes have received. It never forwards them again: a node that no longer leads
+// answers that nothing was done, and names the leader that it knows.
 func (f *PeerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]) error {
 	n, err := f.CheckCaller(stream.Context())
 	if err != nil {
@@ -86,7 +86,7 @@ func (f *PeerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest
 	return p.loop(requests, ended)
 }
 
-// forwardReceiver is the receiving end of one forwarding stream; its loop alone sends.
+// A forwardReceiver is the leader's end of one forwarding stream. Only its loop sends.
 type forwardReceiver struct {
 	*PeerFace
 	node   *node.Node
@@ -145,7 +145,7 @@ func (p *forwardReceiver) flush() error {
 			}
 			n++
 		}
-		ready[0].Leader = leader // of all of them
+		ready[0].Leader = leader // it counts for all answers of the message
 		if n > 1 {
 			ready[0].More = slices.Clone(ready[1:n])
 		}

@@ -22,7 +22,7 @@ import (
 const (
 	minClientPing = 10 * time.Second                 // a client that pings more often is cut off
 	serverPing    = 20 * time.Second                 // how the server notices clients that are gone
-	connAgeGrace  = limits.StreamAge + 5*time.Minute // streams end by themselves before
+	connAgeGrace  = limits.StreamAge + 5*time.Minute // longer than any stream lasts
 )
 
 // callers finds out who a call is from.

@@ -31,12 +31,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// session is one multiplexed stream: any number of calls at once, answered as they are
-// done. Its main loop is the only one that sends. What is ready at the same time goes in one
-// message, if the client can take that. Commands for this node's log are asks; any other call has
-// a goroutine, which hands its answer over through a channel, and
-// holds no place at the node while it waits for a slow client. A client that does not read its answers is not read from
-// either.
+// A session is one multiplexed stream: it runs any number of calls at once, and answers each when it is done. Only its main loop
+// sends. Answers that are ready together go into one message, if the client can take that.
+//
+// Most calls are asyncCalls. Any other has a goroutine, which passes its answer through a channel, and counts against no limit
+// of the node while it waits for a slow client. The loop takes no requests from a client that does not read its answers.
 type session struct {
 	*BoardFace
 	actor  *boardpb.Actor // resolved once, when the stream opened
@@ -44,21 +43,21 @@ type session struct {
 	packs  bool // the client takes several answers in one message
 
 	knowsAttachments bool
-	membersChanged   <-chan struct{} // nil unless the client said packs
+	membersChanged   <-chan struct{} // nil unless the client has set packs
 
 	async    *asyncCalls
-	gets     []*asyncCall // reads that wait for the next fence
+	gets     []*asyncCall // reads that readGets has yet to start
 	answers  chan *wirepb.SessionResponse
 	running  sync.WaitGroup
 	calls    map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
-	waiting  map[uint64]bool               // the calls that wait on a board; they have a limit of their own
+	waiting  map[uint64]bool               // the calls that the node holds until something happens; they have a limit of their own
 	omitting map[uint64]bool               // the calls that said omit_values
 	ready    []*wirepb.SessionResponse     // to be sent
 }
 
-// Session answers the calls of one stream until the client ends it, or the server
-// drains: then it says Goodbye, refuses what is new as not done, finishes what runs, and
-// ends when the client has closed its side or the time for finishing is over.
+// Session answers the calls of one stream until the client ends it. When the server drains, the session says Goodbye, refuses
+// new calls as not done, and finishes the running ones. It then ends when the client has closed its side, or when the time for
+// finishing is over.
 func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
 	actor, refused := f.Auth.ResolveActor(stream.Context())
 	if refused == nil {
@@ -86,8 +85,7 @@ func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionReques
 	return c.loop(ctx, requests, ended)
 }
 
-// receive passes requests on until the stream ends; it ends with the handler's
-// return, which ends the stream.
+// receive passes requests on until the stream ends, at the latest when its handler returns.
 func receive[Request any](ctx context.Context, next func() (Request, error), requests chan<- Request) error {
 	for {
 		request, err := next()
@@ -173,7 +171,7 @@ func (c *session) members() *wirepb.MembersResponse {
 
 func (c *session) inFlight() int { return len(c.calls) + len(c.async.pending) }
 
-// finish has the answer of a call with a goroutine sent.
+// finish queues the answer of a call that had a goroutine.
 func (c *session) finish(answer *wirepb.SessionResponse) {
 	c.calls[answer.Id]()
 	delete(c.calls, answer.Id)
@@ -232,8 +230,9 @@ func (c *session) omitValues() {
 // moreField is the number of SessionResponse.more.
 const moreField = 20
 
-// pack encodes the first answer with those that fit into its message, and tells how many it took.
-// Who answered, and who leads, is said once. Each answer is sized once, which costs as much as encoding it.
+// pack encodes the first answer together with those that fit into its message, and tells how many it took. An answer leaves out
+// the node and the leader if they are those of the answer before it. Each answer is sized only once, because that costs as much
+// as encoding it.
 func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
 	size := proto.Size(ready[0])
 	leader, by := senderFields(ready[0])
@@ -247,7 +246,7 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 			leader, by = l, id
 		}
 		if sizes[n] = proto.Size(ready[n]); size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
-			if repeats { // it begins the next message
+			if repeats { // this answer begins the next message, so it needs them back
 				*l, *id = *leader, *by
 			}
 			break
@@ -267,7 +266,7 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 	return mem.NewBuffer(b, pool), n, err
 }
 
-// senderFields is where an answer says who leads and who answered; nil and nil if it does not.
+// senderFields points to the fields in which an answer names the leader and the answering node. Both are nil if it has none.
 func senderFields(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
 	switch a := answer.Answer.(type) {
 	case *wirepb.SessionResponse_Applied:
@@ -337,6 +336,7 @@ func (c *session) handOver(ctx context.Context, answer *wirepb.SessionResponse) 
 	}
 }
 
+// refuse returns the reason why a call may not start, or nil.
 func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.Result {
 	running, limit := c.inFlight()-len(c.waiting), c.PerSession
 	if service.Held(request) {
@@ -371,8 +371,7 @@ func (c *session) refusal(request *wirepb.SessionRequest, r *boardpb.Result) *wi
 	return answer
 }
 
-// answer runs one call. A panic in it is answered as internal and logged; it costs the
-// others nothing.
+// answer runs one call. It logs a panic and answers it as an internal error, so that the other calls go on.
 func (c *session) answer(ctx context.Context, request *wirepb.SessionRequest) (answer *wirepb.SessionResponse) {
 	defer c.recovered(request, &answer)
 	began := time.Now()

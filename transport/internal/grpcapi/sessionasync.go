@@ -19,8 +19,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// ask enqueues a command, here or at the leader, if nothing about it can make its caller wait for
-// anything but the log; false: it takes a goroutine. What it does and answers is what apply does.
+// This file is a session's fast path. It runs ordinary commands and reads of one key as asyncCalls, without a goroutine each.
+// They must get the same answers as from Service.Apply and Service.Read.
+
+// startCommand queues a command at this node, or forwards it to the leader. It returns false if the command may wait for
+// anything but the log, and so needs a goroutine.
 func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, cmd := c.Service, request.GetApply().GetCommand()
 	n := c.Member.Node.Load()
@@ -59,7 +62,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 		if c.knowsAttachments && s.MayClaimAttachments(cmd) {
 			cmd.TakesAttachments = true
 		}
-		if !here { // where it is proposed it is checked as well
+		if !here { // on the leader, Enqueue makes this check
 			refused = fsm.Check(cmd)
 		}
 	}
@@ -82,8 +85,7 @@ func (c *session) refuseCommand(id uint64, cmd *boardpb.Command, r *boardpb.Resu
 	c.ready = append(c.ready, answerApplied(id, c.Service.Applied(r, nil)))
 }
 
-// startGet lets a read of one key wait for the same fence as others of this stream; false: it takes
-// a goroutine. What it answers is what read does.
+// startGet queues a linearizable read of one key for readGets. It returns false for any other request, which needs a goroutine.
 func (c *session) startGet(request *wirepb.SessionRequest, now, deadline time.Time) bool {
 	s, read := c.Service, request.GetRead()
 	isLinearizableGet := read.GetGet() != nil && read.Consistency <= wirepb.Consistency_CONSISTENCY_LINEARIZABLE
@@ -111,7 +113,7 @@ func (c *session) startGet(request *wirepb.SessionRequest, now, deadline time.Ti
 	return true
 }
 
-// readGets has the reads that wait answered behind one fence. The node lets fences share their rounds.
+// readGets answers the queued reads from one View, so that the leader confirms it only once for all of them.
 func (c *session) readGets(ctx context.Context) {
 	if len(c.gets) == 0 {
 		return
@@ -136,7 +138,7 @@ func (c *session) readGets(ctx context.Context) {
 	})
 }
 
-// answerOfGet is the answer to a read that waited.
+// answerOfGet is the answer to a read that was queued.
 func (c *session) answerOfGet(a *asyncCall) *wirepb.SessionResponse {
 	answer := a.readAnswer
 	if answer == nil {
@@ -147,8 +149,8 @@ func (c *session) answerOfGet(a *asyncCall) *wirepb.SessionResponse {
 	return &wirepb.SessionResponse{Id: a.id, Answer: &wirepb.SessionResponse_Read{Read: answer}}
 }
 
-// collectAnswers makes answers of what came of asks. What was not done goes on with a goroutine, while
-// there is time: it waits for the next leader.
+// collectAnswers turns the finished asyncCalls into answers. A command that was certainly not done gets a goroutine, which waits
+// for the next leader while there is time.
 func (c *session) collectAnswers(ctx context.Context) {
 	done := c.async.takeAnswered()
 	if len(done) == 0 {
@@ -188,7 +190,7 @@ func (c *session) collectAnswers(ctx context.Context) {
 	}
 }
 
-// finishInGoroutine finishes an ask as apply does, with a goroutine that may wait.
+// finishInGoroutine takes a command off the fast path, and finishes it as Service.Apply would.
 func (c *session) finishInGoroutine(ctx context.Context, a *asyncCall, r *boardpb.Result, leader *wirepb.Leader) {
 	s := c.Service
 	call, cancel := transfer.WithTimeout(ctx, time.Until(a.deadline))
@@ -209,7 +211,7 @@ func (c *session) finishInGoroutine(ctx context.Context, a *asyncCall, r *boardp
 	})
 }
 
-// abandonAsync gives up what is out when the stream ends. Nobody hears what comes of it.
+// abandonAsync gives up the pending calls when the stream ends. Their answers go to nobody.
 func (c *session) abandonAsync() {
 	c.async.end()
 	for range c.async.pending {
@@ -217,7 +219,8 @@ func (c *session) abandonAsync() {
 	}
 }
 
-// nextLinkCheck returns when to see whether the session's calls wait for a slow link between the nodes, or nil if none can.
+// nextLinkCheck returns a channel that says when to call waitForLink. It is nil if no call could be waiting for a slow link
+// between the nodes.
 func (c *session) nextLinkCheck() <-chan time.Time {
 	if c.inFlight() == len(c.waiting) {
 		return nil
@@ -225,7 +228,7 @@ func (c *session) nextLinkCheck() <-chan time.Time {
 	return time.After(transfer.Step)
 }
 
-// waitForLink gives commands more time while that link makes progress, and asks the client to do the same.
+// waitForLink gives commands more time while a slow link between the nodes makes progress, and asks the client to do the same.
 func (c *session) waitForLink() {
 	if !c.Forward.Transferring() && !service.Replicating(c.Member.Node.Load()) {
 		return

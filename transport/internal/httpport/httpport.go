@@ -117,7 +117,8 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.gateway.ServeHTTP(w, r)
 }
 
-// knowsAttachments is also true of a model, which reads files with the tools of this node.
+// knowsAttachments tells whether an HTTP caller can work on items that have files. A model that uses MCP or the tools always
+// can, because it reads the files with the tools of this node.
 func knowsAttachments(r *http.Request) bool {
 	_, route, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1/boards/"), "/")
 	return strings.EqualFold(r.Header.Get(inprocess.AttachmentsHeader), "true") || r.URL.Path == "/mcp" || strings.HasPrefix(route, "tools/")
@@ -182,7 +183,7 @@ func (p *Port) Drain(ctx context.Context) {
 	defer time.AfterFunc(httpDrainTime, p.cancel).Stop()
 	ctx, cancel := context.WithTimeout(ctx, 2*httpDrainTime)
 	defer cancel()
-	_ = p.server.Shutdown(ctx) // close cuts off what is left
+	_ = p.server.Shutdown(ctx) // Close cuts off what is left
 }
 
 func (p *Port) Close() {

@@ -95,6 +95,7 @@ func (c *inProcessConn) Watch(ctx context.Context, request *wirepb.WatchRequest,
 		return refused
 	}
 	// ServeWatch gives up on a slow reader while send still blocks, but an HTTP handler must outlive its writes.
+	// So the deferred call waits for a running send and then keeps the turn, which makes any later send fail.
 	turn := make(chan struct{}, 1)
 	defer func() { turn <- struct{}{} }()
 	return c.port.Watches.ServeWatch(ctx, c.actor, own, func(m *watch.Sending) error {

@@ -11,10 +11,9 @@ import (
 	"raftboard/transport/internal/refusal"
 )
 
-// MaxAnswerBytes bounds one Result or one answer to a query. The rest of a message is for
-// what goes around it: ids, who leads, and the hop from the leader to the node that was
-// asked. A message above MaxMessageBytes would end the whole stream it is sent on, with
-// every other call of it (TRIALS T-57).
+// MaxAnswerBytes bounds one Result or one answer to a query. It leaves room in a message for the ids, the leader's address, and
+// the envelope of a forwarded answer. A message above MaxMessageBytes would end its whole stream, with every other call on it
+// (TRIALS T-57).
 const MaxAnswerBytes = MaxMessageBytes - 64<<10
 
 // FitResultOf is FitResult, but does not measure the answer to a plain write, which is always small. Measuring a
@@ -27,15 +26,15 @@ func FitResultOf(c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
 	return FitResult(r)
 }
 
-// FitResult answers r, or what is said instead of a Result that is too large to send. What
-// a command did is not undone by that: the refusal keeps the outcome, the rev and the times.
+// FitResult returns r, or a shorter Result or a refusal if r is too large to send. That does not undo the command, so the
+// refusal keeps the outcome, the rev and the times.
 func FitResult(r *boardpb.Result) *boardpb.Result {
 	size := proto.Size(r)
 	if size <= MaxAnswerBytes {
 		return r
 	}
 	if slices.ContainsFunc(r.Results, func(step *boardpb.Result) bool { return len(step.Ended) > 0 }) {
-		// The items of a work batch matter more than what its other loops lost, which their keepalives tell too.
+		// The items of a work batch matter more than its lists of ended leases, which the holders' keepalives report too.
 		r = proto.CloneOf(r)
 		for _, step := range r.Results {
 			step.Ended = nil
@@ -57,7 +56,7 @@ func FitResult(r *boardpb.Result) *boardpb.Result {
 	case r.Outcome != boardpb.Outcome_OUTCOME_UNSPECIFIED:
 		out.Message = fmt.Sprintf("the command was not applied but came to %s, %s", outcomeName(r.Outcome), tail)
 		out.Hint = "read what is there, and name fewer keys in one command"
-	default: // a refusal stays what it was, without what came along
+	default: // a refusal keeps its code and text, and loses only its data
 		out.Code, out.Message, out.Hint, out.HintWording, out.Field = r.Code, r.Message, r.Hint, r.HintWording, r.Field
 		out.Got, out.Limit, out.Proposed, out.RetryAfterMs = r.Got, r.Limit, r.Proposed, r.RetryAfterMs
 	}
@@ -68,9 +67,9 @@ func outcomeName(o boardpb.Outcome) string {
 	return strings.ToLower(strings.TrimPrefix(o.String(), "OUTCOME_"))
 }
 
-// cutEnded drops as many of the leases that ended as do not fit; nil if that is not
-// enough. The first are those of other loops than the calling one: no answer has told them
-// for good before the loop itself has had one, so they come again.
+// cutEnded shortens the list of ended leases until the Result fits, or returns nil if that is not enough. It drops from the
+// front. The leases there belong to other loops (client sessions) than the caller's, and the board reports them again until
+// their own loop has been told.
 func cutEnded(r *boardpb.Result, size int) *boardpb.Result {
 	// Expiries go first: a holder notices those by its own clock, and any other end only from here.
 	var expired, others []*boardpb.Ended
@@ -83,7 +82,7 @@ func cutEnded(r *boardpb.Result, size int) *boardpb.Result {
 	}
 	ended, drop := append(expired, others...), 0
 	for drop < len(ended) && size > MaxAnswerBytes {
-		size -= proto.Size(ended[drop]) // and its tag and length, which are left as room
+		size -= proto.Size(ended[drop]) // its tag and length go too, which leaves a margin
 		drop++
 	}
 	if size > MaxAnswerBytes {

@@ -30,7 +30,7 @@ const (
 const (
 	MaxPacked      = 256
 	MaxPackedBytes = 1 << 20
-	PackedExtra    = 8 // tag and length of one
+	PackedExtra    = 8 // the tag and the length of one answer
 )
 
 // ReceiveWindow is how many unread bytes a node takes on a gRPC stream or connection. It is fixed, because gRPC
@@ -42,14 +42,14 @@ const (
 	HandshakeTimeout = 5 * time.Second
 	ConnAge          = 30 * time.Minute
 	SlowAfter        = 10 * time.Second // a reader that takes nothing for so long is cut off
-	FinishCalls      = 10 * time.Second // for calls that run when nothing new is let in any more
+	FinishCalls      = 10 * time.Second // for the calls that still run when a node or a stream takes no new ones
 )
 
-// StreamAge is when a session or a watch is asked to open anew. It is shorter than what
-// the connection is granted, so that no call is cut in the middle (ECOSYSTEM §3).
+// StreamAge is when a session or a watch is asked to open anew. It is shorter than the time that its connection may last, so
+// that no call is cut in the middle (ECOSYSTEM §3).
 const StreamAge = 30 * time.Minute
 
-// Gate counts what is inside and turns away what would exceed its limit.
+// A Gate bounds how many calls or streams of one kind run at once.
 type Gate struct {
 	what    string
 	most    int64
@@ -59,7 +59,7 @@ type Gate struct {
 
 func NewGate(what string, most int) *Gate { return &Gate{what: what, most: int64(most)} }
 
-// Enter lets one in and answers nil, or answers the refusal. Who got in must leave.
+// Enter admits one more and returns nil, or returns the refusal. A caller that was admitted must call Leave.
 func (g *Gate) Enter() *boardpb.Result {
 	if n := g.Inside.Add(1); n <= g.most {
 		return nil

@@ -12,14 +12,14 @@ import (
 	"raftboard/transport/internal/refusal"
 )
 
-// Paces hold each principal to so many calls a second at this node, with as many at once, so that one
-// greedy worker does not take what the others need. A node counts for itself.
+// Paces limits each principal to so many calls a second at this node, with a burst of the same size, so that one greedy worker
+// does not starve the others. Each node counts for itself.
 type Paces struct {
 	perSecond int // 0: no limit
 
 	mu     sync.Mutex
 	of     map[string]*pace
-	others *pace // of those for whom there is no room
+	others *pace // shared by the principals beyond maxPaces
 }
 
 // A pace has a reserve for renewals. Busy workers take each call as soon as there is room for it,
@@ -37,7 +37,7 @@ func NewPaces(perSecond int) *Paces {
 	return &Paces{perSecond: perSecond, of: map[string]*pace{}}
 }
 
-// Take lets one call of a principal pass, or answers when there is room for the next.
+// Take lets one call of a principal pass, or returns a refusal that says when to try again.
 func (p *Paces) Take(actor *boardpb.Actor) *boardpb.Result { return p.TakeFor(actor, nil) }
 
 // TakeFor is Take for a call that may bring a command. A work batch passes like one call, and its other steps
@@ -79,7 +79,7 @@ func (p *Paces) paceOf(who string, now time.Time) *pace {
 		return l
 	}
 	if len(p.of) >= maxPaces {
-		for name, l := range p.of { // who was silent for a second has nothing to be remembered
+		for name, l := range p.of { // a full bucket is the same as a new one, so it can go
 			if min(l.calls.TokensAt(now), l.renewals.TokensAt(now)) >= float64(p.perSecond) {
 				delete(p.of, name)
 			}

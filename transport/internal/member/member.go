@@ -24,7 +24,7 @@ type Local struct {
 	Waiting  func() string // what a fresh node waits for
 
 	Node      atomic.Pointer[node.Node] // nil until this node belongs to a cluster
-	restoring atomic.Pointer[string]    // how far a snapshot was read; nil: none is
+	restoring atomic.Pointer[string]    // how far a snapshot has been read; nil while none is being read
 	roster    atomic.Pointer[Roster]
 
 	Leaving  chan struct{} // closed when this node is no longer ready: it will stop
@@ -49,7 +49,7 @@ func (m *Local) Leader() *wirepb.Leader {
 	return hint
 }
 
-// NodeByID answers what is known of a node: what it says of itself before what is recorded.
+// NodeByID returns what is known of a node, or nil. It prefers what the node has said of itself to the cluster's record.
 func (m *Local) NodeByID(id string) *boardpb.Node {
 	if id == m.Self.Id {
 		return m.Self
@@ -84,7 +84,7 @@ func (m *Local) progress() string {
 	return ""
 }
 
-// NoMember answers a call to a fresh node, with what it waits for.
+// NoMember is the refusal of a node whose Raft is not open yet. It says what the node waits for.
 func (m *Local) NoMember() *boardpb.Result {
 	if cluster, _ := m.Identity(); cluster != "" {
 		return refusal.NotDone("this node is starting: it restores its state from disk"+m.progress(), "wait until it is ready, or ask another node")
@@ -98,7 +98,7 @@ func (m *Local) NoMember() *boardpb.Result {
 	return r
 }
 
-// Ready answers nil when this node may be given calls: it knows a leader and lags little.
+// Ready returns nil if this node may be given calls: it knows a leader and lags little.
 func (m *Local) Ready() error {
 	if err := m.NotLeaving(); err != nil {
 		return err

@@ -11,9 +11,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file works out how many more voters the cluster can lose. A count of the voters that answer would be too high, because
+// some may lag, be cut off from each other, or be too far apart for their timeouts.
+
 const (
-	chosenLease      = 2 * time.Second // what a node takes if no flag bounds it
-	longestRoundTrip = chosenLease / 2 // at which that lease holds
+	chosenLease      = 2 * time.Second // Raft's leader lease, if no flag sets it
+	longestRoundTrip = chosenLease / 2 // at which a leader can keep that lease
 )
 
 // quorum judges which voters could commit together.
@@ -60,9 +63,10 @@ func (q quorum) canLose() (spare int) {
 	return spare
 }
 
-// survives tells whether some voter still reaches a majority after the loss of any more voters from index first on.
+// survives tells whether some voter still reaches a majority, whichever more voters are lost in addition to those in lost. It
+// tries each choice among the voters from index first on. works[i][j] says that voters i and j can commit together.
 func survives(works [][]bool, lost []bool, first, more, majority int) bool {
-	safeLeaders := 0 // which keep a majority whoever else is lost
+	safeLeaders := 0 // the voters that keep a majority whoever else is lost
 	for i, links := range works {
 		reached := 0
 		for j, ok := range links {
@@ -113,7 +117,8 @@ func roundTrip(from, to *wirepb.NodeState) *wirepb.RoundTrip {
 	return nil
 }
 
-// blocked ignores a node that has just started, because the failed pings may be older than its start.
+// blocked tells whether the pings from one node to another fail. It ignores a node that has just started, because the failed
+// pings may be older than its start.
 func blocked(from, to *wirepb.NodeState) bool {
 	return roundTrip(from, to).GetUnreachable() && to.UptimeMs > firstContactMs
 }

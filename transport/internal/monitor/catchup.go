@@ -49,7 +49,8 @@ func newestCommit(nodes []*wirepb.NodeState) (commit uint64) {
 	return commit
 }
 
-// noteProgress names the goal of the nodes that replay the log. They know only of the commits that have reached them.
+// noteProgress writes into the note of each node that is catching up how far it has to go. Such a node cannot say that itself,
+// because it knows only of the commits that have reached it.
 func noteProgress(nodes []*wirepb.NodeState) {
 	goal := newestCommit(nodes)
 	for _, n := range nodes {

@@ -34,7 +34,7 @@ func conditionFor(reason error) wirepb.NodeCondition {
 	}[notready.KindOf(reason)]
 }
 
-// remark gives the condition and the note of this node when it is ready.
+// remark returns the condition and the note of this node when it is ready.
 func (s *Monitor) remark(own node.Status) (wirepb.NodeCondition, string) {
 	switch surplus := s.surplusNote(own); {
 	case own.LostWrites:

@@ -24,8 +24,7 @@ const (
 	leaderHealth = "raftboard.v1.leader"
 
 	healthEvery = 250 * time.Millisecond
-	// applyStuck is how long the node below may fail to answer a look at it before the
-	// process counts as dead.
+	// applyStuck is how long a call of Node.Status may hang before the process counts as dead.
 	applyStuck = 2 * time.Second
 )
 
@@ -57,8 +56,8 @@ func (s *Monitor) WatchHealth(ctx context.Context, h *health.Server) {
 	}
 }
 
-// alive answers nil while the process does its work. It never asks for a quorum: a
-// partition must not get the survivors killed.
+// alive returns nil while the process does its work. It never asks for a quorum, because a partition must not get the surviving
+// nodes killed.
 func (s *Monitor) alive() error {
 	n := s.Member.Node.Load()
 	if n == nil {
@@ -70,21 +69,21 @@ func (s *Monitor) alive() error {
 	return s.probe.within(applyStuck, func() { n.Status() })
 }
 
-// sharedProbe keeps at most one look at the node below in flight, for all who ask meanwhile. If
-// it hangs for ever, so does the node, and no probe adds another that waits.
+// A sharedProbe runs one check at a time, and lets all callers wait for that one. So the probes of a node that hangs do not pile
+// up goroutines.
 type sharedProbe struct {
 	mu   sync.Mutex
-	done chan struct{} // of the look in flight; nil without one
+	done chan struct{} // closed when the running check ends; nil if none runs
 }
 
-// within answers nil when the look that is in flight, or this one, ends within most.
+// within starts the check unless one is running, and returns nil if that ends in time.
 func (l *sharedProbe) within(most time.Duration, check func()) error {
 	l.mu.Lock()
 	done := l.done
 	if done == nil {
 		done = make(chan struct{})
 		l.done = done
-		go func() { // ends with the look
+		go func() {
 			check()
 			l.mu.Lock()
 			l.done = nil
@@ -103,7 +102,7 @@ func (l *sharedProbe) within(most time.Duration, check func()) error {
 	}
 }
 
-// Now is what /metrics shows besides what was counted.
+// Now returns the present values that /metrics shows beside its counters.
 func (s *Monitor) Now() metrics.Now {
 	var caExpires time.Time
 	if s.Wire.Files != nil {
@@ -132,9 +131,8 @@ func (s *Monitor) Now() metrics.Now {
 	}
 }
 
-// AdminHandler serves the probes of the admin port, with the reason as text in the body, numbers for
-// Prometheus, and the profiles of the Go runtime. They show what this process does and nothing of what
-// a board holds.
+// AdminHandler serves the admin port: the probes, which give their reason in the body, the metrics for Prometheus, and the
+// profiles of the Go runtime. They show what this process does, and nothing of what a board holds.
 func (s *Monitor) AdminHandler(series http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	probe := func(check func() error) http.HandlerFunc {

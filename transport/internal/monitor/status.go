@@ -71,7 +71,7 @@ func (s *Monitor) Members() *wirepb.MembersResponse {
 	}
 	view := n.View()
 	answer.Applied = view.Applied()
-	for _, known := range view.Cluster().Nodes { // the record alone: what applied orders
+	for _, known := range view.Cluster().Nodes { // only the record, so that clients can order two lists by Applied
 		if !known.Removed {
 			answer.Members = append(answer.Members, known)
 		}
@@ -138,7 +138,7 @@ func (s *Monitor) gatherStatus(ctx context.Context, actor *boardpb.Actor, local 
 	return answer
 }
 
-// judge says how the cluster is, in words.
+// judge fills in the number of voters, NoMajority and the word for the cluster's health.
 func (s *Monitor) judge(answer *wirepb.StatusResponse, voters int, local bool) {
 	answer.Voters = uint32(voters)
 	reachable, troubled, isReceivingLog := 0, 0, false
@@ -208,7 +208,7 @@ func (s *Monitor) askState(ctx context.Context, id string) *wirepb.NodeState {
 	return unreachable
 }
 
-// timedOut also recognises a connection that gRPC gave up before it stood, which gRPC reports only as text.
+// timedOut also recognises a connection attempt that gRPC gave up, which it reports only as text.
 func timedOut(err error) bool {
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
 	return status.Code(err) == codes.DeadlineExceeded ||
@@ -284,7 +284,7 @@ func recentElections(c *boardpb.ClusterRecord, now time.Time) (elections uint32)
 	return elections
 }
 
-// leaderChanges counts the elections among the leaderships the record remembers. It can hold a term twice.
+// leaderChanges counts the elections in the cluster's list of recent leaderships, which can hold a term twice.
 func leaderChanges(c *boardpb.ClusterRecord) (changes uint64) {
 	var term uint64
 	for _, l := range c.Leaderships {

@@ -10,6 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A node that is told to stop can wait until the cluster can spare its vote. This file decides when that is.
+
 const (
 	// toldToStopNote ends the note of a node that waits in AwaitSpare, so that nodes before 0.5.0 do not count on its vote.
 	toldToStopNote = "was told to stop"

@@ -20,10 +20,9 @@ import (
 // maxBookNodes bounds the book; a cluster has a handful of nodes.
 const maxBookNodes = 256
 
-// AddressBook knows under which host and port each node id is reached (RAFT P27). It is
-// a memory, not a truth: the cluster record, every handshake and every Hello refresh it,
-// and a file in the data directory carries it over a restart, when nothing else can say
-// where the others are.
+// AddressBook knows the host and port of each node id (RAFT P27). It is only a cache, which the cluster's record, every
+// handshake and every Hello refresh. A file in the data directory carries it over a restart, when nothing else can say where the
+// others are.
 type AddressBook struct {
 	path   string
 	logger hclog.Logger
@@ -68,10 +67,10 @@ func OpenAddressBook(path string, logger hclog.Logger) *AddressBook {
 	return b
 }
 
-// learn takes down what a node says of itself, or what the cluster record says of it.
+// learn stores what a node says of itself, or what the cluster's record says of it.
 func (b *AddressBook) learn(n *boardpb.Node) { b.put(n, true) }
 
-// learnSecondHand takes down what a third node says, if nothing better is known.
+// learnSecondHand stores what a third node says, unless the book knows the node already.
 func (b *AddressBook) learnSecondHand(n *boardpb.Node) { b.put(n, false) }
 
 func (b *AddressBook) put(n *boardpb.Node, firsthand bool) {
@@ -110,7 +109,7 @@ func (b *AddressBook) raftAddr(id string) (string, bool) {
 	return n.GetRaftAddr(), n != nil
 }
 
-// Node answers what is known of a node; nil if nothing is.
+// Node returns what is known of a node, or nil.
 func (b *AddressBook) Node(id string) *boardpb.Node {
 	b.mu.Lock()
 	defer b.mu.Unlock()

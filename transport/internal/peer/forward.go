@@ -29,24 +29,23 @@ const (
 	forwardQueue = 1024
 )
 
-// Forwarder carries commands from this node to the leader: one multiplexed stream to one
-// node at a time, one hop at most (RAFT P33). When another leader or a newer term is
-// heard of, the commands still out end as unknown: their client repeats them under the
-// same identity and learns what became of them.
+// Forwarder carries commands from this node to the leader, one hop at most (RAFT P33), over streams that many calls share. When
+// it hears of another leader or a newer term, the pending commands end with an unknown outcome. Their clients then repeat them
+// under the same identity, and so learn what became of them.
 type Forwarder struct {
 	links   *Links
 	running sync.WaitGroup
 
 	mu      sync.Mutex
-	current [2]*forwardStream // by lane
+	current [2]*forwardStream // indexed by forCommands and forRenewals
 	closed  bool
 
 	leaderless   bool
-	transferring bool // at lookedAt
+	transferring bool // the answer of Transferring at lookedAt
 	lookedAt     time.Time
 }
 
-// Renewals have a stream of their own, on which they pass large commands and answers.
+// Renewals of leases have a stream of their own, so that they do not wait behind large commands and answers.
 const (
 	forCommands = iota
 	forRenewals
@@ -85,7 +84,7 @@ type ForwardCall struct {
 	stream   *forwardStream
 	id       uint64
 	transfer transfer.Call                // ends when the call leaves pending
-	receiver receiver                     // who is told the answer; nil: it is waited for
+	receiver receiver                     // is told the answer; nil if a goroutine waits on answer instead
 	answer   chan *wirepb.ForwardResponse // has room for the one answer
 	state    atomic.Int32                 // queued, then sent or abandoned, whichever comes first
 }
@@ -99,9 +98,8 @@ const (
 // NewForwarder opens no stream before the first command.
 func NewForwarder(links *Links) *Forwarder { return &Forwarder{links: links} }
 
-// Forward sends a command, whose actor is already resolved, to the leader and answers what
-// the leader answered. Without an answer it is not done when the command certainly never
-// left this node, and unknown otherwise. leader is the hint the other side gave.
+// Forward sends a command whose actor is resolved to the leader, and returns its answer with the leader that it named. Without
+// an answer, the result is "not done" if the command certainly never left this node, and "unknown" otherwise.
 func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (
 	r *boardpb.Result, leader *wirepb.Leader) {
 	call, refused := f.newCall(to, term, c, nil)
@@ -125,7 +123,7 @@ func (f *Forwarder) Forward(ctx context.Context, to string, term uint64, c *boar
 	return f.await(ctx, call)
 }
 
-// await waits for the answer to a call. Near its deadline, it excuses the time that a transfer takes.
+// await waits for the answer to a call. It extends the deadline while a slow link to the leader makes progress.
 func (f *Forwarder) await(ctx context.Context, call *ForwardCall) (*boardpb.Result, *wirepb.Leader) {
 	defer transfer.ExcuseWhile(ctx, f.Transferring)()
 	s := call.stream
@@ -168,7 +166,7 @@ func forwardOf(call *ForwardCall, c *boardpb.Command, deadline time.Time) *wirep
 	return &wirepb.ForwardRequest{Id: call.id, Command: c, TimeoutMs: max(time.Until(deadline).Milliseconds(), 1)}
 }
 
-// Begin is forward for a receiver, which is told the answer. It returns nil if there is no stream to the leader.
+// Begin is Forward without the wait: the receiver is told the answer. It returns nil if there is no stream to the leader.
 func (f *Forwarder) Begin(to string, term uint64, c *boardpb.Command, deadline time.Time, a receiver) *ForwardCall {
 	call, refused := f.newCall(to, term, c, a)
 	if refused != nil {
@@ -189,7 +187,7 @@ func (f *Forwarder) Begin(to string, term uint64, c *boardpb.Command, deadline t
 	return call
 }
 
-// GiveUp ends the wait of an ask.
+// GiveUp ends a call that Begin has started. The error says whether the command may have reached the leader.
 func (c *ForwardCall) GiveUp(cause error) error {
 	defer c.stream.unregister(c)
 	if c.abandon() {
@@ -199,7 +197,7 @@ func (c *ForwardCall) GiveUp(cause error) error {
 	return &node.Unknown{Why: fmt.Sprintf("the leader, node %s, did not answer in time", c.stream.to), Cause: cause}
 }
 
-// forget tells the leader of a call that nobody waits for any more: it should not stay in its queue.
+// forget tells the leader that nobody waits for a call any more, so that the command leaves its queue.
 func (s *forwardStream) forget(call *ForwardCall) {
 	select {
 	case s.out <- outgoing{&wirepb.ForwardRequest{Id: call.id, Cancel: true}, nil}:
@@ -212,7 +210,7 @@ func (c *ForwardCall) abandon() bool {
 	return c.state.CompareAndSwap(callQueued, callAbandoned)
 }
 
-// lost answers a call whose stream has ended.
+// lost returns the result of a call whose stream has ended.
 func (s *forwardStream) lost(call *ForwardCall) *boardpb.Result {
 	if call.abandon() {
 		return refusal.NotDone(fmt.Sprintf("the leader, node %s, cannot be reached: %v", s.to, s.why), "repeat it; any node will do")
@@ -220,8 +218,8 @@ func (s *forwardStream) lost(call *ForwardCall) *boardpb.Result {
 	return refusal.Unknown(fmt.Sprintf("the leader, node %s, was lost before it answered: %v", s.to, s.why))
 }
 
-// stream answers the stream to this leader in this term, opening it if need be. A stream
-// to anybody else, or of an older term, is ended.
+// stream returns the stream of one kind to this leader in this term, and opens it if need be. It ends a stream to another node
+// or of another term.
 func (f *Forwarder) stream(kind int, to string, term uint64) (*forwardStream, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -254,7 +252,7 @@ func (f *Forwarder) stream(kind int, to string, term uint64) (*forwardStream, er
 	return s, nil
 }
 
-// Heard tells the forwarder who leads now. Commands that are out to anybody else end.
+// Heard tells the forwarder who leads now. It ends the pending commands to any other node.
 func (f *Forwarder) Heard(leader string, term uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -283,14 +281,14 @@ func (f *Forwarder) Close() {
 // that touch it.
 func (s *forwardStream) run(ctx context.Context, peer wirepb.PeerClient) {
 	defer s.cancel()
-	// As in the client's sessions: gRPC must not open the stream again by itself, since a send
-	// would wait for that without a bound of its own. The first request forgets no call.
+	// gRPC must not reopen the stream by itself, because a send would wait for that without a time limit. The first request only
+	// offers to pack several commands into a message: it cancels id 0, which no call has.
 	stream, err := peer.Forward(ctx, grpc.MaxRetryRPCBufferSize(0))
 	if err != nil {
 		s.end(err)
 		return
 	}
-	_ = stream.Send(&wirepb.ForwardRequest{Cancel: true, Packs: true}) // the reader learns why not
+	_ = stream.Send(&wirepb.ForwardRequest{Cancel: true, Packs: true}) // the reader gets any error
 	received := make(chan error, 1)
 	go func() { received <- s.receive(stream) }()
 	for {
@@ -311,8 +309,8 @@ func (s *forwardStream) run(ctx context.Context, peer wirepb.PeerClient) {
 	}
 }
 
-// gather puts what else is queued by now into the message of the first, if the leader takes that.
-// nil: the callers gave up, so nothing of it was proposed and never will be.
+// gather packs the queued requests into the message of the first, if the leader accepts that. It returns nil if all their
+// callers have given up, so that none of them will ever be proposed.
 func (s *forwardStream) gather(o outgoing) (request *wirepb.ForwardRequest) {
 	size := 0
 	for n := 1; ; n++ {
@@ -353,7 +351,7 @@ func (s *forwardStream) receive(stream grpc.BidiStreamingClient[wirepb.ForwardRe
 	}
 }
 
-// deliver gives one answer to who waits for it, and adds an ask to those that were told.
+// deliver passes one answer to its call. If a receiver takes it, deliver adds the call to told, which the caller must wake.
 func (s *forwardStream) deliver(told []*ForwardCall, answer *wirepb.ForwardResponse, leader *wirepb.Leader) []*ForwardCall {
 	s.mu.Lock()
 	call := s.takeLocked(answer.Id) // one answer each
@@ -394,7 +392,7 @@ func (s *forwardStream) alive() bool {
 	return !concurrent.Closed(s.ended)
 }
 
-// register makes a place for an answer; nil if the stream has ended.
+// register adds a pending call. It returns nil if the stream has ended.
 func (s *forwardStream) register(a receiver, meter *transfer.Meter, size int) *ForwardCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -429,7 +427,7 @@ func (s *forwardStream) takeLocked(id uint64) *ForwardCall {
 	return call
 }
 
-// retire lets the commands that are out be answered, and then ends the stream.
+// retire lets the pending commands be answered, and then ends the stream.
 func (s *forwardStream) retire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,8 +24,8 @@ const (
 	maxHandshake   = 64 << 10
 )
 
-// greet is the caller's half. It answers the other side's hello, or why the two do not
-// belong together; the connection is then of no use.
+// greet is the caller's half of the handshake. It returns the other side's hello. After an error, such as another cluster or
+// node at that address, the connection is of no use.
 func greet(conn net.Conn, hello *wirepb.HelloRequest) (*wirepb.HelloResponse, error) {
 	if err := conn.SetDeadline(time.Now().Add(limits.HandshakeTimeout)); err != nil {
 		return nil, err
@@ -49,8 +49,7 @@ func greet(conn net.Conn, hello *wirepb.HelloRequest) (*wirepb.HelloResponse, er
 	return answer, conn.SetDeadline(time.Time{})
 }
 
-// welcome is the accepting half. answer decides: a non-empty Refused is sent and then
-// returned as an error.
+// welcome is the accepting half. answer makes the reply. If that is a refusal, welcome sends it and then returns it as an error.
 func welcome(conn net.Conn, answer func(*wirepb.HelloRequest) *wirepb.HelloResponse) (*wirepb.HelloRequest, error) {
 	if err := conn.SetDeadline(time.Now().Add(limits.HandshakeTimeout)); err != nil {
 		return nil, err

@@ -14,21 +14,19 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// A node id belongs to one process. Who calls under a known id from another address may be
-// that process, moved, or a second one on a copy of its data directory: only the address
-// known so far can tell. A live process that answers there keeps the id, and the newcomer
-// is refused (RAFT P26, P27).
+// A node id belongs to one process. A caller with a known id and a new address may be that process after a move, or a rival: a
+// second process on a copy of its data directory. Only a call to the old address can tell. If a live process answers there, it
+// keeps the id, and the newcomer is refused (RAFT P26, P27).
 
 const (
 	rivalsAtOnce = 16                  // addresses asked at one time; more callers wait
 	claimTimeout = 5 * time.Second     // a start waits so long for those who do not answer
 	renewEvery   = 5 * time.Second     // between two announcements of a running member
-	processHdr   = "raftboard-process" // with the answer to a Hello: which process it is
+	processHdr   = "raftboard-process" // in the answer to a Hello: the random id of the process
 	rivalHint    = "a data directory belongs to one process; stop it, or join with an empty directory"
 )
 
-// newProcess tells this process from any other one, also from one that states the same
-// addresses.
+// newProcess returns an id that tells this process from any other, even from one with the same node id and addresses.
 func newProcess() string { return rand.Text() }
 
 func rivalAt(addr string) string {
@@ -39,9 +37,8 @@ func sameAddrs(a, b *boardpb.Node) bool {
 	return a.GetRaftAddr() == b.GetRaftAddr() && a.GetGrpcAddr() == b.GetGrpcAddr()
 }
 
-// rival answers the live process that holds the id of n at another address than n says;
-// nil when n may be believed. The node answered is as it was known, so its address is one
-// that was reached.
+// rival returns the live process that holds the id of n at another address, or nil if n may be believed. The result is the
+// record that was known before, so its address is one that has been reached.
 func (e *Enlistment) rival(ctx context.Context, n *boardpb.Node) *boardpb.Node {
 	known := e.member.NodeByID(n.GetId())
 	if known.GetGrpcAddr() == "" || n.GetRaftAddr() == "" || sameAddrs(known, n) {
@@ -71,8 +68,8 @@ func (e *Enlistment) answersAs(ctx context.Context, addr string, n *boardpb.Node
 	return hello.GetNode().GetId() == n.Id && !sameAddrs(hello.Node, n)
 }
 
-// rivalOf reads from an answer where another process with this node's id runs: it is the
-// one that answered, or the one a refusal names in its list of nodes. "" is none.
+// rivalOf returns the address of another process with this node's id, or "". That process either gave the answer itself, or is
+// named in the list of nodes of a refusal.
 func (e *Enlistment) rivalOf(a helloAnswer) string {
 	if n := a.hello.GetNode(); n.GetId() == e.self.Id {
 		isOtherProcess := a.process != "" && a.process != e.process // older binaries do not say
@@ -96,9 +93,9 @@ func (e *Enlistment) rivalError(addr string) error {
 	return &node.DirError{Dir: e.dir.Path(), What: rivalAt(addr), Hint: rivalHint}
 }
 
-// Claim announces a node that has an identity before its Raft opens: to --join, to the
-// book, and to the addresses this node had and has itself. It fails when one of them knows another
-// live process with this id. Who does not answer does not keep it from starting.
+// Claim checks that no other process runs with this node's id, before Raft opens. It greets the addresses of --join and of the
+// address book, and this node's own old and new addresses. It fails if one of them knows such a process. An address that does
+// not answer does not keep the node from starting.
 func (e *Enlistment) Claim(ctx context.Context) error {
 	defer e.HangUp(false)
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
@@ -119,9 +116,8 @@ func (e *Enlistment) Claim(ctx context.Context) error {
 	return e.replacedError()
 }
 
-// KeepAnnounced makes this member known and keeps it so until ctx ends: what others have
-// been told wrongly is put right within seconds of the one that told it being gone. The
-// error is the one of announce.
+// KeepAnnounced tells the other members where this node is, and repeats that until ctx ends. So an address that a rival has
+// spread is corrected within seconds after the rival has gone. An error means that this node must stop.
 func (e *Enlistment) KeepAnnounced(ctx context.Context, n *node.Node) error {
 	for {
 		if err := e.announce(ctx, n); err != nil {
@@ -174,7 +170,7 @@ func (e *Enlistment) greetMember(ctx context.Context, id string) (*wirepb.HelloR
 	return peer.Hello(ctx, &wirepb.HelloRequest{ClusterId: e.ClusterID(), To: id, Node: e.self, Timing: timingOf(e.cfg.GivenTiming)})
 }
 
-// logRefusal logs a refusal, and the way back where there is one.
+// logRefusal logs a refused Hello, with a hint if a rival caused it. It also notices a cluster that has replaced this one.
 func (e *Enlistment) logRefusal(a helloAnswer) {
 	e.noticeRecovery(a)
 	e.refusals.Do(func() {

@@ -48,12 +48,12 @@ type Config struct {
 	Logger          hclog.Logger
 }
 
-// Enlistment is how this node comes to belong to a cluster, once in its life (ECOSYSTEM
-// §1.1). Fresh nodes that expect to found one exchange Hello over --join, each with the
-// sorted ids it sees. When exactly as many as expected report the same set, the one with
-// the smallest name writes down what the cluster will be (its intent), asks every member
-// to accept that durably, and then bootstraps. A node that was stopped in between resumes.
-// Where a cluster is found instead, the node asks to join it.
+// Enlistment makes this node a member of a cluster, once in its life (ECOSYSTEM §1.1). A node is fresh until then. If one of the
+// addresses of --join belongs to a cluster, the node asks to join that.
+//
+// Otherwise the fresh nodes found one. They exchange Hello, each with the sorted ids of the fresh nodes that it sees. When
+// exactly as many as expected report the same set, the one with the smallest name stores its intent, which describes the new
+// cluster. It asks every member to accept that durably, and then bootstraps Raft. A node that was stopped in between resumes.
 type Enlistment struct {
 	cfg    Config
 	self   *boardpb.Node
@@ -63,10 +63,10 @@ type Enlistment struct {
 	logger hclog.Logger
 	Links  *Links
 	member *member.Local
-	layer  *streamLayer // below the node; set before it
+	layer  *streamLayer // Raft's connections; set before the node opens
 
 	process  string         // tells this process from others with its id
-	asking   chan struct{}  // a token for each known address that is being asked
+	asking   chan struct{}  // bounds the searches for a rival that run at once
 	refusals rate.Sometimes // how often a refusal is logged
 
 	replacedBy atomic.Pointer[helloAnswer] // see noticeRecovery
@@ -78,7 +78,7 @@ type Enlistment struct {
 	seen   map[string]*sighting // fresh nodes heard of lately, by id
 	waits  string               // what the last round waited for
 	conns  map[string]*grpc.ClientConn
-	named  map[string]string // the name that an address of --join was found by
+	named  map[string]string // for each resolved address of --join, its DNS name
 	closed bool
 
 	reached []*boardpb.Node // see reachRaft
@@ -122,7 +122,7 @@ func (e *Enlistment) Founder() (node.Intent, bool, error) {
 	return in, least.ID == e.self.Id, nil
 }
 
-// Run works until the node belongs to a cluster. The error is one that waiting cannot mend.
+// Run works until the node belongs to a cluster. It returns only errors that waiting cannot mend.
 func (e *Enlistment) Run(ctx context.Context) error {
 	said := time.Now().Add(-progressEvery)
 	for {
@@ -157,7 +157,7 @@ func (e *Enlistment) Waiting() string {
 	return e.waits
 }
 
-// tryToEnlist does what can be done now and answers what it waits for.
+// tryToEnlist makes one attempt to join or found a cluster, and returns what the node still waits for.
 func (e *Enlistment) tryToEnlist(ctx context.Context) (waits string, err error) {
 	in, founder, err := e.Founder()
 	if err != nil {
@@ -199,8 +199,8 @@ func (e *Enlistment) tryToEnlist(ctx context.Context) (waits string, err error) 
 	return e.found(ctx, in, answers)
 }
 
-// agreed answers the founding members if exactly the expected number of fresh nodes report
-// the same set, or what is missing.
+// agreed returns the founding members if exactly the expected number of fresh nodes report the same set, and otherwise what is
+// missing.
 func (e *Enlistment) agreed() (members []*boardpb.Node, waits string) {
 	ids := e.seenIDs()
 	if len(ids) != e.cfg.BootstrapExpect {
@@ -321,7 +321,7 @@ type helloAnswer struct {
 	process string // which process it is; "" if it does not say
 }
 
-// round says Hello to every address of --join at once and takes down who answers.
+// round says Hello to every address of --join at once, and notes the answers.
 func (e *Enlistment) round(ctx context.Context) (answers []helloAnswer, rival string) {
 	answers, rival = e.greetAll(ctx, e.targets(ctx))
 	for _, a := range answers {
@@ -330,8 +330,8 @@ func (e *Enlistment) round(ctx context.Context) (answers []helloAnswer, rival st
 	return answers, rival
 }
 
-// greetAll says Hello to addresses at once and answers who let us in, and where another
-// process with this node's id runs, if one of them knows.
+// greetAll says Hello to some addresses at once, and returns the answers that are no refusals. rival is the address of another
+// process with this node's id, if an answer reveals one.
 func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []helloAnswer, rival string) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -369,7 +369,7 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 	return answers, rival
 }
 
-// noteAnswer notes what an answer says of who is where.
+// noteAnswer learns from an answer which nodes exist, and where.
 func (e *Enlistment) noteAnswer(a helloAnswer) {
 	ours := e.ClusterID()
 	switch {
@@ -395,7 +395,7 @@ func (e *Enlistment) ownHello() *wirepb.HelloRequest {
 	return &wirepb.HelloRequest{ClusterId: cluster, Node: e.self, Timing: timingOf(timing), Seen: e.seenIDs()}
 }
 
-// noteFreshNode notes a fresh node. Who called without saying what it sees keeps what it said before.
+// noteFreshNode records a fresh node, and the ids that it sees. With nil, its earlier list stays.
 func (e *Enlistment) noteFreshNode(n *boardpb.Node, sees []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -434,7 +434,7 @@ func (e *Enlistment) seenNames() []string {
 	return names
 }
 
-// peer answers a client for an address; connections are kept until close.
+// peer returns a client for an address. The connection stays open until HangUp.
 func (e *Enlistment) peer(addr string) (wirepb.PeerClient, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

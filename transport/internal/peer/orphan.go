@@ -14,24 +14,26 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// A process that ends closes one thing after the other, and what it sent is dealt with first: so a
-// node looks again, after twice as long each time.
+// This file tells a follower whether it is an orphan: whether its leader's process has ended or is silent. The followers ask
+// each other that, so that they can elect a new leader before Raft's own timeout.
+
+// A process that ends closes its sockets one after the other, and what it has sent is read first. So gone looks several times,
+// with pauses that double between these bounds.
 const (
 	goneFirst = 2 * time.Millisecond
 	goneLast  = 50 * time.Millisecond
 )
 
-// gone tells whether the process of a peer has ended: its address refuses connections, and it has none
-// to this node. A stopped process, a slow machine and a link that loses packets do not refuse. A
-// connection that comes about is enough to be there: its handshake could take long. The error is that of
-// ctx, which ended before either was certain.
+// gone tells whether the process of a peer has ended: its address refuses connections, and it has no connection to this node. A
+// paused process, a slow machine and a lossy link do not refuse. An accepted connection proves that the peer is there, without a
+// handshake, which could take long. The error is that of ctx, if it ends before either is certain.
 func (l *streamLayer) gone(ctx context.Context, id string) (bool, error) {
 	for pause := goneFirst; ; pause = min(2*pause, goneLast) {
 		if addr, known := l.book.raftAddr(id); known {
 			conn, err := l.dial(ctx, addr)
 			if err == nil {
 				conn.Close()
-				if pause == goneLast { // else it may have come before the port was closed
+				if pause == goneLast { // an earlier connection may have come just before the port was closed
 					return false, nil
 				}
 			}
@@ -65,7 +67,8 @@ func (e *Enlistment) lost(id string) {
 	}
 }
 
-// greeted is told that a member is there. One that was down is waited for, with pauses that have grown.
+// greeted is told that a member has said Hello. If that member was down, the pauses between the attempts to reach it have grown,
+// so this ends them.
 func (e *Enlistment) greeted(id string) {
 	e.Links.reconnectNow(id)
 	if n := e.member.Node.Load(); n != nil {
@@ -73,7 +76,8 @@ func (e *Enlistment) greeted(id string) {
 	}
 }
 
-// orphan is this node as one whose leader has ended or is silent, or the zero Orphan.
+// orphan waits until it is certain whether this node has lost the leader. If so, it describes this node's log, and otherwise it
+// returns the zero Orphan.
 func (e *Enlistment) orphan(ctx context.Context, leader string) (node.Orphan, error) {
 	n := e.member.Node.Load()
 	if n == nil {
@@ -82,7 +86,7 @@ func (e *Enlistment) orphan(ctx context.Context, leader string) (node.Orphan, er
 	either, found := context.WithCancel(ctx)
 	defer found()
 	silent := make(chan bool, 1)
-	go func() { // ends with either
+	go func() { // it ends with that context
 		is := n.AwaitSilence(either)
 		if silent <- is; is {
 			found()
@@ -111,7 +115,7 @@ func (a askPeers) Orphan(ctx context.Context, nodeID, leader string) (node.Orpha
 	if nodeID == a.links.self {
 		return a.own(ctx, leader)
 	}
-	a.links.reconnectNow(nodeID) // a node that was restarted a moment ago may be waited for
+	a.links.reconnectNow(nodeID) // the node may have restarted a moment ago
 	conn, err := a.links.Conn(nodeID)
 	if err != nil {
 		return node.Orphan{}, err

@@ -16,7 +16,8 @@ const (
 // greeting is what the last Hello of a member has shown.
 type greeting struct {
 	timing node.Timing
-	// despiteSilence is when it came, if the member's Raft port did not answer then, as while it receives a snapshot.
+	// despiteSilence is when the Hello came, if the member's Raft port did not answer pings at that time. Such a member is alive
+	// but busy, as while it receives a snapshot.
 	despiteSilence time.Time
 }
 

@@ -35,11 +35,12 @@ type Handler struct {
 // Handler returns the answering side of the enlistment.
 func (e *Enlistment) Handler() *Handler { return &Handler{member: e.member, enlist: e} }
 
-// CheckCaller lets a call pass that comes from a node of this cluster, and answers the node below.
+// CheckCaller refuses a call that does not come from another node of this cluster. Otherwise it returns the local Raft node.
 func (f *Handler) CheckCaller(ctx context.Context) (*node.Node, error) {
 	n := f.member.Node.Load()
 	if n == nil {
-		if f.enlist.ClusterID() == "" && f.enlist.checkAddressee(ctx) != nil { // it often has the name of the node that is meant
+		// A replacement often has the name of the node that is meant, so the message names none.
+		if f.enlist.ClusterID() == "" && f.enlist.checkAddressee(ctx) != nil {
 			return nil, status.Error(codes.Unavailable, "a node with an empty data directory answers at its address")
 		}
 		return nil, status.Error(codes.Unavailable, f.member.NoMember().Message)
@@ -135,8 +136,8 @@ func (f *Handler) Intent(ctx context.Context, request *wirepb.IntentRequest) (*w
 	return &wirepb.IntentResponse{Accepted: true, ClusterId: in.ClusterID}, nil
 }
 
-// Join lets a node in, or takes down the present addresses of one that is in. The leader
-// does it; another node passes the call on once.
+// Join admits a new node, or records the present addresses of a member. Only the leader does that, so another node forwards the
+// call once.
 func (f *Handler) Join(ctx context.Context, request *wirepb.JoinRequest) (*wirepb.JoinResponse, error) {
 	n := f.member.Node.Load()
 	if n == nil {
@@ -214,7 +215,7 @@ func (f *Handler) passJoinOn(ctx context.Context, n *node.Node, request *wirepb.
 
 // OpenRaftPort begins to take Raft's connections.
 func (e *Enlistment) OpenRaftPort(ctx context.Context, listener net.Listener) raft.StreamLayer {
-	e.book.learn(e.self) // a copy of this directory asks here whether we live
+	e.book.learn(e.self) // so that a copy of this directory knows where to look for the original
 	cluster := e.ClusterID()
 	e.layer = newStreamLayer(streamLayerConfig{
 		id: e.self.Id, listener: listener, dial: e.wire.DialRaft, take: e.wire.TakeRaft, book: e.book,
@@ -225,8 +226,8 @@ func (e *Enlistment) OpenRaftPort(ctx context.Context, listener net.Listener) ra
 	return e.layer
 }
 
-// admit answers a connection to the Raft port (RAFT P26): only members of this cluster that
-// were not removed are let through, and of two processes with one id the one that is known.
+// admit returns the function that answers the handshake on the Raft port (RAFT P26). It accepts only members of this cluster
+// that were not removed, and of two processes with one id only the known one.
 func (e *Enlistment) admit(ctx context.Context, n func() *node.Node) func(*wirepb.HelloRequest) *wirepb.HelloResponse {
 	return func(request *wirepb.HelloRequest) *wirepb.HelloResponse {
 		ours, caller := e.ClusterID(), request.GetNode()
@@ -253,10 +254,9 @@ func (e *Enlistment) admit(ctx context.Context, n func() *node.Node) func(*wirep
 	}
 }
 
-// announce makes this node's present addresses known after a start, and learns those of
-// the others: a Hello to all of --join and the book, and one Join, which for a member only
-// updates its record. It ends when the record is right, or with an error when the cluster
-// says that this node was removed from it: nobody will ever call it again.
+// announce makes this node's addresses known after a start, and learns those of the others. It says Hello to all of --join and
+// of the address book, and sends one Join, which for a member only updates its record. It returns when the record is right. It
+// fails if the cluster has removed or replaced this node, which nobody would ever call again.
 func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 	defer e.HangUp(false)
 	for {
@@ -266,7 +266,7 @@ func (e *Enlistment) announce(ctx context.Context, n *node.Node) error {
 				addrs = append(addrs, known.GrpcAddr)
 			}
 		}
-		answers, _ := e.greetAll(ctx, addrs) // a member that runs does not end for a rival: it was here first
+		answers, _ := e.greetAll(ctx, addrs) // a running member does not stop for a rival, because it was here first
 		for _, a := range answers {
 			e.noteAnswer(a)
 		}
@@ -309,7 +309,7 @@ func (e *Enlistment) updateRecord(ctx context.Context, n *node.Node, via helloAn
 	return err
 }
 
-// recorded says whether the cluster's record of this node is what it is.
+// recorded tells whether the cluster's record of this node is up to date.
 func (e *Enlistment) recorded(n *node.Node) bool {
 	for _, r := range n.View().Cluster().Nodes {
 		if r.Id == e.self.Id {

@@ -28,8 +28,8 @@ const (
 	fenceTry = 2 * time.Second // one try: a leader that is cut off must not hold a read for longer
 )
 
-// Links are this node's gRPC connections to the others: one each, made when first
-// needed, made anew when the address book has another address.
+// Links holds this node's gRPC connections to the others. Each is made when it is first needed, and again when the address book
+// has a new address.
 type Links struct {
 	self    string
 	started time.Time
@@ -62,7 +62,7 @@ func newPeerLinks(self string, cluster func() string, roundTrips func() map[stri
 // Known lists the nodes whose addresses this node has.
 func (p *Links) Known() []string { return p.book.IDs() }
 
-// to answers a client of the Peer service of a node. It does not block.
+// to returns a client of a node's Peer service. It does not block.
 func (p *Links) to(id string) (wirepb.PeerClient, error) {
 	conn, err := p.Conn(id)
 	if err != nil {
@@ -71,7 +71,7 @@ func (p *Links) to(id string) (wirepb.PeerClient, error) {
 	return wirepb.NewPeerClient(conn), nil
 }
 
-// Conn answers the connection to a node, which may still be connecting.
+// Conn returns the connection to a node, which may still be connecting.
 func (p *Links) Conn(id string) (*grpc.ClientConn, error) {
 	n := p.book.Node(id)
 	if n.GetGrpcAddr() == "" {
@@ -97,8 +97,8 @@ func (p *Links) Conn(id string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// reconnectNow ends the pause between two attempts to connect to a node: the next call has a connection that
-// begins anew. (ResetConnectBackoff reads a map of gRPC without its lock, which can end the process.)
+// reconnectNow ends gRPC's pause between two attempts to connect to a node, by dropping the connection so that the next call
+// makes a new one. (ResetConnectBackoff reads a map of gRPC without its lock, which can end the process.)
 func (p *Links) reconnectNow(id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -108,7 +108,7 @@ func (p *Links) reconnectNow(id string) {
 	}
 }
 
-// withIdentity adds who we are to an outgoing Peer call.
+// withIdentity adds the ids of this cluster and node to an outgoing Peer call.
 func (p *Links) withIdentity(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, clusterHeader, p.cluster(), nodeHeader, p.self)
 }
@@ -122,16 +122,16 @@ func (p *Links) Close() {
 	}
 }
 
-// askPeers is how the node below asks other nodes (node.Peers).
+// askPeers implements node.Peers, through which package node calls other nodes.
 type askPeers struct {
 	links *Links
 	own   func(ctx context.Context, leader string) (node.Orphan, error) // what Orphan asks of this node
 }
 
-// Peers returns the calls that the node below makes to other nodes.
+// Peers returns the calls that package node makes to other nodes.
 func (e *Enlistment) Peers() node.Peers { return askPeers{e.Links, e.orphan} }
 
-// Fence asks a node, which believes to lead, for an index behind a read fence.
+// Fence asks the leader for the log index that a linearizable read must wait for.
 func (a askPeers) Fence(ctx context.Context, nodeID string) (uint64, error) {
 	peer, err := a.links.to(nodeID)
 	if err != nil {

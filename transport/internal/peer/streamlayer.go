@@ -57,7 +57,7 @@ type streamLayerConfig struct {
 	id       string
 	listener net.Listener
 	dial     func(ctx context.Context, addr string) (net.Conn, error)
-	take     func(net.Conn) (net.Conn, error) // begins a connection that was accepted, as dial does one that is made
+	take     func(net.Conn) (net.Conn, error) // sets up TLS on an accepted connection, as dial does on an outgoing one
 	book     *AddressBook
 	hello    func() *wirepb.HelloRequest                      // who we are; To is filled in
 	admit    func(*wirepb.HelloRequest) *wirepb.HelloResponse // our answer to a caller
@@ -141,7 +141,7 @@ func (l *streamLayer) reject(conn net.Conn, err error) {
 	})
 }
 
-// Accept answers the next connection whose handshake is done.
+// Accept returns the next connection whose handshake is done.
 func (l *streamLayer) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.accepted:
@@ -178,7 +178,7 @@ func (l *streamLayer) Dial(id raft.ServerAddress, timeout time.Duration) (net.Co
 	return &patientConn{Conn: conn, patience: timeout}, nil
 }
 
-// dialSelf joins raft in this node with itself: so it is told to stand for election.
+// dialSelf connects this node's Raft to itself. The node uses that to tell its own Raft to stand for election.
 func (l *streamLayer) dialSelf() (net.Conn, error) {
 	near, far := net.Pipe()
 	select {
@@ -234,7 +234,8 @@ func (l *streamLayer) track(conn net.Conn) *trackedConn {
 	return t
 }
 
-// Close is also what raft does when the other side is gone, once it has answered what came before.
+// Close reports a peer as lost if this was its last connection to this node. Raft calls it when the other side has gone, after
+// it has answered all that came before.
 func (c *trackedConn) Close() error {
 	l := c.layer
 	l.mu.Lock()
@@ -248,7 +249,7 @@ func (c *trackedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// sameNode says whether a says of itself what b says.
+// sameNode tells whether two records have the same id, name and addresses.
 func sameNode(a, b *boardpb.Node) bool {
 	return a.GetId() == b.GetId() && a.GetName() == b.GetName() &&
 		a.GetRaftAddr() == b.GetRaftAddr() && a.GetGrpcAddr() == b.GetGrpcAddr()

@@ -16,7 +16,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// A page of files ends with the prerequisite that reaches one of these bounds. One row has at most 600 KB.
+// The files of an item's job are those of its input and of its prerequisites' results. A page of them ends with the prerequisite
+// that reaches one of these bounds. One row has at most 600 KB.
 const (
 	filesPageBytes = 512 << 10
 	filesPageItems = 4096
@@ -99,8 +100,8 @@ func filesOfJob(b *state.Board, l *boardpb.Lease, after string) *wirepb.Attachme
 	return out
 }
 
-// donePrerequisites lists the done items behind a key that an item needs or comes after, in order. Of each pattern it
-// takes one more than a page holds.
+// donePrerequisites lists, in order, the done items that l needs or comes after, and whose keys sort behind after. It takes only
+// one more than a page holds from each pattern.
 func donePrerequisites(b *state.Board, l *boardpb.Lease, after string) (keys []string) {
 	for source := range lineage.Sources(l) {
 		if source.Link == lineage.Trigger { // the input is a copy of that result

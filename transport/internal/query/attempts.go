@@ -16,7 +16,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// nowMs goes on while the board's own clock waits for the next commit.
+// This file describes the attempts at an item: who ran each, how it ended, and what it printed and reported.
+
+// nowMs is the present wall time. The board's own clock would not do, because it moves only with commits.
 func nowMs(b *state.Board) int64 { return max(time.Now().UnixMilli(), b.Wall()) }
 
 // outputOf is the record with an attempt's output, which in a batch is that of another item. It is nil if that
@@ -59,7 +61,8 @@ func runningRow(b *state.Board, actor *boardpb.Actor, l *boardpb.Lease) *wirepb.
 	return attemptRow(b, actor, attemptreads.AttemptsOf(b, l)[0])
 }
 
-// lastReport gives the progress at which the last attempt at a waiting item ended. A worker says there where it keeps the output.
+// lastReport returns a row of why with the last progress that the previous attempt at a waiting item reported. A worker says
+// there where it has kept the job's output.
 func lastReport(b *state.Board, l *boardpb.Lease) []*wirepb.WhyRow {
 	if len(l.GetPrevious()) == 0 || l.State == boardpb.LeaseState_LEASE_STATE_HELD || l.State == boardpb.LeaseState_LEASE_STATE_DONE {
 		return nil

@@ -6,12 +6,13 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// A caller is a name, or one job under that name. A worker's jobs share its name, but know nothing of each other.
+// A caller is the reader of a query, for deciding which records it wrote itself. It is a name, or one job under that name: a
+// worker's jobs share its name, but know nothing of each other.
 type caller struct {
 	name  string
 	isJob bool
 	item  *boardpb.Lease // of a job; nil once a later attempt has begun
-	loop  string         // in which the job runs
+	loop  string         // the worker's session in which the job runs
 }
 
 // callerOf takes the job that an inbox.Reader has found, which may be nil.
@@ -37,7 +38,8 @@ type written interface {
 	GetTMs() int64
 }
 
-// wrote relies on a worker's loop running one job at a time.
+// wrote tells whether the caller wrote a record. A job's records are those that its loop has written since the item was granted,
+// because a loop runs one job at a time.
 func (c caller) wrote(w written) bool {
 	if w.GetAuthor() != c.name {
 		return false

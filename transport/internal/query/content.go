@@ -9,7 +9,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// marksMost bounds the marks that come with a content.
+// marksMost bounds the marks (warnings of invalidation) in the answer to a content query.
 const marksMost = 64
 
 func list(b *state.Board, q *wirepb.ListQuery, answer *wirepb.ReadResponse) *boardpb.Result {
@@ -67,7 +67,8 @@ func content(b *state.Board, q *wirepb.ContentQuery, answer *wirepb.ReadResponse
 	return nil
 }
 
-// firstMarks cuts a list at marksMost, and prefers what is known to be wrong to what is not known.
+// firstMarks cuts a list at marksMost. It prefers the marks that name an invalidation to those that only say that the validity
+// is unknown.
 func firstMarks(all []*boardpb.Mark) (marks []*boardpb.Mark, omitted uint64) {
 	for _, unknown := range []bool{false, true} {
 		for _, m := range all {

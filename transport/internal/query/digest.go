@@ -9,7 +9,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// citation tells what a citation means. The message comes with it only if it was asked for.
+// This file answers two queries about the transcript: what a cited message number stands for, and which messages the next digest
+// (a summary of older messages) should cover.
+
+// citation tells what has become of a cited message. The message itself comes along only if the query sets raw.
 func citation(b *state.Board, q *wirepb.CitationQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	found, refused := transcript.ResolveCitation(b, transcript.Query{Desk: q.Desk, Thread: q.Thread, Before: q.Before, Window: q.Window}, q.Sequence)
 	if refused != nil {

@@ -1,3 +1,6 @@
 // Package query answers read requests. Each answer is a pure function of one View, so the package knows nothing of
-// leaders, fences or connections. It also checks that a request is well formed and within the scope of its credential.
+// leaders or connections. It also checks that a request is well formed and within the scope of its credential.
+//
+// Answer in read.go leads to the function for each query. The files index*.go keep the search indexes, which are the
+// only state of the package.
 package query

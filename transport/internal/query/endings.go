@@ -9,14 +9,16 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// The bounds of one EndingsQuery. The holders of endings beyond the second one hear of them with their next renewal.
+// An ending tells a loop (a client's session) that one of its leases has ended without its doing, as by a cancel or an expiry.
+
+// The bounds of one EndingsQuery. A holder whose ending exceeds maxEndings hears of it with its next renewal.
 const (
 	maxEndingsLoops = 256
 	maxEndings      = 8192
 )
 
-// readEndings also shows the endings that a command without a seq has been told, because that command may have
-// come from a child of the process that holds the lease.
+// readEndings lists the endings that the caller's loops have yet to hear of. It includes those that went out with the answer to
+// a command without a seq, because a child of the holding process may have sent that command.
 func readEndings(b *state.Board, actor *boardpb.Actor, q *wirepb.EndingsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	if len(q.Loops) > maxEndingsLoops {
 		return refusal.BadField("loops", fmt.Sprintf("%d loops; at most %d", len(q.Loops), maxEndingsLoops), "ask for fewer at a time")

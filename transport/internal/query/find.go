@@ -18,6 +18,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file answers a search for words. It ranks the records with the board's index if the read has one, and otherwise reads
+// them all.
+
 const (
 	maxQueryBytes = 4096
 	defaultHits   = 10
@@ -59,7 +62,8 @@ func SearchTooSlow() *boardpb.Result {
 	return r
 }
 
-// A scan feeds records to a ranking, or to an index.
+// A scan feeds the text of records to a ranking, or to an index. It counts its work, so that it yields the processor regularly
+// and stops when its context ends.
 type scan struct {
 	*rank.Ranking
 	ctx     context.Context
@@ -69,9 +73,9 @@ type scan struct {
 	spent   int
 	stopped bool
 
-	into     func(text []byte)
-	eachTurn func(spent int) // may be nil
-	index    *heldIndex      // if set, only the hits need to be read
+	into     func(text []byte) // takes the text of the current record
+	eachTurn func(spent int)   // called after each bytesPerTurn; may be nil
+	index    *heldIndex        // if set, only the hits need to be read
 
 	landmarks []landmark
 	lastKey   string
@@ -94,7 +98,7 @@ func (s *scan) spend(bytes int) bool {
 	return !s.stopped
 }
 
-// text is what a record says. It holds until the scan's next call.
+// text returns the searchable text of a record. It is valid until the scan's next call.
 func (s *scan) text(r record) []byte {
 	if s.member != "" {
 		var members map[string]json.RawMessage
@@ -108,7 +112,8 @@ func (s *scan) text(r record) []byte {
 	return s.decoder.Plain(s.buffer)
 }
 
-// read leaves out the first segment of a key, or "which findings mention x" would match every finding.
+// read feeds a record's labels and text to into, and tells whether the search may go on. It leaves out the first segment of a
+// key, or "which findings mention x" would match every finding.
 func (s *scan) read(r record) bool {
 	if s.member != "" {
 		s.into(s.text(r))
@@ -129,7 +134,8 @@ func (s *scan) read(r record) bool {
 	return s.spend(labels + len(text))
 }
 
-// A landmark is the first record of a key, from which a walk can go on. The zero one is the start.
+// A landmark is a place from which a second walk over the records can start: a key, and the id of its first record. The zero
+// landmark is the start of the board.
 type landmark struct {
 	id  int
 	key string

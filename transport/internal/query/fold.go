@@ -7,7 +7,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// override replaces a default by what a caller named.
+// This file answers the queries that sum up a discussion in the transcript: the support for each topic, who knows what, and who
+// should speak next. Package transcript computes them; this file converts the requests and the answers.
+
+// override replaces a default with the value that the caller has given, if any.
 func override(value, named *uint64) {
 	if named != nil {
 		*value = *named

@@ -9,13 +9,15 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
-// The names of messages and files end with their ids in the state. They sort behind all keys, as a walk has them.
+// In an index, the name of a message or a file is one of these prefixes and its id. They sort behind all keys, which is the
+// order of records.walk.
 const messageNames, fileNames = "~1", "~2"
 
-// What an index counts for its own records.
+// The memory that an index counts for each of its own records.
 const bytesPerSource, bytesPerDocument, bytesPerID, bytesPerDependents = 32, 33, 4, 64
 
-// An index follows the journal while its unread part takes at most this share of the index's memory, or so many bytes.
+// The journal is a board's list of changed records in memory, from which an index catches up. An index holds on to the unread
+// part while that takes at most 1/journalShare of its own memory, or shortJournalBytes.
 const journalShare, shortJournalBytes = 16, 64 << 10
 
 // An index has the words of one board at one log index, and what else a search must know of each record.
@@ -27,13 +29,13 @@ type index struct {
 	nextKey string
 
 	words      rank.Index
-	documents  []document // as words numbers them
+	documents  []document // by the ids that words gives them
 	names      *rank.Names
-	sources    []source            // as names numbers them
+	sources    []source            // by the numbers that names gives them
 	dependents map[uint32][]uint32 // by source: documents of other sources, whose flags depend on it
 	listed     int                 // the capacity of all lists of documents
 
-	everything rank.Selection // of the usual search, which has no pattern and no key scope
+	everything rank.Selection // the documents of the usual search, which has no pattern and no key scope
 	archived   int            // the messages that it leaves out
 
 	added, removed weight
@@ -70,8 +72,8 @@ func (x *index) trimJournal(b *state.Board) {
 	}
 }
 
-// An origin has another journal when a board is replaced or loaded, and the index is then built anew. After a change of
-// the rules, its documents are only judged again.
+// An origin is what an index was built from. A board gets a new journal when it is replaced or loaded, and the index is then
+// built anew. After a change of the settings or the level, only the flags of its documents are set again.
 type origin struct {
 	journal  *journal.Journal
 	settings *boardpb.BoardSettings
@@ -80,13 +82,14 @@ type origin struct {
 
 func originOf(b *state.Board) origin { return origin{b.Journal().Of, b.Settings(), b.Cluster().Level} }
 
-// A source is a key, a message or a file. The name of an author has one too, only for its number.
+// A source is a key, a message or a file. The name of an author is stored as a source too, only to give it a number.
 type source struct {
 	oldest    uint64   // version in the key's history
 	documents []uint32 // by version
 }
 
-// A document is one record. The input of a triggered item has a second one behind it, for readers who may not see its cause.
+// A document is one version of a source. The input of a triggered item takes two consecutive documents. The second lacks what
+// the trigger copied, and is for readers who may not see the item's cause.
 type document struct {
 	version, rev          uint64 // a message or a file has a hash of its text as its version
 	source, cause, author uint32 // among the sources
@@ -94,15 +97,15 @@ type document struct {
 }
 
 const (
-	docDemoted = 1 << iota
-	docHidden
-	docRemoved
-	docArchived
-	docTriggered
-	docWithheld
-	docViewed       // current, and not invalidated
-	docCopy         // see isCopy
-	docCauseDeleted // see copiesDeleted
+	docDemoted      = 1 << iota // ranks behind all others; see isDemoted
+	docHidden                   // no search finds it at present
+	docRemoved                  // gone from the board; compact frees it
+	docArchived                 // an archived message
+	docTriggered                // the input of a triggered item
+	docWithheld                 // the second document of such an input
+	docViewed                   // current, and not invalidated
+	docCopy                     // see isCopy
+	docCauseDeleted             // see copiesDeleted
 )
 
 func messageName(n uint64) string {

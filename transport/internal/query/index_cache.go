@@ -42,8 +42,8 @@ type Host struct {
 type indexSizes struct {
 	largeBoard   int // above this, an index takes long to build
 	scannedBoard int // see isTooLargeToScan
-	shortUpdate  int // a search keeps its turn while an update reads so much
-	round        int // see update
+	shortUpdate  int // a search waits for an update that reads up to about this much
+	round        int // see the type update
 	batch        int // at most; see rank.Storage
 	smallSegment int
 }
@@ -70,21 +70,22 @@ type slotName struct{ board, member string }
 // bytes is what a slot without an index counts.
 func (n slotName) bytes() int { return bytesPerIndex + len(n.member) }
 
-// A indexSlot holds one index.
+// An indexSlot holds the index of one board, or of one JSON member of its values. It outlasts an index that was given up, to
+// remember why.
 type indexSlot struct {
 	name     slotName
 	turn     sync.Mutex   // held from taking a View until the index is held at that View
 	held     sync.RWMutex // guards index
 	index    index
-	updating atomic.Pointer[Build]
-	ctx      context.Context // ends when the index is dropped or given up
+	updating atomic.Pointer[Build] // nil unless an update is running
+	ctx      context.Context       // ends when the index is dropped or given up
 	cancel   context.CancelFunc
 
 	// Indexes.mu guards the rest.
 	bytes, disk int
 	liveBytes   uint64 // of the board at the last update
 	used        time.Time
-	lacks       shortage
+	lacks       shortage // why the index was given up, if it was
 }
 
 // A heldIndex stays at the state that a read shows, until release.
@@ -139,9 +140,11 @@ func (c *Indexes) isTooLargeToScan(b *state.Board) bool {
 	return c.isLarge(b) && b.Head().LiveBytes > min(uint64(c.sizes.scannedBoard), state.BudgetOf(b.Cluster()).Bytes)
 }
 
-// Search calls read with a View that newest has just returned, and a context with which Answer uses the index of that
-// View if there is one. An index cannot go back, so a search must not bring a View of its own.
-// If the index is not ready and the board is too large to scan, it returns a Build instead, after which the caller tries again.
+// Search calls read with a View from newest, and with a context that lets Answer use the board's index, if that is ready. Search
+// takes the View itself, because an index cannot go back to an older one.
+//
+// If the index is not ready and the board is too large to scan, Search returns the running Build instead. The caller waits for
+// that, and tries again.
 func (c *Indexes) Search(ctx context.Context, newest func() *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest,
 	read func(context.Context, *state.View)) *Build {
 	view := newest()
@@ -168,7 +171,8 @@ func (c *Indexes) Search(ctx context.Context, newest func() *state.View, actor *
 	return nil
 }
 
-// choose returns the slot for a search and whether it should wait for a build, or else the way in which it scans.
+// choose returns the slot for a search, and whether the search should wait for a build rather than scan. If the slot is nil, way
+// is the reason for the scan.
 func (c *Indexes) choose(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) (s *indexSlot, way string, waits bool) {
 	b, name := view.Board(request.Board), slotName{request.Board, request.GetFind().GetMember()}
 	needsScan := request.AtRev > 0 || request.GetFind().GetSelect() != nil
@@ -200,8 +204,8 @@ func (c *Indexes) slotFor(view *state.View, name slotName) *indexSlot {
 	return s
 }
 
-// hold brings an index to the newest View, and locks it for reading if the way is byIndex. A long update goes on
-// without its caller.
+// hold brings an index up to the newest View, and locks it for reading if the way is byIndex. If the update turns out to be
+// long, hold returns its Build, and the update goes on in the background.
 func (c *Indexes) hold(ctx context.Context, s *indexSlot, newest func() *state.View) (view *state.View, way string, build *Build) {
 	s.turn.Lock()
 	defer s.turn.Unlock()
@@ -241,7 +245,8 @@ func (s *indexSlot) holdAt(b *state.Board) bool {
 	return false
 }
 
-// update calls proceed when it is done, or has turned out to be long.
+// update brings an index up to date, in as many rounds as that takes. It calls proceed to release the waiting search: when it is
+// done, or has turned out to be long.
 func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View, proceed func()) {
 	defer proceed()
 	defer close(s.updating.Load().Done)
@@ -268,7 +273,7 @@ func (c *Indexes) update(s *indexSlot, b *state.Board, newest func() *state.View
 	s.index.clear()
 }
 
-// round gives the index up if anything goes wrong.
+// round runs one round of an update. It gives the index up if anything goes wrong.
 func (c *Indexes) round(s *indexSlot, b *state.Board, newest func() *state.View, pace func(spent int)) {
 	everything, _ := state.ParsePattern("**")
 	u := &update{index: &s.index, all: &records{b: b, pattern: everything}, scan: &scan{ctx: s.ctx, member: s.name.member}, roundBytes: c.sizes.round}

@@ -59,7 +59,7 @@ func (x *index) compactSources(ids []uint32) (numbers []uint32) {
 	return numbers
 }
 
-// renumber counts those of some numbers that stay, from 0.
+// renumber gives new numbers from 0 to those of count things that stay, and rank.Removed to the others.
 func renumber(count int, stays func(int) bool) []uint32 {
 	numbers, next := make([]uint32, count), uint32(0)
 	for n := range numbers {

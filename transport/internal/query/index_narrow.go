@@ -11,6 +11,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A search is narrow if its patterns cover only a small part of a board. Scanning those keys is then cheaper than building an
+// index, and often cheaper than using one.
+
 const (
 	narrowShare = 16 // a search of less than this share of a board builds no index
 	bytesPerKey = 16 // passing a key takes about as long as reading so much text
@@ -30,7 +33,8 @@ func (c *Indexes) beatsScan(name slotName, b *state.Board, actor *boardpb.Actor,
 	return cost > 0 && c.isLarge(b) && !readsAtMost(cost, b, actor, request)
 }
 
-// readsAtMost estimates the text that a scan would read, from the sizes of a few values.
+// readsAtMost tells whether a scan for this request would read at most so many bytes. It estimates that from the size of every
+// 16th key.
 func readsAtMost(bytes int, b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest) bool {
 	patterns, reader := request.GetView().GetSubscribe(), b.For(actor)
 	if text := cmp.Or(request.GetFind().GetPattern(), "**"); text != "**" {

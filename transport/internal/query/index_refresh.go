@@ -12,7 +12,10 @@ import (
 	"raftboard/internal/fsm/journal"
 )
 
-// follow refreshes the source that a record belongs to, and tells whether the update goes on.
+// This file brings the documents of one source (a key, a message or a file) up to date in an index. It adds the new versions,
+// flags those that have gone, and sets the flags again of documents that depend on the source.
+
+// follow refreshes the source of a record that the board's journal lists as changed. It tells whether the update may go on.
 func (u *update) follow(table journal.Table, id string) bool {
 	switch {
 	case !u.scan.spend(0):
@@ -24,7 +27,7 @@ func (u *update) follow(table journal.Table, id string) bool {
 	case table == journal.Invalidations:
 		u.refresh(nameOfRef(id), false)
 	default:
-		key, _, _ := strings.Cut(id, "\x00") // a spared version has its number there
+		key, _, _ := strings.Cut(id, "\x00") // an old version that is retained for an item has its number behind the key
 		u.refresh(key, table == journal.Entries)
 	}
 	return true
@@ -115,7 +118,8 @@ func (u *update) add(d document, r record) uint32 {
 	return id
 }
 
-// addEntry also notes which other sources judge looks at for this entry.
+// addEntry adds the document of an entry. It registers the document as a dependent of the other sources that its flags depend
+// on: the item that it was written for, and the cause of a triggered item.
 func (u *update) addEntry(n uint32, e *boardpb.Entry) uint32 {
 	id := u.add(document{version: e.Version, rev: e.Rev, source: n, author: u.sourceOf(e.Author)}, record{entry: e})
 	others := []string{e.ForClaim.GetKey()}
@@ -165,7 +169,7 @@ func (u *update) judgeAgain(ids []uint32) {
 	}
 }
 
-// judge sets the flags of a document, by the rules of the scan.
+// judge sets the flags of a document, so that the index finds and ranks it as a scan would.
 func (u *update) judge(id uint32, r record, searched bool) {
 	flags := flagIf(!searched, docHidden) | flagIf(!searched && r.message != nil, docArchived)
 	flags |= flagIf(r.current && (u.all.b.Invalidations() == 0 || u.all.b.Invalidation(state.EntryRef(r.entry)) == nil), docViewed)

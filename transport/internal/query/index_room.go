@@ -11,8 +11,11 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
+// This file bounds the memory and the disk space of a node's search indexes. An index is only a cache, so the node drops it when
+// it is idle or its room is needed, and searches then scan. "Budget" here is the memory budget.
+
 const (
-	budgetShare      = 3 // the indexes may take this fraction of the budget beside it
+	budgetShare      = 3 // the indexes may take a third of the memory budget on top of it
 	bytesPerIndex    = 16 << 10
 	maxMemberIndexes = 4 // of one board
 
@@ -30,7 +33,7 @@ const (
 
 // A shortage is why an index was given up. Its slot stays, so that the next search does not build it again.
 type shortage struct {
-	way          string // of the searches meanwhile
+	way          string // the label that the searches get in the metrics meanwhile
 	until        time.Time
 	memory, disk int // what did not fit, or 0
 }
@@ -42,8 +45,9 @@ func (c *Indexes) budget(view *state.View) state.Budget {
 	return state.BudgetOf(view.Cluster())
 }
 
-// freeMemory is how much the indexes may still grow. Their share is a part of the room for a second state.
-// The caller holds mu.
+// freeMemory is how much the indexes may still grow. They may use their share and the unused part of the budget. That share
+// comes out of the memory that a node reserves for a second copy of the state, so they must yield it while a snapshot is
+// installed or a board is restored. The caller holds mu.
 func (c *Indexes) freeMemory(view *state.View) int {
 	if c.host.Installing() { // which outdates every index anyway
 		return -c.bytes
@@ -63,7 +67,7 @@ func (c *Indexes) freeDisk(view *state.View) int {
 	return min(c.host.Spare(), diskPerLiveByte*int(view.StateBytes())+diskForAny-int(c.diskBytes.Load()))
 }
 
-// storage is that of one update, whose goroutine holds the index.
+// storage tells one update where to put its segments. The goroutine of that update holds the index.
 func (c *Indexes) storage(s *indexSlot, newest func() *state.View) rank.Storage {
 	const batchShare = 24 // of the budget
 	storage := rank.Storage{BatchBytes: min(int(c.budget(newest()).Bytes/batchShare), c.sizes.batch), SmallBytes: c.sizes.smallSegment}
@@ -247,7 +251,8 @@ func (c *Indexes) makeRoom(view *state.View, bytes int) bool {
 	return bytes <= c.freeMemory(view)
 }
 
-// makePlace keeps a reader who names ever new members from building an index for each. An idle one gives up its place.
+// makePlace tells whether a board may get another index for a JSON member, and drops an idle one if need be. Without this bound,
+// a reader who names ever new members would build an index for each.
 func (c *Indexes) makePlace(name slotName) bool {
 	if name.member == "" {
 		return true

@@ -12,7 +12,11 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
-// record reads a document from the board, an entry without its value. It is empty if the board no longer has it.
+// This file lets a search use an index. It must select and order the same records as a scan does (records.go), so that both give
+// the same answer.
+
+// record reads the record of a document from the board. An entry comes without its value. The record is empty if the board no
+// longer has it.
 func (x *index) record(all *records, d document) (r record, searched bool) {
 	name := x.names.At(d.source)
 	if id, is := strings.CutPrefix(name, messageNames); is {
@@ -66,7 +70,9 @@ func (x *index) selection(all *records) *rank.Selection {
 
 func (d *document) isArchived() bool { return d.flags&(docArchived|docRemoved) == docArchived }
 
-// part is that of a document whose source is searched.
+// part says whether a search counts this document, and whether it ranks last. The caller has checked that the search covers the
+// document's source. The arguments concern the cause of a triggered item: whether the search covers that too, and whether it is
+// hidden from the reader.
 func (d *document) part(causeSearched, causeWithheld bool) rank.Part {
 	f := d.flags
 	isGone := f&(docRemoved|docHidden) != 0 || f&(docCauseDeleted|docWithheld) == docCauseDeleted
@@ -92,13 +98,14 @@ func (x *index) walkOrder(a, b int) int {
 	if first.source != second.source {
 		return strings.Compare(x.names.At(first.source), x.names.At(second.source))
 	}
-	if max(first.version, second.version) < x.sources[first.source].oldest { // of spared versions, the newest comes first
+	if max(first.version, second.version) < x.sources[first.source].oldest { // of the versions that are retained beyond the history, the newest comes first
 		return cmp.Compare(second.version, first.version)
 	}
 	return cmp.Compare(first.version, second.version)
 }
 
-// rankByIndex gives a view a Ranker that reads no entries. It learns what the view hides from the walk that finds the pins.
+// rankByIndex gives a view a Ranker that uses the index and reads no entries. It wraps q.Hides to learn which entries the view
+// hides, which works because the view walks its entries for the pinned keys before it ranks.
 func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 	x, hides, hidden := s.index, q.Hides, make([]bool, len(s.index.documents))
 	q.Hides = func(cur *state.Current) bool {
@@ -127,7 +134,7 @@ func (s *scan) rankByIndex(q *view.Request, scope *state.KeyScope) {
 			isOwn := hasWritten && d.author == viewer
 			if isViewed && (q.Mine || !isOwn) {
 				if d.flags&docTriggered != 0 && x.withholds(scope, d) {
-					id++
+					id++ // the second document of that input
 				}
 				selected.Set(&x.words, uint32(id), rank.Searched)
 			}

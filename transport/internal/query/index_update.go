@@ -11,9 +11,9 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
-// An update brings an index towards the state of a board. It is one round of a build, or all of a short catch-up.
-// Each round gets the newest View, because an old one keeps all that was replaced since in memory and on disk.
-// If its scan stops, the index is of no further use.
+// An update is one round of work that brings an index towards the state of a board: a part of a build, or all of a short
+// catch-up. Each round gets the newest View, because an old View keeps everything that was replaced since in memory and on disk.
+// If the update's scan stops, the index is of no further use.
 type update struct {
 	*index
 	all    *records
@@ -70,7 +70,8 @@ func (u *update) beginWalk() {
 	u.compact()
 }
 
-// walk goes on with the keys. What changes between its rounds is in the journal, or is found by another walk.
+// walk compares the next keys with the index, and after the last key the messages and files. A key that changes between two
+// rounds is in the journal, or is found by another walk.
 func (u *update) walk() {
 	u.walking = false
 	u.all.b.Keys(u.nextKey, func(key string, _ *state.Key) bool {
@@ -86,7 +87,8 @@ func (u *update) walk() {
 	}
 }
 
-// catchUp follows each changed record once, in the order of a new index. If that is too much for a round, a walk does the rest.
+// catchUp refreshes each record that the journal lists as changed, once, and in the order in which a new index would add them.
+// If that is too much for one round, a walk does the rest.
 func (u *update) catchUp() {
 	changed := map[string]bool{}
 	u.at.Until(u.all.b.Journal(), func(table journal.Table, id []byte) {

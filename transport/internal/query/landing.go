@@ -12,6 +12,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A worker with --git lands a job's changes: it merges them into a branch. It keeps a note of its progress on the board for each
+// attempt (package landnote). This file checks those notes, and turns them into what readers see.
+
 // refForm is a constant: the refs that a note may name. People paste these into a shell.
 var refForm = lazyregexp.New(`^(refs/raftboard(/[\w,+@-]+)+)?$`)
 
@@ -26,7 +29,8 @@ func landingsOf(b *state.Board, key string) (all []*wirepb.Landing) {
 	return slices.CompactFunc(all, func(x, y *wirepb.Landing) bool { return x.Ref != "" && x.Ref == y.Ref && x.Commit == y.Commit })
 }
 
-// presentLanding is that of an item's last attempt, unless its result was sent back.
+// presentLanding is the landing of an item's last attempt. It is nil if there is none, or if that attempt's result was sent
+// back.
 func presentLanding(b *state.Board, l *boardpb.Lease) *wirepb.Landing {
 	notes := b.ItemReview(l.GetKey()).GetNotes()
 	if len(notes) == 0 || !isLastAttempt(l, notes[0].Generation) ||
@@ -36,7 +40,8 @@ func presentLanding(b *state.Board, l *boardpb.Lease) *wirepb.Landing {
 	return landingOf(l, notes[0])
 }
 
-// isLastAttempt allows for endings that raise the generation without a grant.
+// isLastAttempt tells whether a generation is that of an item's newest attempt. The item's own generation tells that only while
+// it is held, because some endings raise it without a grant.
 func isLastAttempt(l *boardpb.Lease, generation uint64) bool {
 	if l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD {
 		return l.Generation == generation
@@ -113,7 +118,8 @@ var landingStatuses = map[string][]string{
 	"held_up": {landnote.HeldUp},
 }
 
-// inStages looks at the bytes first, because a dashboard asks this of all done items once a second.
+// inStages returns a filter for the items whose landing is in one of these stages. It searches a note's bytes before it decodes
+// them, because a dashboard asks this of all done items once a second.
 func inStages(b *state.Board, stages []string) func(*boardpb.ItemReview) bool {
 	return func(r *boardpb.ItemReview) bool {
 		return len(r.Notes) > 0 && slices.ContainsFunc(stages, func(stage string) bool {

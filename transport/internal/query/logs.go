@@ -15,6 +15,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file answers a query for the output of an item's attempts. A client that follows the output asks again with the offsets
+// that it has reached.
+
 // After an attempt has ended, its worker may still send output: within a second or two if the job has not printed
 // yet, and otherwise until it has stopped the job, which gets 10 s for that.
 const firstWordsMs, lastWordsMs = 3000, 15_000
@@ -44,6 +47,7 @@ func readLogs(b *state.Board, actor *boardpb.Actor, q *wirepb.LogsQuery, answer 
 	return nil
 }
 
+// mayPrint tells whether more output of an attempt may still come.
 func mayPrint(a attemptreads.Attempt, log *boardpb.AttemptLog, now int64, newest bool) bool {
 	switch since, cause := now-a.Grant.EndedWallMs, a.Grant.EndedBy; {
 	case cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED:

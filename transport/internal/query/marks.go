@@ -14,6 +14,9 @@ import (
 	"raftboard/internal/fsm/triggercause"
 )
 
+// A mark is a warning that travels with a value: the record was invalidated, or it cites one that was, directly or through
+// others. This file adds marks to answers, and gathers what else the holder of an item must know about its input.
+
 const (
 	restsOnNamed    = 4 // so that a full page of marks fits into an answer
 	inputMarksNamed = 5
@@ -69,8 +72,8 @@ func InputNotes(b *state.Board, l *boardpb.Lease) *boardpb.InputNotes {
 	return notes
 }
 
-// isHeldByItsPoster tells a child that a job has assigned to its own name, and that somebody of that name now works on.
-// The board cannot know whether that is wanted, or whether the job has asked the person who runs its worker.
+// isHeldByItsPoster tells whether a job has assigned a child item to its own name, and somebody of that name now holds it. That
+// deserves a note, because the job may have meant to ask the person who runs its worker, and the board cannot know.
 func isHeldByItsPoster(l *boardpb.Lease, input *boardpb.Entry) bool {
 	return leaseinfo.IsAssignedChild(l) && l.State == boardpb.LeaseState_LEASE_STATE_HELD && l.Assignee == input.GetAuthor()
 }
@@ -84,7 +87,8 @@ func deletedCause(b *state.Board, e *boardpb.Entry) (cause state.Ref, deleted bo
 	return cause, cause.Kind == state.RefKey && triggercause.WasDeleted(b.Key(cause.Key), b.Schema().Find(cause.Key), cause.Number)
 }
 
-// gapsWithFeeders adds the unfinished feeders of a step to its stored gaps. The item may be nil.
+// gapsWithFeeders returns what an item's input lacks: the stored gaps, and the number of feeders. A feeder is an unfinished item
+// whose completion will make a trigger post into a pattern that l comes after. l may be nil.
 func gapsWithFeeders(b *state.Board, l *boardpb.Lease) *boardpb.InputGaps {
 	var fed []state.Pattern
 	state.Patterns(l.GetAfter(), func(entry string, _ uint32) {
@@ -137,7 +141,7 @@ func NeedsMarks(r *boardpb.Result) bool {
 	return r.GetNeedsMarks() || slices.ContainsFunc(r.GetResults(), NeedsMarks)
 }
 
-// AddMarks fills those in. Without a board, the marks say that the validity is not known.
+// AddMarks fills in the marks that NeedsMarks asks for. If b is nil, they say that the validity is not known.
 func AddMarks(b *state.Board, r *boardpb.Result) {
 	for _, inner := range r.Results {
 		AddMarks(b, inner)
@@ -160,7 +164,7 @@ func AddMarks(b *state.Board, r *boardpb.Result) {
 	}
 }
 
-// markRoom ends a page early whose marks could make it too large to send.
+// markRoom counts the bytes of the marks on a page, so that the page ends before it is too large to send.
 type markRoom struct{ bytes int }
 
 func (r *markRoom) isFullAfter(first, second *boardpb.Mark) bool {

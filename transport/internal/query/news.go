@@ -17,8 +17,9 @@ const (
 	sendersNamed = 5
 )
 
-// news is what one caller should hear of. It follows from records and not from events, so its cost does not
-// depend on how long ago the caller last asked. It does look at every key below plan/.
+// news finds what has happened that one caller should hear of: lost leases, messages, results that were sent back, changes of
+// the plan, and invalidated sources. It reads records and not events, so its cost does not depend on how long ago the caller
+// last asked. It does look at every key below plan/.
 type news struct {
 	b          *state.Board
 	name, loop string
@@ -74,7 +75,7 @@ func (n news) answer() *wirepb.NewsAnswer {
 	return out
 }
 
-// isFresh leaves out invalidatedSources, which cost more.
+// isFresh tells whether there is any news. It leaves out invalidatedSources, which cost more.
 func (n news) isFresh() bool {
 	fresh := len(n.lost()) > 0
 	if fresh || !n.wholeBoard {
@@ -88,7 +89,8 @@ func (n news) isFresh() bool {
 	return fresh
 }
 
-// sentBack leaves out the items that the caller's loop has claimed again, since the grant has told it.
+// sentBack visits the caller's items whose results were sent back. It leaves out those that the caller's loop (its session) has
+// claimed again, because the grant has told it.
 func (n news) sentBack(each func(key string) bool) {
 	n.b.SentBack(n.name, n.afterRev, func(key string) bool { return n.loop != "" && n.b.Lease(key).GetLoop() == n.loop || each(key) })
 }

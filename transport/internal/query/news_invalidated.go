@@ -11,7 +11,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// recentEvents is how many events are read in the hope that no invalidation must be followed.
+// This file tells a caller that something it has relied on was invalidated. The cheap way looks only at the caller's recent
+// writes, and is enough if nothing was invalidated since it last asked. The other way follows the citations of every invalidated
+// record. Both fill usedIn, which maps an invalidated record to the caller's record or item that uses it.
+
+// recentEvents is how many events the cheap way reads before it gives up.
 const recentEvents = 1024
 
 // invalidatedSources lists the invalidated records that the caller has relied on, if the invalidation or the use came after a rev.
@@ -59,7 +63,8 @@ func (n news) followInvalidations(afterRev uint64, usedIn map[string]string) {
 	}
 }
 
-// noteUse notes the invalidated records below an entry, which may be nil. A mark names only so many, and known adds to them.
+// noteUse notes the invalidated records that an entry of the caller rests on. The entry may be nil. Its mark names only a
+// limited number of them, so the caller can add more in known.
 func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]string, known ...string) {
 	if e == nil || !n.standsBy(e) {
 		return
@@ -71,7 +76,8 @@ func (n news) noteUse(e *boardpb.Entry, afterRev uint64, usedIn map[string]strin
 	}
 }
 
-// writtenAfter lists the refs of the caller's changes after a rev. They are enough if the feed proves that nothing was invalidated since.
+// writtenAfter lists the refs of the caller's writes after a rev. enough is true if the recent events reach back to that rev,
+// and none of them is an invalidation.
 func (n news) writtenAfter(rev uint64) (refs []string, enough bool) {
 	left := recentEvents
 	n.b.PeekChangesBack(func(e *boardpb.Event) bool {
@@ -99,7 +105,7 @@ func (n news) eachCiting(ref string, seen map[string]bool, each func(*boardpb.En
 	}
 }
 
-// standsBy tells a marked record that the caller wrote, and that has not been replaced or withdrawn since.
+// standsBy tells whether the caller wrote a record that rests on an invalidated one, and has not replaced or withdrawn it since.
 func (n news) standsBy(e *boardpb.Entry) bool {
 	if e.Triggered || !n.caller.wrote(e) || !n.b.Scope().Reaches(e.Key) {
 		return false

@@ -21,7 +21,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// CheckRead looks at what a query says of itself, before anything is asked of the cluster.
+// CheckRead checks that a query is well formed, and returns the consistency that it asks for. It needs no state.
 func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) {
 	want := node.Consistency{Board: request.GetBoard(), Rev: request.GetAtLeastRev()}
 	switch request.GetConsistency() {
@@ -82,7 +82,7 @@ func CheckRead(request *wirepb.ReadRequest) (node.Consistency, *boardpb.Result) 
 	return want, nil
 }
 
-// readsThePast tells the queries that at_rev goes with.
+// readsThePast tells whether a query accepts at_rev.
 func readsThePast(request *wirepb.ReadRequest) bool {
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump,
@@ -94,7 +94,7 @@ func readsThePast(request *wirepb.ReadRequest) bool {
 	return false
 }
 
-// readsExecutions tells the queries that execution goes with.
+// readsExecutions tells whether a query accepts execution.
 func readsExecutions(request *wirepb.ReadRequest) bool {
 	switch request.Query.(type) {
 	case *wirepb.ReadRequest_Get, *wirepb.ReadRequest_History, *wirepb.ReadRequest_List, *wirepb.ReadRequest_Dump,
@@ -106,7 +106,7 @@ func readsExecutions(request *wirepb.ReadRequest) bool {
 	return false
 }
 
-// BoardOf finds a board in a View, and refuses one that is not the caller's.
+// BoardOf finds a board in a View. If the caller names an incarnation, it refuses a board that was created anew since.
 func BoardOf(view *state.View, name, incarnation string) (*state.Board, *boardpb.Result) {
 	b := view.Board(name)
 	if b == nil {
@@ -119,6 +119,7 @@ func BoardOf(view *state.View, name, incarnation string) (*state.Board, *boardpb
 	return b, nil
 }
 
+// ResetTo is the refusal that tells a caller of a board's new incarnation.
 func ResetTo(b *state.Board) *boardpb.Result {
 	r := refusal.New(boardpb.Code_CODE_RESET, "", "")
 	r.Incarnation, r.Rev = b.Incarnation(), b.Rev()
@@ -231,7 +232,7 @@ func Answer(ctx context.Context, b *state.Board, actor *boardpb.Actor, request *
 	return nil
 }
 
-// get answers with what there is also when the key has no value: its lease and its mode.
+// get fills in the key's lease and mode even if it refuses because the key has no value.
 func get(b *state.Board, q *wirepb.GetQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	entry, count, lease, mode, refused := board.Get(b, q.Key)
 	answer.Answer = &wirepb.ReadResponse_Get{Get: &wirepb.GetAnswer{Entry: entry, Count: count, Lease: lease, Mode: mode, Mark: b.Mark(entry)}}
@@ -424,7 +425,8 @@ func BoardRows(view *state.View, actor *boardpb.Actor) []*wirepb.BoardRow {
 	return rows
 }
 
-// surfaceOf is the surface that a query asks; none for what tells of the board as a whole.
+// surfaceOf is the part of a board that a query reads, which the board's settings may have switched off. It is unspecified for a
+// query about the board as a whole.
 func surfaceOf(request *wirepb.ReadRequest) boardpb.Surface {
 	if ref, _ := state.ParseRef(request.GetContent().GetKey()); ref.Kind == state.RefFile {
 		return boardpb.Surface_SURFACE_FILE
@@ -468,7 +470,7 @@ func members(b *state.Board, answer *wirepb.ReadResponse) {
 	answer.Answer = &wirepb.ReadResponse_Members{Members: out}
 }
 
-// digestOf is what describe tells; nothing before the first write.
+// digestOf is the digest that describe shows. It is nil before the board's first write.
 func digestOf(b *state.Board) []byte {
 	if b.Implicit() {
 		return nil

@@ -9,7 +9,10 @@ import (
 	"raftboard/fsm/state"
 )
 
-// A record is what a search ranks. One of the first three fields is set, and holds until the walk goes on.
+// This file defines which records a search looks at, and which of them rank last. A scan applies these rules directly, and an
+// index stores their results as flags.
+
+// A record is what a search ranks. Exactly one of the first three fields is set, and is valid until the walk goes on.
 type record struct {
 	entry    *boardpb.Entry
 	message  *boardpb.Message
@@ -92,12 +95,15 @@ func (s *records) walkKey(key string, k *state.Key, e *boardpb.Entry, each func(
 	})
 }
 
+// recordOf tells whether a search looks at an entry. It does if the entry is current, is an item's input or result, or was
+// appended.
 func (s *records) recordOf(e *boardpb.Entry, current bool) (r record, searched bool) {
 	wanted := current || s.roleOf(e) != kindEntry
 	return record{entry: e, replaced: !wanted, current: current}, wanted || e.Appended
 }
 
-// versions visits those since a key was last deleted, from one on. From 0, the spared ones come first.
+// versions visits the versions of a key since it was last deleted, beginning with version from. With 0, it first visits the
+// spared ones: old versions that have left the history, but stay because an item names them.
 func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Entry, each func(r record, searched bool) bool) (more bool) {
 	visit := func(among state.Entries, place int, current bool) bool {
 		among.ReadHeader(place, e)
@@ -122,7 +128,8 @@ func (s *records) versions(key string, k *state.Key, from uint64, e *boardpb.Ent
 	return more
 }
 
-// isCopy tells the input of a triggered item whose cause is searched too. Every finding would otherwise come twice.
+// isCopy tells whether e is the input of a triggered item that only repeats its cause, and that cause is searched too. Every
+// finding would otherwise come twice.
 func (s *records) isCopy(e *boardpb.Entry) bool {
 	if !e.Triggered {
 		return false
@@ -143,13 +150,13 @@ func (s *records) isCurrent(ref state.Ref) bool {
 	return items.Find(ref.Number) < items.Find(ref.Number+1)
 }
 
-// copiesDeleted tells the input of a triggered item whose cause has been deleted.
+// copiesDeleted tells whether e is the input of a triggered item whose cause has been deleted.
 func (s *records) copiesDeleted(e *boardpb.Entry) bool {
 	cause, deleted := deletedCause(s.b, e)
 	return deleted && s.b.Scope().Reaches(cause.Key)
 }
 
-// copiesReplaced tells the input of a triggered item whose key has another value by now.
+// copiesReplaced tells whether e is the input of a triggered item, and copies a value that has been replaced since.
 func (s *records) copiesReplaced(e *boardpb.Entry) bool {
 	if !e.Triggered {
 		return false
@@ -196,8 +203,10 @@ func (s *records) itemOf(e *boardpb.Entry) *boardpb.Lease {
 
 func refOf(e *boardpb.Entry) string { return e.Key + "@" + strconv.FormatUint(e.Version, 10) }
 
-// isDemoted tells the records that come after all others. If a rule in this file looks at another table or another key,
-// the index must learn of it from the board's journal or in addEntry.
+// isDemoted tells whether a record ranks behind all others.
+//
+// If a rule in this file looks at another table or another key, the index must learn when that changes: from the board's
+// journal, or as a dependency that addEntry registers.
 func (s *records) isDemoted(r record) bool { return s.isInvalidated(r) || s.isSuperseded(r) }
 
 func (s *records) isSuperseded(r record) bool {

@@ -13,6 +13,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// readReview answers a query for what is stored about the review of an item, such as a result that was offered, and for a named
+// pointer. It leaves out the offered result unless the caller asks for it and may read it.
 func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	if q.GetKey() == "" && q.GetPointer() == "" {
 		return refusal.BadField("key", "the query names neither an item nor a pointer", "give a key, a pointer or both")
@@ -30,7 +32,7 @@ func readReview(b *state.Board, actor *boardpb.Actor, q *wirepb.ReviewQuery, ans
 		out.Review = &boardpb.ItemReview{Key: v.Key, Generation: v.Generation, Notes: v.Notes, RefundIfLost: v.RefundIfLost, CancelledAfter: v.CancelledAfter,
 			Offer: &boardpb.Offer{Worker: o.Worker, ResultsKey: o.ResultsKey, Cites: o.Cites}}
 	} else if l := out.Lease; len(o.GetAttachments())+len(v.GetCarriedFiles()) > 0 && l.GetState() == boardpb.LeaseState_LEASE_STATE_HELD && l.Owner == state.Principal(actor) {
-		out.Review = proto.CloneOf(v) // its holder attaches them when it lands the result
+		out.Review = proto.CloneOf(v) // the holder gets the files' tickets, with which it attaches them to the final result
 		for _, a := range slices.Concat(out.Review.Offer.GetAttachments(), out.Review.CarriedFiles) {
 			a.Ticket = b.StoredFile(a.Sha256).GetTicket()
 		}

@@ -13,8 +13,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// MayRead tells whether the credential of a reader still holds in the View that answers, and reaches
-// what is asked for.
+// MayRead refuses a read whose credential has ended in this View, or does not reach what the query asks for.
 func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest) *boardpb.Result {
 	if actor.GetCredential() == "" {
 		return nil
@@ -27,7 +26,8 @@ func MayRead(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest
 	return board.Admit(view.Cluster(), actor, want)
 }
 
-// readReach is what a query touches. What shows more than keys by their names is beyond any keys.
+// readReach is what a credential must reach for a query. A query that shows more than the keys which it names needs the whole
+// board. If the list of keys is empty, any access to the board is enough.
 func readReach(request *wirepb.ReadRequest) board.Reach {
 	keys := func(keys ...string) board.Reach { return board.Reach{Board: request.Board, Keys: keys} }
 	switch q := request.Query.(type) {
@@ -105,8 +105,8 @@ func MayWatch(view *state.View, actor *boardpb.Actor, request *wirepb.WatchReque
 	return board.Admit(view.Cluster(), actor, board.Reach{Board: request.Board, Keys: request.Patterns})
 }
 
-// ShownCluster is the cluster's record as a caller may see it: an operator gets the credentials within
-// its own scope, everybody gets their own, and nobody gets the sum of a secret.
+// ShownCluster is the cluster's record as a caller may see it. An operator gets the credentials within its own scope, everybody
+// gets their own, and nobody gets the hash of a secret.
 func ShownCluster(view *state.View, actor *boardpb.Actor) *boardpb.ClusterRecord {
 	if len(view.Cluster().Credentials) == 0 {
 		return view.Cluster()

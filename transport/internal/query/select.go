@@ -16,8 +16,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A selection is a search that filters JSON values by their members, and sorts them by others. It always scans, and uses no
+// index.
+
 const maxSelectedBytes, maxOrderPaths, maxOrderParts = 1 << 20, 16, 128
 
+// A candidate is a value that has passed the filter.
 type candidate struct {
 	id      int // in the ranking
 	ref     string
@@ -25,7 +29,8 @@ type candidate struct {
 	repeats bool // it sorts equal to the one before it
 }
 
-// selectValues answers a search with a selection. The words only put some of its values first.
+// selectValues answers a search with a selection. The search's words filter nothing here: they only move the values that have
+// them to the front.
 func selectValues(all *records, s *scan, q *wirepb.FindQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	matches, err := jsonmatch.Compile(q.Select.Where)
 	if err != nil {

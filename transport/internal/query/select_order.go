@@ -10,8 +10,9 @@ import (
 	"raftboard/internal/format/jsonmatch"
 )
 
-// An excerpt stands for a sort key of any length. It has the bytes from where the key departs from another, the pivot.
-// Excerpts with one pivot sort as their keys do, but may be equal although the keys are not.
+// An excerpt is a stand-in of fixed size for a sort key of any length. It holds where the key first differs from a common
+// reference key, the pivot, and the next bytes from there. Excerpts with the same pivot sort as their keys do, but may be equal
+// although the keys are not. breakTie settles those cases.
 type excerpt struct {
 	distance int32 // negative for a key before the pivot; the sooner they differ, the further from zero
 	bytes    [43]byte

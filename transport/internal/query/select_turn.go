@@ -7,13 +7,13 @@ const manyValues, largeValueBytes = 16 << 10, 64 << 10
 
 type largeTurnsKey struct{}
 
-// WithLargeTurns makes a selection wait for a place in turns once it proves large. So a node's memory does not depend
-// on how many of them arrive at once.
+// WithLargeTurns makes a selection (select.go) wait for a place in the semaphore turns once it proves large. So a node's memory
+// does not depend on how many of them arrive at once.
 func WithLargeTurns(ctx context.Context, turns chan struct{}) context.Context {
 	return context.WithValue(ctx, largeTurnsKey{}, turns)
 }
 
-// largeTurn is the place of one selection, or one update of an index, among the large ones.
+// A largeTurn is the place in such a semaphore that one selection, or one update of an index, may hold.
 type largeTurn struct{ heldIn chan struct{} }
 
 // take waits for the turn unless it is held already. It returns false if ctx ends first.

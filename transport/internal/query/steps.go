@@ -14,6 +14,7 @@ import (
 
 const stepsPerPage, stepBytesPerPage = 1000, 1 << 20
 
+// readSteps lists the steps of an item: the parts of its job whose results are saved, so that a later attempt can skip them.
 func readSteps(b *state.Board, q *wirepb.StepsQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	if refused := board.CheckStepsRead(b, q.GetKey(), q.GetGeneration(), q.GetNames()); refused != nil {
 		return board.Explain(refused)

@@ -57,8 +57,8 @@ func WaitOf(request *wirepb.ReadRequest) int64 {
 	return request.GetInbox().GetWaitMs() + request.GetNews().GetWaitMs()
 }
 
-// WorthAnswering tells whether a held read has something to say in a View, be it a refusal. It runs for every
-// waiting agent whenever the board moves, so it counts nothing. The read had nothing to say at checkedRev.
+// WorthAnswering tells whether a waiting read of an inbox or of news has something to say in a View, even a refusal. It runs for
+// every waiting agent at each change of the board, so it stops at the first find. The read had nothing to say at checkedRev.
 func WorthAnswering(view *state.View, actor *boardpb.Actor, request *wirepb.ReadRequest, checkedRev uint64) (worth bool) {
 	b, refused := BoardOf(view, request.Board, request.Incarnation)
 	if refused != nil || MayRead(view, actor, request) != nil || board.Has(b.Settings(), surfaceOf(request)) != nil {

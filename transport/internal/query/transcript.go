@@ -11,7 +11,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// queryTranscript answers the questions about what was said, and refuses those that no case knows.
+// queryTranscript answers the queries about the board's messages, and refuses any query that this server does not know.
 func queryTranscript(b *state.Board, actor *boardpb.Actor, request *wirepb.ReadRequest, answer *wirepb.ReadResponse) *boardpb.Result {
 	switch q := request.Query.(type) {
 	case *wirepb.ReadRequest_Project:
@@ -69,7 +69,8 @@ func project(b *state.Board, actor *boardpb.Actor, q *wirepb.ProjectQuery, answe
 	return nil
 }
 
-// archivePlan refuses what its steps would be refused for, so that nobody writes a file in vain.
+// archivePlan lists the messages that the next command would archive. It makes that command's checks too, so that nobody writes
+// an archive file in vain.
 func archivePlan(b *state.Board, actor *boardpb.Actor, q *wirepb.ArchiveQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	command := &boardpb.Command{Actor: actor, Op: &boardpb.Command_ArchiveMessages{}}
 	if refused := board.Permit(command); refused != nil {
@@ -104,7 +105,8 @@ func sayings(rows []transcript.Row) (all []view.Saying) {
 	return all
 }
 
-// delta shows what the caller was not yet shown. Nothing of it is shown if it is not whole.
+// delta returns the messages that the caller has not been shown yet. It never leaves a gap: where it would have to, it returns
+// no messages, and says why the caller must start over.
 func delta(b *state.Board, actor *boardpb.Actor, q *wirepb.DeltaQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	d, refused := transcript.DeltaOf(b, transcript.DeltaQuery{Participant: state.Principal(actor), Desk: q.Desk, Thread: q.Thread, Before: q.Before, CatchUp: q.CatchUp})
 	if refused != nil {

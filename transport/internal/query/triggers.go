@@ -15,7 +15,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// holdsUpNotices warns if a rule can keep the notices of a stall from their worker, and otherwise returns "".
+// holdsUpNotices returns a warning if the trigger posts an item when a queue stalls, and a rule's limits could keep that item
+// from its worker. Otherwise it returns "".
 func holdsUpNotices(b *state.Board, r state.RuleState, t *boardpb.Trigger) string {
 	limits := r.Paused || r.MaxRunning > 0 || r.Rate != nil || len(r.Budgets) > 0
 	if !limits || t.Event != boardpb.TriggerEvent_TRIGGER_EVENT_STALLED {

@@ -14,14 +14,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// viewFor renders a view without what its caller wrote.
+// viewFor renders a view: the text about a board that an agent puts into its prompt. It leaves out what the caller wrote itself,
+// unless the query sets mine.
 func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop string, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	request := view.Request{Viewer: state.Principal(actor),
 		Everything: state.ReadsEverything(actor),
 		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine, Headers: true}
 	var about *scan
 	if q.About != "" {
-		if len(q.Subscribe) == 0 { // a search shows as much
+		if len(q.Subscribe) == 0 { // all readable keys, which a search would show too
 			request.Subscribe, request.Everything = readablePatterns(b, actor), true
 		}
 		about = newScan(ctx, q.About)
@@ -70,7 +71,7 @@ func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
 	})
 }
 
-// hideOnlyJob makes a view show what the other jobs of the viewer's name wrote.
+// hideOnlyJob makes a view hide only what this job wrote, and so show what the other jobs of the same name wrote.
 func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
 	others, author, e := request.Hides, b.Author(job.name), new(boardpb.Entry)
 	request.Viewer = ""

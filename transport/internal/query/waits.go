@@ -18,6 +18,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A job can wait for other items, such as its children or a question to a person. This file lists the waits of an item, the
+// items of a wait, the open questions, and the unfinished items that cancelled jobs have left behind.
+
 // waitsPage collects one answer to a WaitsQuery.
 type waitsPage struct {
 	board *state.Board
@@ -149,7 +152,8 @@ func (p *waitsPage) fits(id string, row proto.Message) bool {
 	return true
 }
 
-// addItem shows an item as a wait that is over has recorded it, or else as it is now. It tells whether the page takes more.
+// addItem adds the row of an awaited item, and tells whether the page takes more. With asRecorded, the row shows the item as it
+// was when the wait ended, and otherwise as it is now.
 func (p *waitsPage) addItem(a *boardpb.Awaited, asRecorded bool) bool {
 	b := p.board
 	if !b.Scope().Reaches(a.Item) { // a job never meets this, because its WaitFor would have been refused

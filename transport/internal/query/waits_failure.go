@@ -12,7 +12,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// presentJobWait words a failure for the job itself if forJob is set. If that job ends with the failure, a plain retry helps.
+// This file words the failure of a job's wait for other items: which result it lacks, why, and what to do about it.
+
+// presentJobWait returns the row of a wait. forJob says that the waiting job itself asks. Its advice is then a plain retry,
+// which is right if the job ends with this failure. Other readers get different advice once the job has gone on without the
+// result.
 func presentJobWait(b *state.Board, w *boardpb.JobWait, forJob bool) *wirepb.JobWaitRow {
 	row := &wirepb.JobWaitRow{Wait: proto.CloneOf(w)}
 	if b.Scope() != nil { // they may lie beyond the reader's keys
@@ -51,7 +55,7 @@ func failureOfWait(b *state.Board, w *boardpb.JobWait, hasGoneOn bool) string {
 	return text
 }
 
-// remedyAfterGoingOn takes an item that the wait lacks, which may be nil.
+// remedyAfterGoingOn is the advice for a job that has gone on without the result of an item. The item may be nil.
 func remedyAfterGoingOn(w *boardpb.JobWait, item *boardpb.Lease) string {
 	isUnfinished := item.GetPosted() && item.State != boardpb.LeaseState_LEASE_STATE_DONE
 	switch mayBeginAnew := leaseinfo.MayBeginAnew(w); {

@@ -30,21 +30,21 @@ func (x *Index) Close() {
 	*x = Index{}
 }
 
-// A Part is the part that a document takes in one search. With zero, it takes none.
+// A Part says what role a document has in one search. With zero, the search ignores the document.
 type Part uint8
 
 // The bits of a Part.
 const (
-	exact    Part = 1 << iota // it has a word of the query without a version
+	exact    Part = 1 << iota // it has a word of the query as it stands, not only with a version as in sqlite3
 	Last                      // as in Ranking.End
-	Searched                  // it counts
+	Searched                  // the search counts it
 )
 
 // A Selection says which part each document of an Index takes in a search. Unless it is empty, it must be set for each
 // document that the Index gets later.
 type Selection struct {
 	parts            []Part
-	documents, words int // that take any
+	documents, words int // the totals of the documents that are Searched
 }
 
 // Set gives a document its part.

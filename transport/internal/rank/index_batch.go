@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// A batch gathers the words of the documents of a new segment. It has no allocation for each word.
+// A batch gathers the words of the documents of a new segment. It logs them document by document, and invert turns that log into
+// the postings of each word: the list of the documents that have it. It makes no allocation for each word.
 type batch struct {
 	words   Names
 	tallies []tally  // by the number of a word
 	current []uint32 // the words of the document that has not ended
-	log     []byte   // for each word of each document, a posting with the word's number in place of a gap
+	log     []byte   // for each word of each document, its number and its count, encoded by appendPosting
 	ends    []int    // of each document in the log
 
 	postingBytes int

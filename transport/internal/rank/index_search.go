@@ -6,17 +6,17 @@ import (
 	"slices"
 )
 
-// A search passes the postings twice: for the weights, and for the scores. It keeps up to cachedBytes from files in
-// between, and reads the others again.
+// A search reads the postings twice: first for the weights of the terms, and then for the scores. In between it caches up to
+// cachedBytes of what it has read from files, and reads the rest again.
 const cachedBytes, bytesPerList = 1 << 20, 48
 
-// A lookup finds the postings of a query's stems. The number of a stem is half that of its terms.
+// A lookup finds the postings of a query's stems. Stem n has the terms 2n and 2n+1; see query.
 type lookup struct {
 	query    *query
 	families [][]uint32 // for each stem
 	reader   segmentReader
 	cached   map[stemIn][]list
-	room     int // for more of those
+	room     int // the bytes that cached may still take
 }
 
 type stemIn struct {
@@ -73,8 +73,8 @@ func (l *lookup) each(s *segment, stem int, visit func(list)) {
 	}
 }
 
-// Search does what reading the selected documents and Best would do. order compares the ids of equal hits.
-// An error means that the Index is damaged. The Ranking is then as new, so it can read the documents instead.
+// Search ranks the selected documents of an Index, with the same result as reading them and calling Best. order compares the ids
+// of equal hits. An error means that the Index is damaged. The Ranking is then as new, so it can read the documents instead.
 func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b int) int) ([]Hit, error) {
 	if selected.documents == 0 {
 		return nil, nil
@@ -103,7 +103,7 @@ func (r *Ranking) Search(x *Index, selected *Selection, n int, order func(a, b i
 	return best.sorted(), nil
 }
 
-// countDocuments counts the searched documents that have each term. No segment has more than most matches.
+// countDocuments counts the searched documents that have each term. It returns an upper bound for the matches of one segment.
 func (r *Ranking) countDocuments(x *Index, words *lookup, parts []Part) (most int) {
 	var seen [2][segmentDocuments / 64]uint64 // for both terms of a stem, a bit for each document
 	for _, s := range x.segments {
@@ -150,6 +150,7 @@ type scoreSheet struct {
 	found  []uint16 // the notes that have the current stem
 }
 
+// A note is the score of one matching document so far.
 type note struct {
 	score  float64
 	counts [2]uint32 // of both terms of the current stem

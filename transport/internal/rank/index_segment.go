@@ -13,7 +13,7 @@ import (
 const (
 	pageBytes       = 4 << 10  // a page is longer only if it has a single word
 	memoryPageBytes = 256      // without a file, only the entries that a search passes cost time
-	chunkBytes      = 64 << 10 // of pages are written, or read in order, with one call
+	chunkBytes      = 64 << 10 // so many bytes of pages are written, or read in order, with one call
 
 	bytesPerSegment, bytesPerPage = 320, 12 // of memory
 )
@@ -45,8 +45,8 @@ type entry struct {
 	postings []byte
 }
 
-// familyOf is the same for all words that have a stem or add a version to it, so a search finds them in one place.
-// Other words may have it too.
+// familyOf is a hash that all words with one stem share, even if they add a version to it, as sqlite3 does. A segment is sorted
+// by it, so a search finds those words in one place. Other words may have the same hash.
 func familyOf(word string) uint32 {
 	if name := nameBeforeVersion([]byte(word)); name != "" {
 		word = name
@@ -63,7 +63,8 @@ func hashOf(stem string) uint32 {
 	return hash
 }
 
-// A posting begins with a varint whose low bits have its count. If they are zero, the count follows.
+// A posting says how often one document has a word. It begins with a varint that has the gap to the previous document in its
+// high bits, and the count in its low bits. If those are zero, a second varint has the count.
 const countBits, countMask = 2, 1<<2 - 1
 
 // appendPosting says that a document has a word so many times. gap is its id minus that of the posting before it.

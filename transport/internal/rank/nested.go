@@ -59,7 +59,7 @@ func (d *Decoder) nested() *Decoder {
 	return d.inner
 }
 
-// isDocument tells an object or an array, or one on each line.
+// isDocument tells whether a text is a JSON object or array, or has one on each line.
 func isDocument(text []byte) bool {
 	text = bytes.TrimSpace(text)
 	if !bytes.HasPrefix(text, []byte("{")) && !bytes.HasPrefix(text, []byte("[")) {

@@ -9,7 +9,7 @@ import (
 	"github.com/blevesearch/snowballstem/english"
 )
 
-// functionWords make a question of its subject. They can be rare in terse findings, so their rarity would overrate them.
+// functionWords are left out of a query that has other words. They can be rare in terse findings, so BM25 would overrate them.
 const functionWords = " a about an and any are as at be been by can could did do does for from had has have how i if in is it its me my of on or our " +
 	"s should so that the their there these they this those to was we were what when where which who why will with would you your "
 
@@ -17,21 +17,21 @@ const (
 	longestStemmed = 40 // bytes; a longer word is no English
 	longestVersion = 4  // digits; more make an id
 	recentBits     = 12
-	firstRecent    = 256 // places; a search of an index meets few words, and allocating all took much of its time
+	firstRecent    = 256 // the first size of recent; a search of an index meets few words, and the full size took much of its time
 )
 
-// A query is the distinct stems of some words, which it calls terms. A stem has an even number. The odd one after it
-// stands for the words that add a version to it, as sqlite3 does.
+// A query holds the distinct stems of the words that are searched for. Each stem has two terms. The even one stands for the
+// words with that stem, and the odd one after it for those that add a version, as sqlite3 does to sqlite.
 type query struct {
 	text   string
 	terms  map[string]int
-	starts map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
+	starts map[uint16][]string // the prefixes that a word with one of the stems must have, by their sieveHash
 	sieve  *sieve
 	recent []recentWord
 	misses int // of recent
 }
 
-// A recentWord spares the next such word the stemmer. A map is slower, and grows.
+// A recentWord caches the term of a word, so that its next occurrence needs no stemming. A map would be slower, and would grow.
 type recentWord struct {
 	word []byte
 	term int

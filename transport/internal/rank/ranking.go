@@ -70,6 +70,7 @@ func (r *Ranking) End(last bool) {
 	r.splitter.length, r.found = 0, r.found[:0]
 }
 
+// keep stores the current document as a match.
 func (r *Ranking) keep(last bool) {
 	if n := len(r.blocks); n == 0 || len(r.blocks[n-1]) > blockBytes-blockBytes/16 {
 		r.blocks = append(r.blocks, make([]byte, 0, blockBytes))
@@ -124,7 +125,7 @@ type topHits struct {
 	n     int
 	order func(a, b int) int // of the ids of equal hits
 	hits  []Hit
-	bar   *Hit // n hits are at least this good
+	bar   *Hit // the worst of the best n at the last sort; a worse hit need not be added
 }
 
 func (l *topHits) mayTake(hit Hit) bool {

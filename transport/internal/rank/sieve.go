@@ -6,13 +6,15 @@ import (
 	"unicode/utf8"
 )
 
-// A sieve rules most words out without a lookup. Nil lets all through.
+// A sieve is a filter that quickly rules out most of the words that cannot match a query, by their first bytes. It may let
+// others pass too. A nil sieve lets all pass.
 type sieve struct {
-	words [1 << 16]bool  // by the mesh of a folded word
-	texts [1 << 16]uint8 // 1 for the first two bytes of each as a text may have them
+	words [1 << 16]bool  // by the sieveHash of a word in lower case
+	texts [1 << 16]uint8 // by the first two bytes of a word as it stands in a text; 1 if it may match
 }
 
-// sieveHash is the place of a word in a sieve. Stemming changes the end of a word, and only that of one in ASCII.
+// sieveHash is the index of a word in sieve.words. For a word in ASCII it uses only the first two bytes, because stemming
+// changes the end. Other words are not stemmed, so their end can count too.
 func sieveHash(word []byte) uint16 {
 	switch n := len(word); {
 	case n == 1:
@@ -37,7 +39,7 @@ func newSieve() *sieve {
 	return s
 }
 
-// add lets the words through that begin like one.
+// add lets all words pass that begin like this one.
 func (s *sieve) add(word []byte) {
 	s.words[sieveHash(word)] = true
 	for second, class := range classes {
@@ -49,14 +51,14 @@ func (s *sieve) add(word []byte) {
 	}
 }
 
-// sift keeps those starts of words in a window that pass.
+// sift takes a bit for each place in a window where a word starts, and returns the bits of the words that pass.
 func (s *sieve) sift(w *window, starts uint64) (passed uint64) {
 	if s == nil {
 		return starts
 	}
 	for ; starts != 0; starts &= starts - 1 {
 		i := bits.TrailingZeros64(starts) & (windowBytes - 1)
-		passed |= starts & -starts * uint64(s.texts[binary.LittleEndian.Uint16(w[i:])])
+		passed |= starts & -starts * uint64(s.texts[binary.LittleEndian.Uint16(w[i:])]) // the lowest bit, if it passes, without a branch
 	}
 	return passed
 }

@@ -12,7 +12,7 @@ func isUpper(r rune) bool      { return 'A' <= r && r <= 'Z' || r >= utf8.RuneSe
 func isSmallASCII(r rune) bool { return 'a' <= r && r <= 'z' }
 func isLower(r rune) bool      { return isSmallASCII(r) || r >= utf8.RuneSelf && unicode.IsLower(r) }
 
-// hasNoSpaces tells the letters of scripts that do not put spaces around each word.
+// hasNoSpaces tells whether a letter is of a script that does not put spaces around each word.
 func hasNoSpaces(r rune) bool {
 	switch {
 	case r < 0x0e00:
@@ -23,8 +23,8 @@ func hasNoSpaces(r rune) bool {
 	return unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar)
 }
 
-// isAccent tells the marks that people leave out when they type: accents, the vowels of Hebrew and Arabic, the soft
-// hyphen and variation selectors. Other marks spell a word.
+// isAccent tells whether r is a mark that people leave out when they type: an accent, a vowel of Hebrew or Arabic, the soft
+// hyphen or a variation selector. Other marks are part of a word's spelling.
 func isAccent(r rune) bool {
 	const softHyphen, lastArabic = '\u00ad', 0x06ff
 	isVariationSelector := 0xfe00 <= r && r <= 0xfe0f
@@ -65,7 +65,8 @@ func (s *splitter) splitUnicode(run []byte, start int) {
 	s.endIdentifier(wordAt)
 }
 
-// character gives the words that end with run[from:to].
+// character emits the words that end with run[from:to], a character of a script without spaces: the pair with the character
+// before it, and the character alone. A query uses a single character only if it has no neighbour.
 func (s *splitter) character(run []byte, previous, from, to, at int) {
 	if s.length++; previous >= 0 {
 		s.emit(run[previous:to], at)

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// smallBit makes a capital of ASCII small. Digits have it already.
+// smallBit turns an ASCII capital into lower case. Digits have that bit already.
 const smallBit = 'a' - 'A'
 
 // The classes of bytes. Zero separates words.
@@ -54,6 +54,9 @@ func (s *splitter) emit(word []byte, at int) {
 	}
 }
 
+// split calls each for the words of a text. It takes the text in windows (window.go), in which each bit of a mask stands for one
+// byte. It looks only at the words that pass the sieve, and at those with a capital, an underscore or a byte beyond ASCII after
+// their start, which may have several parts.
 func (s *splitter) split(text []byte) {
 	for at := 0; at < len(text); {
 		w, size := s.windowAt(text[at:])
@@ -132,7 +135,8 @@ func (s *splitter) endIdentifier(at int) {
 	s.letters = s.letters[:0]
 }
 
-// beginsPart finds both capitals H of parseHTTPHeader, and none in URLs or E42B.
+// beginsPart tells whether a new part of an identifier begins at i. It finds both capitals H of parseHTTPHeader, and none in
+// URLs or E42B.
 func beginsPart(letters []rune, i int) bool {
 	if !isUpper(letters[i]) {
 		return false

@@ -30,8 +30,8 @@ func isByBudget(r *boardpb.Result) bool {
 	return r.Field == boardpb.FieldMemoryBudget || r.Field == boardpb.FieldDiskBudget
 }
 
-// WithLargestBoard returns a copy of such a result that says where to make room. asked is the board of the command.
-// The state machine leaves this to the answering node, so that logs and remembered answers stay as they were.
+// WithLargestBoard returns a copy of a result that ByBudget recognises, which says where to make room. asked is the board of the
+// command. The state machine leaves this to the answering node, so that logs and remembered answers stay as they were.
 func WithLargestBoard(r *boardpb.Result, view *state.View, actor *boardpb.Actor, asked string) *boardpb.Result {
 	r = proto.CloneOf(r) // several calls may have waited for it
 	advice := roomAdvice{view: view, actor: actor, asked: asked}
@@ -44,7 +44,7 @@ type roomAdvice struct {
 	actor *boardpb.Actor
 	asked string
 
-	// The steps of a batch share one walk over the boards.
+	// The largest board under the budget that field names. The parts of a batch share one search for it.
 	field, largest string
 	bytes          uint64
 }

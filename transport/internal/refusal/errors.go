@@ -22,9 +22,9 @@ import (
 // errorDomain is the domain of every ErrorInfo this server sends.
 const errorDomain = "raftboard"
 
-// StatusOf turns a refusal into the error of a unary call: the gRPC code of the table,
-// exactly one ErrorInfo, what else fits, and last the Result itself, so that a client
-// loses nothing by calling the unary double. An outcome, and nil, are no error.
+// StatusOf turns a refusal into the error of a unary call. The status has the gRPC code from package errcode, exactly one
+// ErrorInfo, the standard details that apply, and last the Result itself, so that a unary call tells as much as a session. It
+// returns nil for nil, and for a Result that is no refusal.
 func StatusOf(r *boardpb.Result, leader *wirepb.Leader) error {
 	if r.GetCode() == boardpb.Code_CODE_UNSPECIFIED {
 		return nil
@@ -145,7 +145,7 @@ func NoBoard(name, what, hint string) *boardpb.Result {
 	return r
 }
 
-// NewerCaller refuses what may mean more than this server would do.
+// NewerCaller refuses a request with fields that this server does not know, because ignoring them could change its meaning.
 func NewerCaller(where string) *boardpb.Result {
 	return BadField(where, "the request has fields this server does not know: it is older than the caller", "upgrade the servers first")
 }
@@ -169,8 +169,8 @@ func Unknown(message string) *boardpb.Result {
 // RetryAfterMs is the pause suggested with unavailable.
 const RetryAfterMs = 100
 
-// ResultOf is the message for an error of the node below. Whatever is not known to be
-// definite is unknown.
+// ResultOf turns an error of package node into a Result. An error that does not say what became of the command counts as an
+// unknown outcome.
 func ResultOf(err error) *boardpb.Result {
 	var refused *node.Refused
 	if errors.As(err, &refused) {
@@ -190,7 +190,7 @@ func ResultOf(err error) *boardpb.Result {
 	return Unknown(err.Error())
 }
 
-// WasNotDone tells a command that was certainly not proposed, and may be elsewhere or later.
+// WasNotDone tells whether a command was certainly not proposed, so that it may be repeated at any node.
 func WasNotDone(r *boardpb.Result) bool {
 	return r.Code == boardpb.Code_CODE_UNAVAILABLE && r.Proposed == boardpb.Proposed_PROPOSED_NO
 }

@@ -20,11 +20,14 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// Under dev --any-key, the first write to a key declares its namespace. Package anykey decides what to declare, and this file
+// changes the board's settings.
+
 // declareWithin bounds a change of the namespaces, for which a large board rebuilds its indexes.
 const declareWithin = time.Minute
 
-// A command takes one unit of Service.declaring to look at the schema, and wholeSchema to add to it. So none
-// counts on a namespace that is about to be taken back. Unlike a mutex, this lets a caller give up.
+// Service.declaring is a read-write lock whose callers can give up. A command takes one unit of it to look at the schema, and
+// wholeSchema to add to it. So no command relies on a namespace that is about to be taken back.
 const wholeSchema = 1 << 30
 
 // MayDeclare tells whether a command must go through Apply, because it may name a namespace that nobody

@@ -20,9 +20,8 @@ const (
 	MaxExports  = 4         // at once on one node
 )
 
-// ServeExport streams one board as a View shows it: the head first, then every record. The
-// View does not change under it, so all of them are of one rev, and no more is in memory
-// than one message besides what the board holds anyway.
+// ServeExport streams one board: a header, every record, and an end. All come from one View and so from one rev. The export
+// takes only the memory of one message, beside what that View holds.
 func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request *wirepb.ExportRequest,
 	send func(*wirepb.ExportResponse) error) *boardpb.Result {
 	if refused := checkExport(actor, request); refused != nil {
@@ -83,8 +82,8 @@ type exporter struct {
 	s               *Service
 	send            func(*wirepb.ExportResponse) error
 	pace            *exportPace
-	checkCredential func() *boardpb.Result // nil while the caller's credential does
-	stopped         *boardpb.Result        // why it goes no further
+	checkCredential func() *boardpb.Result // returns nil while the caller's credential is valid
+	stopped         *boardpb.Result        // why the export was stopped, or nil
 	page            []*boardpb.SnapshotRecord
 	size            int
 	count           uint64

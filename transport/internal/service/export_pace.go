@@ -28,7 +28,7 @@ func newExportPace(n *node.Node) *exportPace {
 	return &exportPace{node: n, began: time.Now(), moved: time.Now(), logged: n.LoggedBytes()}
 }
 
-// next is asked before each piece. Its error ends a sentence about the time.
+// next is called before each piece. Its error completes a sentence such as "the export was not taken within 5m, and ...".
 func (p *exportPace) next() error {
 	if paused := time.Since(p.moved); paused > exportPinned {
 		return fmt.Errorf("its reader took nothing for %v", paused.Round(time.Second))

@@ -13,11 +13,13 @@ import (
 	"raftboard/node"
 )
 
-// Told puts the answer to an operation on files into the words that a member is told. It ends with
-// what other loops changed, also where the command was refused before the log and so nobody looked
-// (SPEC SM-20); a command without an answer has none. Any answer gets the marks that it needs.
+// Told completes a result for its caller. It adds the marks, which warn of invalidated values, to any result that needs them.
+//
+// For an operation on files it also writes the text that the agent reads. That text ends with what other sessions have changed
+// (SPEC SM-20). If the command was refused before it reached the log, the state machine has not looked for those changes, so
+// this node does. A command with the code unavailable gets no text.
 func (s *Service) Told(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
-	if c.GetActor() == nil { // it was not let in
+	if c.GetActor() == nil { // the call was refused before it got an actor
 		return r
 	}
 	r = s.withMarks(ctx, c, r)
@@ -28,14 +30,15 @@ func (s *Service) Told(ctx context.Context, c *boardpb.Command, r *boardpb.Resul
 	if r.File == nil {
 		r.File = &boardpb.FileAnswer{}
 	}
-	if r.File.Status == nil && !r.File.Notice && r.File.Member == "" { // these two say what they are asked, or nothing
+	if r.File.Status == nil && !r.File.Notice && r.File.Member == "" { // a notice and a member's instructions bring their own status, or need none
 		r.File.Status = s.fileStatus(ctx, c)
 	}
 	r.File.Text = view.File(c.Board, r)
 	return r
 }
 
-// fileStatus asks a current View what a loop has not seen; nil if there is none in time.
+// fileStatus finds the changes of files that the command's loop (its client session) has not seen. It returns nil if it gets no
+// current View in time.
 func (s *Service) fileStatus(ctx context.Context, c *boardpb.Command) *boardpb.FileStatus {
 	n := s.member.Node.Load()
 	if n == nil || c.Loop == "" {
@@ -46,7 +49,7 @@ func (s *Service) fileStatus(ctx context.Context, c *boardpb.Command) *boardpb.F
 		return nil
 	}
 	if board.Admit(now.Cluster(), c.Actor, board.Reach{Board: c.Board, Whole: true}) != nil {
-		return nil // a refusal must not tell what the command was refused
+		return nil // a refusal must not reveal what the caller may not read
 	}
 	b := now.Board(c.Board)
 	if b == nil || board.Has(b.Settings(), boardpb.Surface_SURFACE_FILE) != nil {

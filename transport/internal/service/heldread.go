@@ -11,7 +11,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Bells tell when a board has moved. Keepalives and ticks do not ring them.
+// Bells report changes of a board, except for keepalives and ticks. Package watch implements them.
 type Bells interface {
 	// Listen returns a function whose channel is closed at the board's next move, and one that ends the listening.
 	Listen(board string, now *state.View) (moved func() <-chan struct{}, leave func())
@@ -22,8 +22,8 @@ func Held(request *wirepb.SessionRequest) bool {
 	return WaitOf(request.GetApply().GetCommand()) > 0 || query.WaitOf(request.GetRead()) > 0
 }
 
-// holdRead waits until a read of an inbox or of news has something to say, by what this node applies.
-// It ends early if the call's time is up or the node is stopping, and the caller then asks again.
+// holdRead waits until a read of an inbox or of news has something to say, and returns the View in which it has. It looks only
+// at this node's state. It ends early if the call's time is up or the node is stopping, and the caller then asks again.
 func (s *Service) holdRead(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest, view *state.View) *state.View {
 	wait := time.Duration(query.WaitOf(request)) * time.Millisecond
 	if wait == 0 {

@@ -47,16 +47,16 @@ type Exchange struct {
 // Text mirrors transport.Text.
 type Text struct{ At, Text string }
 
-// proposeHooked asks the hook about a command, and proposes it with what it said. A write that
-// changes a part of a file depends on the text it had: if that is another one by then, the hook is
-// asked again, and after hookRepeats it is a conflict.
+// proposeHooked asks the hook about a command, and proposes the command with the hook's verdict. A verdict on an edit holds only
+// for the text that the file had then. If the file has changed meanwhile, the hook is asked again, and after hookRepeats the
+// result is a conflict.
 func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
 	for n := 0; ; n++ {
 		b, refused := s.boardForHook(ctx, c, n > 0)
 		if refused != nil {
 			return refused, nil
 		}
-		c = proto.CloneOf(c) // what was proposed before is not ours any more
+		c = proto.CloneOf(c) // the node may still hold the command of the last try
 		c.Hooked = s.askHook(ctx, c, b)
 		c.Hooked.Last = n == hookRepeats
 		r, leader := s.Propose(ctx, c)
@@ -67,7 +67,8 @@ func (s *Service) proposeHooked(ctx context.Context, c *boardpb.Command) (*board
 	}
 }
 
-// boardForHook is a board as this node has it, or else as it is now; nil if there is none.
+// boardForHook returns the command's board, or nil. With now, it waits for a linearizable View, and otherwise it takes this
+// node's.
 func (s *Service) boardForHook(ctx context.Context, c *boardpb.Command, now bool) (*state.Board, *boardpb.Result) {
 	n := s.member.Node.Load()
 	if n == nil {
@@ -125,13 +126,13 @@ func (s *Service) askHook(ctx context.Context, c *boardpb.Command, b *state.Boar
 	return h
 }
 
-// editsFile tells a write of a part of a file. What a txn would make of the file is known only when
-// it is applied, so a hook could not be shown it.
+// editsFile tells whether a command changes a part of a file. A hook cannot judge that within a txn, because the resulting text
+// is known only when the txn is applied.
 func editsFile(one *boardpb.Command) bool {
 	return one.GetFileStrReplace() != nil || one.GetFileInsert() != nil || one.GetFileAppend() != nil
 }
 
-// hookContext is the time of a hook. A caller who leaves does not end it: it was asked.
+// hookContext limits a hook to hookTime. A caller that leaves does not cancel a hook that has been asked.
 func hookContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), hookTime)
 }
@@ -146,7 +147,7 @@ func (s *Service) tellHook(ctx context.Context, e *Exchange) {
 	}
 }
 
-// operationField is the operation of a command, or what a query asks.
+// operationField is the field that is set in the oneof of a command or a query.
 func operationField(m proto.Message) protoreflect.FieldDescriptor {
 	r := m.ProtoReflect()
 	return r.WhichOneof(r.Descriptor().Oneofs().Get(0))
@@ -191,7 +192,7 @@ func textOf(all []Text, at string, d protoreflect.FieldDescriptor, v protoreflec
 	return all
 }
 
-// plain is a JSON document as Text has it, and anything else as it is.
+// plain decodes a JSON document as transport.Text describes, and returns any other value as it is.
 func plain(value []byte) string {
 	from := json.NewDecoder(bytes.NewReader(value))
 	from.UseNumber()

@@ -65,7 +65,8 @@ func (s *Service) readSteps(ctx context.Context, c *boardpb.Command, r *boardpb.
 	}
 }
 
-// eachInTime calls ask for the numbers below n, until it returns false or batchHookTime is over. It returns how many it left out.
+// eachInTime calls ask concurrently for the numbers below n, until it returns false or batchHookTime is over. It returns how
+// many it left out.
 func (s *Service) eachInTime(n int, ask func(i int) bool) (left int) {
 	var next atomic.Int64
 	var stopped atomic.Bool
@@ -97,7 +98,7 @@ func (s *Service) eachInTime(n int, ask func(i int) bool) (left int) {
 	}
 	askers.Wait()
 	if p := panicked.Load(); p != nil {
-		panic(*p) // in the goroutine of the call, which answers for it
+		panic(*p) // in the goroutine of the call, which recovers and answers
 	}
 	return max(0, n-int(next.Load()))
 }

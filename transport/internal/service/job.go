@@ -13,11 +13,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// Some commands, such as a fork, do work that grows with a board. The state machine runs them over many log entries, and calls
+// that a job. It has nothing to do with the jobs of workers.
+
 // askAboutJobEach bounds how long a node that has lost its cluster holds a call.
 const askAboutJobEach = 2 * time.Second
 
-// applyJob holds the call of a command that runs as a job until its result is there, so that callers
-// which never repeat get it too. If the call's time is up first, the answer is that the job has begun.
+// applyJob keeps the call of such a command open until the result is there, so that callers which never repeat a command get it
+// too. If the call's time is up first, the answer says that the job has begun. begun is that answer, or nil before the first
+// try.
 func (s *Service) applyJob(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command, begun *boardpb.Result) *wirepb.ApplyResponse {
 	if refused := s.heldGate.Enter(); refused != nil {
 		return s.Applied(cmp.Or(begun, refused), nil)

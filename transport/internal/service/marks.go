@@ -15,7 +15,8 @@ import (
 // marksWait is how long a grant waits for this node to apply it. Its lease is running meanwhile.
 const marksWait = 2 * time.Second
 
-// withMarks adds the marks of the values that an answer shows or names.
+// withMarks adds a mark to each value of a result that was invalidated, or rests on a record that was. The state machine leaves
+// that search to the answering node, which must first have applied the command.
 func (s *Service) withMarks(ctx context.Context, c *boardpb.Command, r *boardpb.Result) *boardpb.Result {
 	if !query.NeedsMarks(r) {
 		return r

@@ -8,10 +8,10 @@ import (
 	"raftboard/fsm/state"
 )
 
-// dropOverlappedDefaults lets a caller's namespace take the place of a default one for nested keys. Older
-// programs add a namespace such as claims/run1/* to the table that they read, and would be refused for
-// the overlap. The board still refuses a table that strands keys. This changes the command before it
-// enters the log, so it needs no feature level.
+// dropOverlappedDefaults removes a default namespace for nested keys from a command's settings, if one of the caller's own
+// overlaps it. Older programs read the settings, add a namespace such as claims/run1/*, and would be refused for the overlap.
+// The board still refuses settings that leave existing keys without a namespace. This changes the command before it enters the
+// log, so it needs no feature level.
 func dropOverlappedDefaults(c *boardpb.Command) {
 	settings := cmp.Or(c.GetBoardSet().GetSettings(), c.GetBoardCreate().GetSettings())
 	if settings == nil || len(settings.Namespaces) > state.MaxNamespaces {

@@ -19,8 +19,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Read answers one query. The answer is a pure function of one View: a board at one rev,
-// which the answer names. A refusal is in its failure.
+// Read answers one query. The answer is a pure function of one View, and names the rev of the board in it. A refusal is in its
+// field Failure.
 func (s *Service) Read(ctx context.Context, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	gate := s.inFlight
 	if query.WaitOf(request) > 0 {
@@ -102,8 +102,7 @@ func (s *Service) ReadView(ctx context.Context, view *state.View, leader *wirepb
 	return answer
 }
 
-// View gets a View that satisfies the consistency asked for. The node below tries again
-// while there is time; it waits for a leader and a majority at most limits.UnavailableAfter.
+// View returns a View with the consistency asked for. It waits for a leader and a majority for at most limits.UnavailableAfter.
 func (s *Service) View(ctx context.Context, n *node.Node, want node.Consistency) (*state.View, *boardpb.Result) {
 	began := time.Now()
 	want.Within = limits.UnavailableAfter                // no context of its own: a read that passes at once needs no timer
@@ -130,18 +129,17 @@ func (s *Service) View(ctx context.Context, n *node.Node, want node.Consistency)
 	return view, nil
 }
 
-// awaitPhase waits, where the caller asked for it, until a phase that is another's is completed
-// or the time is up, also for a role that may read it before. It goes on from the View that the
-// read began with, by what this node applies.
+// awaitPhase serves a read with wait_ms of a phase that another agent owns. It returns this node's View once the phase is
+// completed or the time is up. It waits even for a caller whose role may read the phase earlier.
 func (s *Service) awaitPhase(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest, view *state.View) *state.View {
 	q, ok := request.Query.(*wirepb.ReadRequest_Phase)
-	if !ok || q.Phase.GetWaitMs() == 0 || request.AtRev > 0 { // what was will not be completed
+	if !ok || q.Phase.GetWaitMs() == 0 || request.AtRev > 0 { // the past does not change
 		return view
 	}
 	shows := func(view *state.View) *state.Board {
 		b := view.Board(request.Board)
 		if b != nil && request.Execution != "" {
-			b = b.In(request.Execution) // what an ended one left is not waited for
+			b = b.In(request.Execution) // an execution that has ended is not waited for
 		}
 		return b
 	}
@@ -167,8 +165,7 @@ func (s *Service) awaitPhase(ctx context.Context, n *node.Node, actor *boardpb.A
 	}
 }
 
-// fitRead answers the answer to a query, or the refusal that is said instead of one that is
-// too large to send.
+// fitRead returns the answer, or a refusal if the answer is too large to send.
 func (s *Service) fitRead(answer *wirepb.ReadResponse) *wirepb.ReadResponse {
 	size := proto.Size(answer)
 	if size <= limits.MaxAnswerBytes {

@@ -19,20 +19,20 @@ import (
 
 const receiptsEvery = time.Second // between two commands of this node for one board
 
-// receipts gathers who was shown what others wrote, at the node that showed it (SPEC F-26):
-// in memory, so that no read waits for it, and for a second, so that a thousand reads are one
-// command. Of each board it holds a bounded number of different reads; how many did not fit,
-// or were in a command whose outcome is not known, goes along with the next command. A node
-// that is killed takes what it gathered within the last second with it, uncounted.
+// receipts records who was shown what others wrote, at the node that showed it (SPEC F-26). It gathers the receipts in memory,
+// so that no read waits for the log, and sends them once a second, so that a thousand reads take one command.
+//
+// It holds a bounded number of different reads for each board. The next command says how many did not fit, or were in a command
+// with an unknown outcome. A node that is killed loses the receipts of its last second, and nothing counts those.
 type receipts struct {
 	mu      sync.Mutex
 	pending map[boardID]*reads
-	wake    chan struct{} // holds one when something is pending
+	wake    chan struct{} // signals that something is pending
 }
 
 type boardID struct{ name, incarnation string }
 
-// reads are those of one board: rows in the order of each one's first read.
+// reads are the pending receipts of one board, in the order of their first reads.
 type reads struct {
 	rows    []*boardpb.Receipt
 	find    map[readKey]*boardpb.Receipt
@@ -48,16 +48,16 @@ func newReceipts() *receipts {
 	return &receipts{pending: map[boardID]*reads{}, wake: make(chan struct{}, 1)}
 }
 
-// shown is one version, or one earlier grant, that was sent to somebody.
+// shown is a version of a record, or an earlier grant of an item, that was sent to a reader.
 type shown struct {
 	ref     string // without a number
 	version uint64
 	author  string
-	detect  bool // it was not sent: of a phase was asked whether a write would meet a conflict
+	detect  bool // the reader did not get the data, but asked whether a write to this phase would conflict
 	copies  bool // it may be the input of a triggered item, which shows its cause too
 }
 
-// take notes what was sent to a reader. What it wrote itself is no read of another's.
+// take adds receipts for what was sent to a reader.
 func (r *receipts) take(on boardID, reader, loop string, all []shown) {
 	if len(all) == 0 {
 		return
@@ -111,8 +111,8 @@ func (s *Service) RunReceipts(ctx context.Context) {
 	}
 }
 
-// FlushReceipts proposes what was gathered, each board's once. What is not known to have been applied
-// counts as dropped; a board that is gone, or closed, takes nothing any more.
+// FlushReceipts proposes the pending receipts, with one command for each board. Those of a command that is not known to be
+// applied count as dropped, unless their board is gone or closed.
 func (s *Service) FlushReceipts(ctx context.Context) {
 	r := s.receipts
 	r.mu.Lock()
@@ -122,7 +122,8 @@ func (s *Service) FlushReceipts(ctx context.Context) {
 	r.send(ctx, all, s.proposeReceipts)
 }
 
-// flushForLoop is FlushReceipts for a board on which a loop has read, so that its wait does not report what it has just seen.
+// flushForLoop is FlushReceipts for one board, if a loop (a client's session) has pending receipts there. The loop's next wait
+// for changes then does not report what it has just read.
 func (r *receipts) flushForLoop(ctx context.Context, name, loop string, propose func(context.Context, *boardpb.Command) *boardpb.Result) {
 	own := map[boardID]*reads{}
 	r.mu.Lock()
@@ -154,7 +155,7 @@ func (r *receipts) send(ctx context.Context, all map[boardID]*reads, propose fun
 	}
 }
 
-// countAsDropped counts what was in a command, to be told with the next one.
+// countAsDropped adds the receipts of a failed command to the count that the next command reports.
 func (r *receipts) countAsDropped(on boardID, p *reads) {
 	n := p.dropped
 	for _, row := range p.rows {
@@ -166,14 +167,14 @@ func (r *receipts) countAsDropped(on boardID, p *reads) {
 	r.wakeSender()
 }
 
-// proposeReceipts carries receipts to whoever leads, as any command.
+// proposeReceipts sends receipts to the leader like any other command.
 func (s *Service) proposeReceipts(ctx context.Context, c *boardpb.Command) *boardpb.Result {
 	r, _ := s.Propose(ctx, c)
 	return r
 }
 
-// wasRead is called for everything that shows somebody what others may have written. A closed
-// board stays as it is.
+// wasRead must be called for everything that is shown to a reader. It leaves out what the reader wrote itself, and records
+// nothing on a closed board.
 func (s *Service) wasRead(b *state.Board, actor *boardpb.Actor, loop string, all ...shown) {
 	if len(all) == 0 || b == nil || b.Closed() {
 		return
@@ -284,7 +285,7 @@ func (s *Service) readAnswer(b *state.Board, actor *boardpb.Actor, request *wire
 		}
 	}
 	if b.Loop(loop).GetPrincipal() != state.Principal(actor) {
-		loop = "" // the caller states it; whose it is, the board knows
+		loop = "" // the caller has named a loop that is not its own
 	}
 	s.wasRead(b, actor, loop, all...)
 }
@@ -343,7 +344,7 @@ func (s *Service) ReadMessage(ctx context.Context, n *node.Node, name string, ac
 	}
 }
 
-// showingContent are the versions or items that a content shows a part of.
+// showingContent lists the versions of which a content answer shows a part.
 func showingContent(b *state.Board, text string, a *wirepb.ContentAnswer) (all []shown) {
 	ref, why := state.ParseRef(text)
 	if why != "" || a.LastVersion == 0 {
@@ -356,7 +357,7 @@ func showingContent(b *state.Board, text string, a *wirepb.ContentAnswer) (all [
 	return showing(k.History().Slice(k.Find(a.FirstVersion), k.Find(a.LastVersion+1)).Messages()...)
 }
 
-// showingPhase is a version of a phase that was sent with its data.
+// showingPhase lists a version of a phase, if it was sent with its data.
 func showingPhase(id string, d *boardpb.PhaseData) []shown {
 	if d == nil || len(d.Data) == 0 {
 		return nil
@@ -364,7 +365,7 @@ func showingPhase(id string, d *boardpb.PhaseData) []shown {
 	return []shown{{ref: state.Ref{Kind: state.RefPhase, Key: id}.String(), version: d.Version, author: d.Author}}
 }
 
-// showing are versions that were sent with what they say.
+// showing lists the entries that were sent with their values.
 func showing(entries ...*boardpb.Entry) (all []shown) {
 	for _, e := range entries {
 		if len(e.GetValue()) > 0 {
@@ -374,7 +375,7 @@ func showing(entries ...*boardpb.Entry) (all []shown) {
 	return all
 }
 
-// showingVersion is the same for the header of one version, which may be nil.
+// showingVersion lists the version of an entry or of its header, which may be nil.
 func showingVersion(e *boardpb.Entry) []shown {
 	if e == nil || e.Deleted {
 		return nil
@@ -382,7 +383,7 @@ func showingVersion(e *boardpb.Entry) []shown {
 	return []shown{{ref: state.Ref{Kind: state.RefKey, Key: e.Key}.String(), version: e.Version, author: e.Author, copies: e.Triggered}}
 }
 
-// showingCause is the record whose value stands in the input of a triggered item.
+// showingCause lists the record whose value a trigger has copied into an item's input.
 func showingCause(b *state.Board, input shown) []shown {
 	ref, _ := state.ParseRef(input.ref)
 	e := b.EntryAt(ref.Key, input.version)
@@ -393,7 +394,7 @@ func showingCause(b *state.Board, input shown) []shown {
 	return []shown{{ref: state.Ref{Kind: ref.Kind, Key: ref.Key}.String(), version: max(ref.Number, 1), author: b.HeaderByRef(e.Cites[0]).GetAuthor()}}
 }
 
-// showingMessages are messages that were sent with what they say.
+// showingMessages lists messages that were sent with their text.
 func showingMessages(messages ...*boardpb.Message) (all []shown) {
 	for _, m := range messages {
 		all = append(all, shown{ref: state.MessageKey(m.Sequence), version: 1, author: m.Author.GetId()})

@@ -5,8 +5,8 @@ import (
 	"raftboard/node"
 )
 
-// Replicating tells whether a thin link to its majority explains why a leader's commands wait. Their timeouts should
-// wait too, because a caller that gave up would put another copy into the log.
+// Replicating tells whether a leader's commands are late because a slow link to its majority is still carrying them. Their
+// timeouts should then be extended, because a caller that gave up would put another copy into the log.
 func Replicating(n *node.Node) bool {
 	if n == nil {
 		return false

@@ -16,14 +16,18 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A worker reports the output, progress and cost of its running jobs, alone or together with another command. This file decides
+// what of such a report may enter the log.
+
 // hookOverlap is how much of the stored output a hook sees again, so that it finds a secret which two reports split.
 const hookOverlap = 1024
 
 // HasReport tells whether a command must go through screenReports.
 func HasReport(c *boardpb.Command) bool { return c.GetWithReport() != nil || c.GetReport() != nil }
 
-// applyReportApart sends a report behind its command, because a result must not be refused for the size of its log.
-// The counts go ahead, so that no crash keeps the result without its cost.
+// applyReportApart is for a command that its report makes too large. It sends the report after the command, because a result
+// must not be refused for the size of its output. The report's counts go ahead, so that no crash keeps the result without its
+// cost.
 func (s *Service) applyReportApart(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
 	report := c.WithReport
 	c.WithReport = nil

@@ -23,7 +23,8 @@ func newSearchTurns() searchTurns { return make(searchTurns, max(1, runtime.GOMA
 // A search waits for an index for at most longestIndexWait, and says how far that has got in time for its caller to hear it.
 const longestIndexWait, indexAnswerEarly = 30 * time.Second, 500 * time.Millisecond
 
-// searchInTurn answers a search that has passed its fence. While it waits for an index, it leaves its turn to others.
+// searchInTurn runs a search once it gets one of the searchTurns. The caller has already waited for the consistency asked for.
+// While the search waits for an index, it leaves its turn to others.
 func (s *Service) searchInTurn(ctx context.Context, n *node.Node, actor *boardpb.Actor, request *wirepb.ReadRequest) *wirepb.ReadResponse {
 	for began := time.Now(); ; {
 		answer, build := s.trySearch(ctx, n, actor, request)

@@ -34,9 +34,8 @@ type leaderLink interface {
 	Forward(ctx context.Context, to string, term uint64, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader)
 }
 
-// Service is the one service layer: (context, actor, typed request) to Result. Every face
-// (the session, the unary doubles, the HTTP gateway) is a thin adapter over it and adds
-// no rule of its own.
+// Service runs a request for an actor, and returns its Result. The session, the unary calls and the HTTP gateway are thin
+// adapters over it, and add no rule of their own.
 type Service struct {
 	member   *member.Local
 	forward  leaderLink
@@ -67,9 +66,9 @@ func New(local *member.Local, forward leaderLink, hooks Hooks, inFlight *limits.
 // WaitForLeader is the longest pause between two tries to find who leads.
 const WaitForLeader = 100 * time.Millisecond
 
-// Apply proposes one command for a caller and answers its Result, or that it was not done,
-// or that this is not known. It waits for a leader and a majority at most limits.UnavailableAfter,
-// and never longer than the context; a claim that may wait for its keys takes as long as that.
+// Apply proposes one command for a caller. It returns the Result, or says that the command was not done, or that its outcome is
+// unknown. It waits for a leader and a majority for at most limits.UnavailableAfter, and never longer than the context. A claim
+// that may wait for its keys can take all of the context's time.
 func (s *Service) Apply(ctx context.Context, actor *boardpb.Actor, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	c := request.GetCommand()
 	dropOverlappedDefaults(c)
@@ -103,7 +102,8 @@ func (s *Service) MayClaimAttachments(c *boardpb.Command) bool {
 	return n != nil && n.View().Cluster().Level >= state.Level4
 }
 
-// applyNow answers what a command comes to at once. Its call is in flight until then.
+// applyNow proposes a command and returns its first result, even if that says that the command waits on the board. The call
+// counts as in flight until then.
 func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) (*boardpb.Result, *wirepb.Leader) {
 	if refused := s.Enter(); refused != nil {
 		return refused, nil
@@ -117,7 +117,7 @@ func (s *Service) applyNow(ctx context.Context, actor *boardpb.Actor, c *boardpb
 		s.receipts.flushForLoop(context.WithoutCancel(ctx), c.Board, c.Loop, s.proposeReceipts)
 	}
 	hooked := s.Hooks.BeforeWrite != nil && board.Says(c)
-	if n := s.member.Node.Load(); n == nil || !n.IsLeader() || hooked { // where it is proposed it is checked as well
+	if n := s.member.Node.Load(); n == nil || !n.IsLeader() || hooked { // a leader checks it when it proposes
 		if refused := fsm.Check(c); refused != nil {
 			return refused, nil
 		}
@@ -141,7 +141,7 @@ func (s *Service) enterAt(gate *limits.Gate) *boardpb.Result {
 	return gate.Enter()
 }
 
-// Leave ends a call that enter let in.
+// Leave ends a call that Enter has admitted.
 func (s *Service) Leave() { s.inFlight.Leave() }
 
 // CheckFromClient refuses what only a server may put into a command.
@@ -159,7 +159,7 @@ func CheckFromClient(c *boardpb.Command) *boardpb.Result {
 	return checkFromOutside(c, limits.MaxRequestBytes)
 }
 
-// fromAnyNode tells the commands that a follower sends in its own name.
+// fromAnyNode tells whether a command is of a kind that any node, even a follower, sends in its own name.
 func fromAnyNode(c *boardpb.Command) bool {
 	switch c.GetOp().(type) {
 	case *boardpb.Command_Receipts, *boardpb.Command_UploadBegin, *boardpb.Command_UploadEnd, *boardpb.Command_AttachmentSweep:
@@ -168,11 +168,10 @@ func fromAnyNode(c *boardpb.Command) bool {
 	return false
 }
 
-const maxAddedBytes = 2048 // by the first node: an actor of two names and some roles, and what hooks said
+const maxAddedBytes = 2048 // what the first node may add: an actor with two names and some roles, and the verdict of its hook
 
-// CheckForwarded refuses what no node sends: a command without the actor that the first
-// node resolved, or with one that no credential can give, or larger than one that a client
-// may send and what a node adds.
+// CheckForwarded refuses a forwarded command that no honest node would send: one without an actor, one with an actor that no
+// credential can give, or one that is larger than a client's command plus what a node adds.
 func CheckForwarded(c *boardpb.Command) *boardpb.Result {
 	if r := checkFromOutside(c, limits.MaxRequestBytes+maxAddedBytes); r != nil {
 		return r
@@ -202,8 +201,7 @@ func onlyFromNodes() *boardpb.Result {
 		"use the Cluster service (raftboard node …)")
 }
 
-// checkFromOutside refuses what nobody may send to a leader, be it a client or the node
-// that a client asked.
+// checkFromOutside makes the checks that apply both to a client's command and to a forwarded one.
 func checkFromOutside(c *boardpb.Command, most int) *boardpb.Result {
 	if c == nil {
 		return refusal.BadField("command", "the request holds no command", "send one command")
@@ -238,6 +236,7 @@ func (s *Service) Propose(ctx context.Context, c *boardpb.Command) (*boardpb.Res
 	return s.ProposeAgain(ctx, c, r, leader)
 }
 
+// ProposeWithin is how long a command may wait for a leader and a majority.
 func ProposeWithin() time.Duration {
 	if planted.Bug("M35") { // the bug: as long as it takes
 		return time.Hour
@@ -245,7 +244,8 @@ func ProposeWithin() time.Duration {
 	return limits.UnavailableAfter
 }
 
-// ProposeAgain goes on after a try that came to r. The context has a deadline.
+// ProposeAgain repeats a command whose last try had the result r, for as long as it is certainly not done and there is time. The
+// context must have a deadline.
 func (s *Service) ProposeAgain(ctx context.Context, c *boardpb.Command, r *boardpb.Result, leader *wirepb.Leader) (
 	*boardpb.Result, *wirepb.Leader) {
 	if !refusal.WasNotDone(r) {
@@ -282,12 +282,11 @@ func (s *Service) leaderChanged() <-chan struct{} {
 	return nil
 }
 
-// pauseAfter is how long a command that was not done rests before it is tried again: as
-// long as it takes to find a new leader, and longer when the answer asks for that, as a
-// leader does that has too much to do.
+// pauseAfter is the pause before a command that was not done is tried again. It is about the time to find a new leader, and
+// longer if the answer asks for that, as an overloaded leader does.
 func pauseAfter(r *boardpb.Result) time.Duration {
 	d := WaitForLeader/2 + rand.N(WaitForLeader/2)
-	if r.RetryAfterMs > refusal.RetryAfterMs { // more than every answer of this kind says
+	if r.RetryAfterMs > refusal.RetryAfterMs { // more than the default
 		d += time.Duration(r.RetryAfterMs) * time.Millisecond
 	}
 	return d
@@ -348,7 +347,7 @@ func (s *Service) electionDelayMs(r *boardpb.Result) int64 {
 	return 0
 }
 
-// Survives does what it is given, and answers for it if it panics.
+// Survives calls do, and turns a panic into a Result.
 func (s *Service) Survives(do func() *boardpb.Result) (r *boardpb.Result) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -358,7 +357,7 @@ func (s *Service) Survives(do func() *boardpb.Result) (r *boardpb.Result) {
 	return do()
 }
 
-// Panicked answers a call whose handling panicked, and says where in the log.
+// Panicked logs a panic with its stack, and returns the answer for the call that it ended.
 func (s *Service) Panicked(p any, stack []byte) *boardpb.Result {
 	s.logger.Error("a call panicked", "panic", p, "stack", string(stack))
 	r := refusal.New(boardpb.Code_CODE_INTERNAL, "the call failed inside the server", "see the log of this node")

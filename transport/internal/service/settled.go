@@ -12,11 +12,14 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A write that changes the statuses of many items does so over several log entries. A board is unsettled until the last of them,
+// and the reads here wait for that.
+
 // settleWait is how long a read of the queue waits for a change of many items to end. It is shorter than a client's
 // first try. A read that waits in vain shows how far the change has got.
 const settleWait = time.Second
 
-// settledFor lets a caller see all that its last write did to the statuses of items.
+// settledFor waits briefly for the board to settle, so that a caller sees all that its last write did to the statuses of items.
 func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, view *state.View) *state.View {
 	if !view.Unsettled() || request.Consistency == wirepb.Consistency_CONSISTENCY_STALE {
 		return view
@@ -29,8 +32,9 @@ func settledFor(ctx context.Context, n *node.Node, request *wirepb.ReadRequest, 
 	return view
 }
 
-// SettledForBackup waits for a View that an older client can store, since a level below 4 cannot hold half of a
-// change. The board "" stands for all. No export of one board shows the tickets of an edit either.
+// SettledForBackup waits for a View that the caller can store. An older client needs a settled one, because a feature level
+// below 4 cannot hold half of a change. And no export of one board may show the upload tickets that an unfinished edit of many
+// items holds. The board "" stands for all.
 func SettledForBackup(ctx context.Context, n *node.Node, view *state.View, board string) (*state.View, *boardpb.Result) {
 	level, older := BackupLevel(ctx, view)
 	older = older && level < state.Level4

@@ -21,8 +21,8 @@ const MaxHeld = 16_384
 // answerEarly is how long before its deadline a held call is answered, so that the answer arrives.
 const answerEarly = 100 * time.Millisecond
 
-// heldCalls are the calls of this node for claims that wait on a board. What became of a claim is
-// told by what this node applies, whichever node leads (SPEC LS-16).
+// heldCalls are the calls that this node keeps open while their claims wait on a board. The node learns the outcome of a claim
+// by applying the log, whichever node leads (SPEC LS-16).
 type heldCalls struct {
 	mu    sync.Mutex
 	calls map[claimOf][]*heldCall
@@ -31,13 +31,12 @@ type heldCalls struct {
 // claimOf is the identity of a claim on a board, as state.WaitID makes it.
 type claimOf struct{ board, id string }
 
-// heldCall is told once what its claim came to, with nil that it must ask.
+// A heldCall gets the result of its claim. Nil means that it must send the command again to learn the result.
 type heldCall struct{ told chan *boardpb.Result }
 
 func newHeldCalls() *heldCalls { return &heldCalls{calls: map[claimOf][]*heldCall{}} }
 
-// hold makes a place for what a claim comes to. It is made before the claim is proposed, so that
-// nothing is missed, and taken away by release.
+// hold registers a call, until release. Call it before the claim is proposed, so that no result is missed.
 func (h *heldCalls) hold(of claimOf) *heldCall {
 	call := &heldCall{told: make(chan *boardpb.Result, 1)}
 	h.mu.Lock()
@@ -55,8 +54,8 @@ func (h *heldCalls) release(of claimOf, call *heldCall) {
 	}
 }
 
-// Served is told by the state machine of claims that are over; nil: any of them may be. It runs
-// where entries are applied, so it never waits.
+// Served takes the claims whose wait has ended from the state machine. Nil means that any of them may have. It runs on the
+// goroutine that applies entries, so it never blocks.
 func (s *Service) Served(all []state.Served) {
 	h := s.held
 	h.mu.Lock()
@@ -71,8 +70,8 @@ func (s *Service) Served(all []state.Served) {
 	}
 }
 
-// tell leaves a call alone that was told before and did not ask since: when it asks, it is
-// answered what came of the claim.
+// tell skips a call that has not taken its previous signal. That loses nothing, because the call then sends its command again,
+// and gets the result that the board remembers.
 func tell(calls []*heldCall, r *boardpb.Result) {
 	for _, call := range calls {
 		select {
@@ -82,14 +81,13 @@ func tell(calls []*heldCall, r *boardpb.Result) {
 	}
 }
 
-// WaitOf is how long a claim may wait for its keys, or a loop for news.
+// WaitOf is how many milliseconds a command may wait on the board: for keys, items, locks or changes of files.
 func WaitOf(c *boardpb.Command) int64 {
 	return max(c.GetClaim().GetWaitMs(), c.GetClaimNext().GetWaitMs(), c.GetFileWait().GetWaitMs(), c.GetLockPaths().GetWaitMs())
 }
 
-// applyWaiting answers a claim that may wait: what it comes to, or pending when the time of the
-// call is up or this node is stopping. The claim then waits on, and the same command sent again,
-// to any node, goes on with it.
+// applyWaiting runs a command that may wait, and returns its final result. If the call's time is up or this node stops first,
+// the result is pending. The command then goes on waiting on the board, and the caller can send it again, to any node.
 func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boardpb.Command) *wirepb.ApplyResponse {
 	if refused := s.heldGate.Enter(); refused != nil {
 		return s.Applied(refused, nil)
@@ -116,7 +114,7 @@ func (s *Service) applyWaiting(ctx context.Context, actor *boardpb.Actor, c *boa
 			if served != nil {
 				return s.Applied(s.Told(ctx, c, served), nil)
 			}
-			request = proto.CloneOf(c) // what became of it is remembered under its identity
+			request = proto.CloneOf(c) // the board remembers its result under its identity
 			request.Actor = nil
 		case <-ctx.Done():
 			return s.Applied(r, leader)

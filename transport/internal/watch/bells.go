@@ -12,13 +12,15 @@ import (
 	"raftboard/node"
 )
 
-// bells wake the watchers of a board when that board has moved. What applies commands tells one
-// goroutine of every publication; this one wakes the thousand that watch, and nobody who watches
-// another board. While it does so, further publications become one.
+// bells wakes the watchers of a board when that board has changed.
+//
+// The goroutine that applies commands wakes only Hub.Run, which then wakes the watchers of the boards that changed, and no
+// others. So a thousand watchers do not slow the state machine, and the changes that come while Run is busy cause a single
+// further round.
 type bells struct {
 	mu          sync.Mutex
-	boards      map[string]*watched   // those that are
-	credentials []*boardpb.Credential // as they were: who watches by one that ended hears of it at once
+	boards      map[string]*watched   // the boards that have watchers
+	credentials []*boardpb.Credential // a change wakes everybody, so that a watch ends with its credential
 }
 
 type watched struct {
@@ -28,15 +30,15 @@ type watched struct {
 
 // bell wakes a few of the watchers of a board.
 type bell struct {
-	rung     atomic.Pointer[chan struct{}] // closed when the board moves on from what was seen
+	rung     atomic.Pointer[chan struct{}] // closed and replaced when the board changes
 	watchers int
 }
 
-// wokenAtOnce is how many watchers one bell wakes. Between two bells everybody else has a turn: the
-// answer to the write that they are told of, and the next write.
+// wokenAtOnce is how many watchers one bell wakes. Run yields the processor between two bells, so that the answer to a write and
+// the next write do not wait behind all watchers.
 const wokenAtOnce = 32
 
-// boardPosition is what changes with everything that a watcher hears of.
+// A boardPosition changes with every change of a board that a watcher must hear of.
 type boardPosition struct {
 	exists      bool
 	incarnation string
@@ -51,7 +53,7 @@ func positionOf(v *state.View, board string) boardPosition {
 	return boardPosition{exists: true, incarnation: b.Incarnation(), rev: b.Rev()}
 }
 
-// enter gives a watcher of a board its bell, until leave.
+// enter registers a watcher of a board and returns its bell. The watcher must call leave.
 func (b *bells) enter(board string, v *state.View) *bell {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -90,8 +92,8 @@ func newBell() *bell {
 	return b
 }
 
-// changed is closed when the board moves, between enter and leave. Take it before looking at
-// the View.
+// changed returns a channel that is closed at the board's next change. Call it before reading the View, or a change in between
+// is missed.
 func (b *bell) changed() <-chan struct{} { return *b.rung.Load() }
 
 func (b *bell) ring() {
@@ -99,7 +101,7 @@ func (b *bell) ring() {
 	close(*b.rung.Swap(&next))
 }
 
-// Run rings, and keeps the roster current, until ctx ends.
+// Run rings the bells, and keeps the list of the cluster's addresses current, until ctx ends.
 func (s *Hub) Run(ctx context.Context, n *node.Node) {
 	for {
 		changed := n.Changed()
@@ -116,7 +118,7 @@ func (s *Hub) Run(ctx context.Context, n *node.Node) {
 	}
 }
 
-// collectMoved answers the bells of the boards that moved since it was called last.
+// collectMoved returns the bells of the boards that have changed since its last call.
 func (b *bells) collectMoved(v *state.View) (moved []*bell) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -131,7 +133,7 @@ func (b *bells) collectMoved(v *state.View) (moved []*bell) {
 	return moved
 }
 
-// Listen gives a held read the bell that a watcher would get.
+// Listen lets a read that waits for news be woken like a watcher.
 func (s *Hub) Listen(board string, now *state.View) (moved func() <-chan struct{}, leave func()) {
 	bell := s.bells.enter(board, now)
 	return bell.changed, func() { s.bells.leave(board, bell) }

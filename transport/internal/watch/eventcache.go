@@ -15,14 +15,18 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Sending is a message of a watch, with its bytes if they are there already. Nobody changes either:
-// many watchers may have it.
+// Many watchers often wait for the same event. This file encodes each event once, and lets all their streams send the same
+// bytes.
+
+// Sending is a message of a watch, with its encoding if that has been made already. Many watchers may share a Sending, so nobody
+// may change it.
 type Sending struct {
 	*wirepb.WatchResponse
 	bytes mem.BufferSlice
 }
 
-// live says of a message that there is no more by now: a field of one byte, behind the others.
+// live returns the message with the field live set, which tells the watcher that it has caught up. It appends that field to the
+// shared bytes, so nothing is encoded again.
 func (m *Sending) live() *Sending {
 	if m.bytes == nil {
 		return m
@@ -34,7 +38,7 @@ func (m *Sending) live() *Sending {
 // liveField is the number of WatchResponse.live.
 const liveField = 7
 
-// ReadyCodec is the codec of gRPC, but for what needs no encoding any more.
+// ReadyCodec is gRPC's codec, except that it passes on messages that are encoded already.
 type ReadyCodec struct{ encoding.CodecV2 }
 
 func (c ReadyCodec) Marshal(v any) (mem.BufferSlice, error) {
@@ -47,17 +51,16 @@ func (c ReadyCodec) Marshal(v any) (mem.BufferSlice, error) {
 	return c.CodecV2.Marshal(v)
 }
 
-// eventCache are what watchers were told of late. The first who wants an event makes the message of it and
-// encodes it, and all others send the same bytes. It keeps nothing alive: what is on its way to nobody
-// goes with the next collection.
+// eventCache holds the encoded messages of recent events. The first watcher that wants an event encodes it, and the others find
+// it here. The pointers are weak, so the garbage collector frees a message that no stream is sending.
 type eventCache [eventCacheSize]atomic.Pointer[weak.Pointer[encodedEvent]]
 
 const eventCacheSize = 1024
 
-// encodedEvent is an event as the only one of a message.
+// encodedEvent is a message with a single event.
 type encodedEvent struct {
 	Sending
-	values bool
+	values bool // it was made for a watcher that asked for values
 }
 
 func (t *encodedEvent) event() *wirepb.WatchEvent { return t.GetEvents().Events[0] }
@@ -67,8 +70,10 @@ func (t *encodedEvent) matches(e *boardpb.Event, hasEntry, values bool) bool {
 	return t.event().Event == e && (t.event().Entry != nil) == hasEntry && t.values == values
 }
 
-// of answers the message of an event. What is asked for by its pointer is the same event, of the same
-// board and incarnation; only very old ones have a new one each time. key is nil unless the value is wanted.
+// of returns the message of an event, from the cache if possible. key is nil unless the watcher wants the value.
+//
+// The cache compares events by their pointers, so it never confuses those of two boards or incarnations. Only very old events
+// get a new pointer at each read, and so miss the cache.
 func (t *eventCache) of(e *boardpb.Event, key *state.Key, values bool, mark *boardpb.Mark) *encodedEvent {
 	retained := key.Retains(e.Version)
 	place := &t[(e.Rev+uint64(e.Sub))%eventCacheSize]
@@ -82,10 +87,12 @@ func (t *eventCache) of(e *boardpb.Event, key *state.Key, values bool, mark *boa
 		one.Entry = key.Version(e.Version)
 	}
 	m := &encodedEvent{Sending: Sending{WatchResponse: eventsOf(one)}, values: values}
-	if bytes, err := proto.Marshal(m.WatchResponse); err == nil { // or the stream says what is wrong with it
+	if bytes, err := proto.Marshal(m.WatchResponse); err == nil { // otherwise the stream encodes it, and reports the error
 		m.bytes = mem.BufferSlice{mem.SliceBuffer(bytes)}
 	}
-	if !one.Entry.GetTriggered() && mark == nil { // what such an input shows depends on its reader, and a mark can change
+	// Two kinds of messages are not shared. What the input of a triggered item shows depends on its reader, and the mark that
+	// warns of an invalidation can change.
+	if !one.Entry.GetTriggered() && mark == nil {
 		made := weak.Make(m)
 		place.Store(&made)
 	}
@@ -96,8 +103,8 @@ func eventsOf(events ...*wirepb.WatchEvent) *wirepb.WatchResponse {
 	return &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Events{Events: &wirepb.WatchEvents{Events: events}}}
 }
 
-// joinEvents makes one message of several. Each is a field with a list of one in it, so their lists go one
-// behind the other, under the tag of the first and the length of all.
+// joinEvents makes one message of several, without encoding them again. Each encoding is a tag, a length and a list with one
+// event. Protobuf lists can be concatenated, so the result is that tag, the total length, and all the lists.
 func joinEvents(page []*encodedEvent) *Sending {
 	if len(page) == 1 {
 		return &page[0].Sending
@@ -117,7 +124,7 @@ func joinEvents(page []*encodedEvent) *Sending {
 		one := m.bytes[0].ReadOnlyData()
 		_, _, tag := protowire.ConsumeTag(one)
 		list, _ := protowire.ConsumeBytes(one[tag:])
-		head, size = one[:tag:tag], size+len(list) // full, so that appending copies it
+		head, size = one[:tag:tag], size+len(list) // no spare capacity, so the append below copies the tag
 		all.bytes = append(all.bytes, mem.SliceBuffer(list))
 	}
 	all.bytes[0] = mem.SliceBuffer(protowire.AppendVarint(head, uint64(size)))

@@ -10,12 +10,15 @@ import (
 	"raftboard/transport/internal/limits"
 )
 
-// timedSender is a stream that takes one message after the other, and a timer that runs while it takes one.
+// A timedSender sends the messages of one stream, one at a time, and notices a reader that has stopped reading.
+//
+// A send to such a reader blocks, and only the return of the stream's handler can end it. So a timer runs during each send, and
+// the handler waits on that timer and returns when it fires.
 type timedSender struct {
-	sending       chan struct{} // holds one while a message is taken
+	sending       chan struct{} // a lock that a waiting sender can give up; it is full during a send
 	send          func(*Sending) error
-	stalled       *time.Timer
-	previousBytes int // bytes of the message before, which the stream must get rid of before it takes another
+	stalled       *time.Timer // fires if a send takes too long
+	previousBytes int         // the size of the previous message
 }
 
 func newTimedSender(send func(*Sending) error) *timedSender {
@@ -24,6 +27,7 @@ func newTimedSender(send func(*Sending) error) *timedSender {
 	return o
 }
 
+// put sends a message. A large message gets more time than limits.SlowAfter, so that a slow link does not count as a stall.
 func (o *timedSender) put(ctx context.Context, m *Sending) error {
 	select {
 	case o.sending <- struct{}{}:
@@ -35,7 +39,9 @@ func (o *timedSender) put(ctx context.Context, m *Sending) error {
 	if o.previousBytes = m.bytes.Len(); m.bytes == nil {
 		o.previousBytes = proto.Size(m.WatchResponse)
 	}
-	o.stalled.Reset(max(limits.SlowAfter, transfer.Longest(max(previous, o.previousBytes)))) // an HTTP stream writes this one before it returns
+	// A gRPC stream blocks until the previous message has left, and an HTTP stream until this one has. The time covers the
+	// larger of the two.
+	o.stalled.Reset(max(limits.SlowAfter, transfer.Longest(max(previous, o.previousBytes))))
 	defer o.stalled.Stop()
 	return o.send(m)
 }

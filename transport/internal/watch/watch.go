@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	bookmarkEvery   = 30 * time.Second // on an idle stream; promised are 60 s
+	bookmarkEvery   = 30 * time.Second // on an idle stream; clients are promised one every 60 s
 	watchEvents     = 256              // events of one message, more only within one rev
 	watchBytes      = 64 << 10         // of one message, more only within one rev
 	snapshotPinned  = 5 * time.Minute  // how long a snapshot may hold its View
@@ -28,7 +28,7 @@ const (
 	snapshotPerPage = 256
 )
 
-// watchService is what watches need of the service: fenced views, read receipts, and recovery from panics.
+// watchService is what watches need of the service: linearizable Views, read receipts, and recovery from panics.
 type watchService interface {
 	View(context.Context, *node.Node, node.Consistency) (*state.View, *boardpb.Result)
 	ReadMessage(ctx context.Context, n *node.Node, board string, actor *boardpb.Actor, m *wirepb.WatchResponse)
@@ -49,10 +49,9 @@ type Hub struct {
 	eventCache eventCache
 }
 
-// watch is one watcher: a cursor over the feed of a board, which is replicated state, so
-// it works on any node and needs nobody's leave. The feed is read at the pace of the stream, which
-// has a small buffer; a reader that takes nothing out of it for limits.SlowAfter is cut off
-// and told the rev to resume from.
+// watch is one watcher: a cursor over the events of a board. The events are replicated state, so any node can serve a watch
+// without asking the leader. They are read at the pace of the stream, which has a small buffer. A reader that takes nothing for
+// limits.SlowAfter is cut off, and told the rev to resume from.
 type watch struct {
 	hub     *Hub
 	node    *node.Node
@@ -70,13 +69,12 @@ type watch struct {
 	send   func(context.Context, *Sending) error
 	cursor atomic.Uint64 // the lowest rev the stream has not taken
 
-	joined <-chan struct{}                       // others go on with this one; nil if none can
-	admit  func(context.Context) *boardpb.Result // takes them in
+	joined <-chan struct{}                       // signals that others want to share this watch; nil unless it is on a sharedStream
+	admit  func(context.Context) *boardpb.Result // lets those others catch up and join
 }
 
-// ServeWatch runs one watch until it is cancelled or cut off. send writes to the stream
-// and is called from one goroutine. The Result it answers says why the watch ended; its rev
-// is where to resume. Nil means the caller went away.
+// ServeWatch runs one watch until it is cancelled or cut off. send writes to the stream, and is called from one goroutine. The
+// Result says why the watch ended, and its rev is where to resume. It is nil if the caller went away.
 func (s *Hub) ServeWatch(ctx context.Context, actor *boardpb.Actor, request *wirepb.WatchRequest,
 	send func(*Sending) error) *boardpb.Result {
 	if refused := s.Member.NotDraining(); refused != nil {
@@ -100,7 +98,7 @@ func (s *Hub) ServeWatch(ctx context.Context, actor *boardpb.Actor, request *wir
 	select {
 	case cut := <-ended:
 		return cut
-	case <-out.stalled.C: // the feed waits for the stream, which ends with this call
+	case <-out.stalled.C: // returning ends the stream, and so the blocked send
 		r := s.tooSlow("resume from the rev named, and read faster")
 		r.Rev = w.cursor.Load()
 		return r
@@ -112,8 +110,8 @@ func (s *Hub) tooSlow(hint string) *boardpb.Result {
 	return refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the reader took nothing for %v and its buffer is full", limits.SlowAfter), hint)
 }
 
-// runAndReport does the work of a watch, and says why it ended: to the reader too, if it keeps up. Only who
-// does not wait for the stream can end it, so this is a goroutine of its own, and the call's sleeps.
+// runAndReport calls run, and returns why the watch ended. It also sends that reason to the reader, unless the reader was too
+// slow. It needs a goroutine of its own, because the handler must stay free to end a stream on which a send blocks.
 func (w *watch) runAndReport(ctx context.Context, run func(context.Context) *boardpb.Result) (cut *boardpb.Result) {
 	switch cut = w.hub.Service.Survives(func() *boardpb.Result { return run(ctx) }); {
 	case cut == nil:
@@ -193,8 +191,8 @@ func watchQuery(b *state.Board, request *wirepb.WatchRequest) (*board.EventQuery
 		Execution: request.Execution})
 }
 
-// viewAhead waits for a start above this node's head: a fence shows whether the cluster
-// has that rev, and by then this node has it too.
+// viewAhead serves a watch that starts above this node's newest rev. A linearizable View shows whether the cluster has that rev,
+// and this node then has it too.
 func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.WatchRequest, from uint64) (*state.View, *boardpb.Result) {
 	ctx, cancel := context.WithTimeout(ctx, aheadWait)
 	defer cancel()
@@ -208,7 +206,7 @@ func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.Watch
 	}
 	b, refused := query.BoardOf(view, request.Board, request.Incarnation)
 	if refused != nil {
-		return nil, refused // a rev of another incarnation is not ahead, it is of something else
+		return nil, refused // the revs of another incarnation cannot be compared
 	}
 	if from > b.Rev()+1 {
 		r := refusal.BadField("from_rev", fmt.Sprintf("from_rev is %d, the board is at rev %d", from, b.Rev()),
@@ -219,7 +217,7 @@ func (s *Hub) viewAhead(ctx context.Context, n *node.Node, request *wirepb.Watch
 	return view, nil
 }
 
-// run tells a watcher what is there, says that this is all, and goes on with what comes.
+// run sends the snapshot and the past events, then a bookmark to say that the watcher has caught up, and then the new events.
 func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 	opened := &wirepb.WatchOpened{Rev: w.next, Incarnation: w.incarnation, NodeId: w.hub.Member.Self.Id,
 		Unmatched: w.query.Unmatched()}
@@ -244,7 +242,7 @@ func (w *watch) run(ctx context.Context, view *state.View) *boardpb.Result {
 	return w.follow(ctx)
 }
 
-// follow tells a watcher what happens until something ends the watch. While it waits it holds no old state.
+// follow sends new events until something ends the watch. It holds no View while it waits, so it keeps no old state in memory.
 func (w *watch) follow(ctx context.Context) *boardpb.Result {
 	bell := w.hub.bells.enter(w.name, w.node.View())
 	defer w.hub.bells.leave(w.name, bell)
@@ -298,8 +296,8 @@ func (w *watch) announceMembers(ctx context.Context) *boardpb.Result {
 	return w.put(ctx, m)
 }
 
-// subscribe is where a watcher that is pushed to would be added to the list, when the history is
-// told. Here a cursor goes on by itself, and there is nothing to do.
+// subscribe does nothing in a normal build, because a cursor needs no subscription and so cannot miss an event between the past
+// and the new ones. The fault tests plant that classic bug here.
 func (w *watch) subscribe() {
 	planted.Point("feed-subscribe")
 	if planted.Bug("M19") { // the bug: it goes on from where the board is by now
@@ -307,8 +305,7 @@ func (w *watch) subscribe() {
 	}
 }
 
-// catchUp sends all that this node has and the watcher does not. It says
-// whether it sent something.
+// catchUp sends all events that this node has and the watcher lacks. It tells whether it sent any.
 func (w *watch) catchUp(ctx context.Context) (progress bool, cut *boardpb.Result) {
 	for {
 		b, cut := w.current()
@@ -322,7 +319,7 @@ func (w *watch) catchUp(ctx context.Context) (progress bool, cut *boardpb.Result
 	}
 }
 
-// sendUpTo sends all that a board has and the watcher does not.
+// sendUpTo sends the events that the watcher lacks, up to the rev of b.
 func (w *watch) sendUpTo(ctx context.Context, b *state.Board) (cut *boardpb.Result) {
 	for cut == nil && w.next <= b.Rev() {
 		_, cut = w.sendPage(ctx, b)
@@ -330,7 +327,7 @@ func (w *watch) sendUpTo(ctx context.Context, b *state.Board) (cut *boardpb.Resu
 	return cut
 }
 
-// sendPage sends a message of what a board has and the watcher does not, if any of it matches.
+// sendPage sends one message with the next events of b that match, if there are any.
 func (w *watch) sendPage(ctx context.Context, b *state.Board) (sent bool, cut *boardpb.Result) {
 	page, next, compacted := w.page(b)
 	if compacted != nil {
@@ -348,7 +345,7 @@ func (w *watch) sendPage(ctx context.Context, b *state.Board) (sent bool, cut *b
 	return cut == nil, cut
 }
 
-// current answers the board as this node has it now, if it still is the one that is watched.
+// current returns the board as this node has it now, or the reason why the watch must end.
 func (w *watch) current() (*state.Board, *boardpb.Result) {
 	view := w.node.View()
 	if planted.Bug("M17") { // the bug: what is appended is told
@@ -367,7 +364,7 @@ func (w *watch) current() (*state.Board, *boardpb.Result) {
 		return nil, deleted
 	}
 	if w.incarnation == "" {
-		w.incarnation = b.Incarnation() // the default board came to be with its first write
+		w.incarnation = b.Incarnation() // the default board has none until its first write
 	}
 	if b.Incarnation() != w.incarnation {
 		r := query.ResetTo(b)
@@ -376,7 +373,7 @@ func (w *watch) current() (*state.Board, *boardpb.Result) {
 	return b.For(w.actor), nil
 }
 
-// page collects matching events from next on, whole revs only, and the rev to go on from.
+// page collects the matching events from w.next on, and returns the rev to go on from. It never splits a rev.
 func (w *watch) page(b *state.Board) (page []*encodedEvent, next uint64, compacted *boardpb.Result) {
 	next = b.Rev() + 1
 	var bytes int
@@ -422,7 +419,7 @@ func hasValue(e *boardpb.Event) bool {
 	return false
 }
 
-// retained refuses a start whose events are no longer all there.
+// retained refuses a start whose events have been compacted.
 func (w *watch) retained(b *state.Board) *boardpb.Result {
 	if oldest := w.query.OldestRev(b); w.next < oldest {
 		if planted.Bug("M18") {
@@ -442,13 +439,13 @@ func (w *watch) compacted(b *state.Board, oldest uint64) *boardpb.Result {
 	return r
 }
 
-// put is hand for a message that is for this watcher only.
+// put is deliver for a message that no other watcher shares.
 func (w *watch) put(ctx context.Context, m *wirepb.WatchResponse) *boardpb.Result {
 	return w.deliver(ctx, &Sending{WatchResponse: m})
 }
 
-// deliver gives a message to the stream. One that is gone ends the watch, with an empty Result, which
-// nobody reads.
+// deliver sends a message, and moves the cursor. If the stream is gone, it returns an empty Result, which ends the watch and
+// which nobody reads.
 func (w *watch) deliver(ctx context.Context, m *Sending) *boardpb.Result {
 	planted.Point("feed-send")
 	if err := w.send(ctx, m); err != nil || ctx.Err() != nil {
@@ -479,7 +476,7 @@ func cutMessage(why *boardpb.Result) *wirepb.WatchResponse {
 	return &wirepb.WatchResponse{Message: &wirepb.WatchResponse_Cut{Cut: why}}
 }
 
-// resumeAfter is where a reader resumes that took m as its last message.
+// resumeAfter is the rev at which a reader resumes whose last message was m.
 func resumeAfter(m *wirepb.WatchResponse, before uint64) uint64 {
 	switch m := m.Message.(type) {
 	case *wirepb.WatchResponse_Events:

@@ -19,25 +19,26 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// sharedStream are those of one client that go on together, on one stream. Who asks for the same is told the
-// same: such watches are one, with several members, so an event is looked for once, encoded once and
-// sent once. A member that falls behind leaves, and comes back when it has caught up by a watch of its own.
+// A sharedStream carries many watches of one client. Watches with the same request form a watchGroup, so that each event is
+// searched for, encoded and sent once for all of them. If one of them falls behind, the client takes it off this stream, lets it
+// catch up on a stream of its own, and adds it again.
 type sharedStream struct {
 	hub   *Hub
 	actor *boardpb.Actor
 	out   *timedSender
 
 	mu     sync.Mutex
-	byID   map[uint32]*watchGroup // by the client's number; nil: the stream is over
-	groups map[string]*watchGroup // by what they ask for
+	byID   map[uint32]*watchGroup // by the client's id of each watch; nil once the stream has ended
+	groups map[string]*watchGroup // by their keys
 }
 
-// watchGroup is a watch with several members; guarded by watches.mu.
+// A watchGroup is the watches of a stream that differ only in their start. One cursor serves all its members. sharedStream.mu
+// guards it.
 type watchGroup struct {
-	key        string
+	key        string // the encoded request, without its start
 	members    []uint32
-	joining    []*wirepb.WatchesRequest // not yet told what the members were
-	hasJoining chan struct{}            // holds one when somebody is coming
+	joining    []*wirepb.WatchesRequest // these have yet to catch up with the members
+	hasJoining chan struct{}            // signals an addition to joining
 	end        context.CancelFunc
 }
 
@@ -65,7 +66,7 @@ func (s *Hub) ServeWatches(ctx context.Context, actor *boardpb.Actor,
 	select {
 	case why := <-ended:
 		return why
-	case <-all.out.stalled.C: // whoever sends waits for the stream, which ends with this call
+	case <-all.out.stalled.C: // returning ends the stream, and so the blocked send
 		return s.tooSlow("go on behind what was told, and read faster")
 	case <-age.C:
 		return refusal.NotDone("the stream is old", "open the watches anew, so that load spreads")
@@ -74,8 +75,8 @@ func (s *Hub) ServeWatches(ctx context.Context, actor *boardpb.Actor,
 	}
 }
 
-// receive takes requests until there are no more, or one whose answers nobody could tell from another's.
-// Who is refused is cut off, and no other.
+// receive starts and ends watches as the client asks. A refusal ends only the watch that it concerns. An id that is in use ends
+// the whole stream, because the client could not tell the messages of the two watches apart.
 func (a *sharedStream) receive(ctx context.Context, next func() (*wirepb.WatchesRequest, error)) *boardpb.Result {
 	for {
 		request, err := next()
@@ -95,7 +96,7 @@ func (a *sharedStream) receive(ctx context.Context, next func() (*wirepb.Watches
 	}
 }
 
-// take has a watch join those that ask for the same.
+// take adds a watch to the group with the same request, and starts that group if it is new.
 func (a *sharedStream) take(ctx context.Context, request *wirepb.WatchesRequest) *boardpb.Result {
 	if where := board.UnknownIn(request); where != "" {
 		return refusal.NewerCaller(where)
@@ -136,7 +137,7 @@ func (a *sharedStream) has(id uint32) bool {
 	return a.byID[id] != nil
 }
 
-// refuse tells one watch why it ends, if the stream does not.
+// refuse ends one watch, and tells the client why. A failed send needs no handling, because the stream then ends.
 func (a *sharedStream) refuse(ctx context.Context, id uint32, why *boardpb.Result) {
 	_ = a.sendTo(ctx, &Sending{WatchResponse: cutMessage(why)}, id)
 	a.drop(id)
@@ -162,7 +163,7 @@ func (a *sharedStream) drop(ids ...uint32) {
 	}
 }
 
-// leaveAll forgets all of them.
+// leaveAll forgets all watches when the stream ends.
 func (a *sharedStream) leaveAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -172,8 +173,8 @@ func (a *sharedStream) leaveAll() {
 	a.byID = nil
 }
 
-// serve tells a crowd what happens until it has no members. What cuts off the watch that they are ends
-// all of them; who was coming meanwhile is another one then.
+// serve sends a group its events until it has no members. Whatever ends the shared cursor ends the watches of all members. The
+// first of those that were still joining then begins a new cursor.
 func (a *sharedStream) serve(ctx context.Context, c *watchGroup) {
 	for request, w := a.openNext(ctx, c); w != nil; request, w = a.openNext(ctx, c) {
 		a.makeMember(c, request)
@@ -184,8 +185,8 @@ func (a *sharedStream) serve(ctx context.Context, c *watchGroup) {
 	}
 }
 
-// admit has those that are coming go on with w. Each is first told what w's members were, a message at
-// a time, so that these never wait for long.
+// admit lets the joining watches catch up with the group's cursor w, and makes them members. After each message to a joiner it
+// brings w up to date, so that the members never wait for long.
 func (a *sharedStream) admit(ctx context.Context, c *watchGroup, w *watch) *boardpb.Result {
 	for request, joiner := a.openNext(ctx, c); joiner != nil; request, joiner = a.openNext(ctx, c) {
 		for caughtUp := false; !caughtUp && a.has(request.Id); caughtUp = joiner.next >= w.next {
@@ -208,7 +209,8 @@ func (a *sharedStream) admit(ctx context.Context, c *watchGroup, w *watch) *boar
 	return nil
 }
 
-// next opens the watch of the next that is coming, to be told alone. Who is refused hears why.
+// openNext opens a cursor of its own for the next joining watch, or returns nil if there is none. It ends the watches that are
+// refused on the way.
 func (a *sharedStream) openNext(ctx context.Context, c *watchGroup) (request *wirepb.WatchesRequest, w *watch) {
 	for {
 		a.mu.Lock()
@@ -230,7 +232,7 @@ func (a *sharedStream) openNext(ctx context.Context, c *watchGroup) (request *wi
 	}
 }
 
-// makeMember makes a member of who is coming, unless it left.
+// makeMember moves a watch from joining to members, unless it has ended meanwhile.
 func (a *sharedStream) makeMember(c *watchGroup, request *wirepb.WatchesRequest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -245,8 +247,8 @@ func (a *sharedStream) membersOf(c *watchGroup) []uint32 {
 	return slices.Clone(c.members)
 }
 
-// sendTo sends a message to some watches. It writes the fields of a WatchesResponse itself, since the
-// message in it has its bytes already.
+// sendTo sends a message to some watches. It encodes the surrounding WatchesResponse by hand, so that it can reuse the bytes of
+// the message.
 func (a *sharedStream) sendTo(ctx context.Context, m *Sending, ids ...uint32) error {
 	if len(ids) == 0 {
 		return nil

@@ -12,9 +12,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// snapshot sends every matching record of a board at one rev, in the order of keys (of an
-// append key every item, in their order), and a mark. Without values it sends the records
-// bare.
+// snapshot sends every matching record of a board at one rev, and then a SnapshotEnd. The records come in the order of their
+// keys, and the entries of an append key in their own order. A watcher that has not asked for values gets only the headers.
 func (w *watch) snapshot(ctx context.Context, b *state.Board) *boardpb.Result {
 	over := time.Now().Add(snapshotPinned)
 	from, more := "", true

@@ -32,16 +32,16 @@ import (
 const (
 	// expiryNotice is how long before its end a certificate is warned about.
 	expiryNotice = 14 * 24 * time.Hour
-	expirySaid   = 24 * time.Hour // how often that stands in the log
-	troubleSaid  = 5 * time.Second
+	expirySaid   = 24 * time.Hour  // between two such warnings in the log
+	troubleSaid  = 5 * time.Second // between two warnings about failed connections
 
 	peerPing     = 20 * time.Second // of an idle link; servers allow one every 10 s
 	PeerPingWait = 10 * time.Second
 	peerDialWait = 2 * time.Second
 )
 
-// Wire is how connections of this node are made and taken: over the network, and with TLS if the
-// node has a certificate. Then only nodes get an answer on the Raft port and from the Peer service.
+// Wire makes and accepts the connections of this node, with TLS if the node has a certificate. With TLS, only nodes get an
+// answer on the Raft port and from the Peer service.
 type Wire struct {
 	dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Files    *certs.Files // nil: plaintext
@@ -67,7 +67,7 @@ func NewRenewing(dial func(context.Context, string) (net.Conn, error), files *ce
 	return w
 }
 
-// Named warns where others are told to dial a host that the certificate does not have.
+// Named warns if the certificate lacks the host of an address that other nodes are told to dial.
 func (w *Wire) Named(addrs ...string) {
 	for _, addr := range addrs {
 		host, _, err := net.SplitHostPort(addr)
@@ -80,19 +80,19 @@ func (w *Wire) Named(addrs ...string) {
 	}
 }
 
-// Keep follows the files until ctx ends.
+// Keep reloads the certificate files when they change, until ctx ends.
 func (w *Wire) Keep(ctx context.Context) {
 	said := ""
 	w.Files.Keep(ctx, func(changed bool, err error) {
 		if err != nil && err.Error() == said {
-			return // as before
+			return // this error has been logged already
 		}
 		said = fmt.Sprint(err)
 		w.Reloaded(changed, err)
 	})
 }
 
-// Reloaded says what became of a look at the files, and whether the certificate ends soon.
+// Reloaded logs the outcome of a check of the certificate files, and warns if the certificate expires soon.
 func (w *Wire) Reloaded(changed bool, err error) {
 	switch {
 	case err != nil:
@@ -110,7 +110,7 @@ func (w *Wire) Reloaded(changed bool, err error) {
 	}
 }
 
-// Warning says that the own certificate ends soon; "" if it does not.
+// Warning says that this node's certificate expires soon or cannot be renewed, or is "".
 func (w *Wire) Warning() string {
 	if w.renewalWarning != nil {
 		return w.renewalWarning()
@@ -123,7 +123,7 @@ func (w *Wire) Warning() string {
 		ends.UTC().Format(time.RFC3339))
 }
 
-// Expires is when the own certificate ends; zero without TLS.
+// Expires is when this node's certificate expires. It is zero without TLS.
 func (w *Wire) Expires() time.Time {
 	if w.Files == nil {
 		return time.Time{}
@@ -139,18 +139,18 @@ func (w *Wire) AuthorityPin() []byte {
 	return nil
 }
 
-// Trouble notes a connection that came to nothing for a reason somebody can mend.
+// Trouble logs a failed connection whose cause an operator can mend. It limits the rate of such lines.
 func (w *Wire) Trouble(what, addr string, err error) {
 	w.troubles.Do(func() { w.logger.Warn(what, "addr", addr, "error", err) })
 }
 
-// GrpcPort is what the gRPC port answers with.
+// GrpcPort returns the transport credentials of this node's gRPC port.
 func (w *Wire) GrpcPort(identity func() (clusterID, clusterName string)) credentials.TransportCredentials {
 	refused := func(from net.Addr, err error) { w.Trouble("refused a connection to the gRPC port", from.String(), err) }
 	return bbrCredentials{clusterCredentials{certs.Server(w.Files, refused), identity}, w}
 }
 
-// toPeer is what the gRPC port of another node is dialled with.
+// toPeer returns the transport credentials for dialling another node's gRPC port.
 func (w *Wire) toPeer(addr string) credentials.TransportCredentials {
 	var config func() (*tls.Config, error)
 	if w.Files != nil {
@@ -214,8 +214,8 @@ func (w *Wire) DialRaft(ctx context.Context, addr string) (net.Conn, error) {
 	return raftConn{secure}, nil
 }
 
-// TakeRaft begins a connection to the own Raft port. Whoever shows no node's certificate has heard
-// nothing of ours by the time that fails.
+// TakeRaft sets up a connection that this node's Raft port has accepted. With TLS, it fails for a caller without a node's
+// certificate before that caller has got any data.
 func (w *Wire) TakeRaft(conn net.Conn) (net.Conn, error) {
 	conn = certs.Look(conn, w.Files != nil, true)
 	if w.Files == nil {
@@ -228,8 +228,8 @@ func (w *Wire) TakeRaft(conn net.Conn) (net.Conn, error) {
 	return raftConn{secure}, secure.Handshake()
 }
 
-// raftConn closes without a farewell, which would wait for a peer that takes nothing. Raft's own
-// messages have lengths, so nobody can cut one short.
+// raftConn closes without TLS's close_notify, which would block on a peer that reads nothing. That is safe, because Raft's
+// messages carry their lengths, so a truncated one is noticed.
 type raftConn struct{ *tls.Conn }
 
 func (c raftConn) Close() error { return c.NetConn().Close() }
