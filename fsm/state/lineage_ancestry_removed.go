@@ -13,7 +13,8 @@ import (
 	"raftboard/internal/fsm/lineage"
 )
 
-// This file keeps what a version rested on when that version goes.
+// An invalidation must reach whatever was made from a record, even through versions that the board has removed since.
+// This file stores what a version rested on, as an Ancestry, when that version is removed. See lineage_ancestry.go.
 
 // droppedVersions lists the headers of the versions that this Txn gives up, by ref, if anything may rest on them.
 func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
@@ -41,7 +42,8 @@ func (x *Txn) droppedVersions() (dropped map[string]*boardpb.Entry) {
 	return dropped
 }
 
-// leaveAncestry runs when the tables of a Txn are committed. It stores what the dropped versions rested on, and gives up unused records.
+// leaveAncestry runs when the tables of a Txn are committed. It stores what the dropped versions rested on, and drops the
+// Ancestry records that nothing uses any more.
 func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 	b, index := x.b, &x.b.lineage.ancestry
 	if len(dropped) > 0 {
@@ -63,12 +65,13 @@ func (x *Txn) leaveAncestry(at uint64, dropped map[string]*boardpb.Entry) {
 	}
 }
 
-// inherit lists the nearest records below a dropped version that are invalidated, or still can be. It skips those in
-// between, so a chain of versions that each cite the last one leaves a single record.
+// inherit makes the Ancestry of a dropped version. Among the records that the version rests on, it lists the nearest
+// ones that are invalidated, or still can be. It skips the removed ones in between, so a chain of versions that each
+// cite the last one leaves a single record.
 func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boardpb.Ancestry {
 	b, v := x.b, &boardpb.Ancestry{Ref: EntryRef(e), Rev: e.Rev}
 	var todo []string
-	cited := map[string]bool{} // of each ref that was met
+	cited := map[string]bool{} // for each ref that was met: whether a citation led to it, and not an Ancestry
 	expand := func(ref string) {
 		cites, stored := dropped[ref].GetCites(), b.ancestryOf(ref)
 		v.Incomplete = v.Incomplete || stored.GetIncomplete() || len(stored.GetPatterns()) > 0
@@ -78,19 +81,24 @@ func (x *Txn) inherit(e *boardpb.Entry, dropped map[string]*boardpb.Entry) *boar
 			}
 		}
 	}
+	hasKnownSources := func(ref string) bool { return dropped[ref] != nil || b.ancestryOf(ref) != nil }
 	expand(v.Ref)
 	for i, own := 0, len(todo); i < len(todo); i++ {
 		ref := todo[i]
 		_, invalid := markTable.on(b).get(ref)
-		kept := b.keeps(ref) || x.s.budget.Overdrawn() && (dropped[ref] != nil || b.ancestryOf(ref) != nil) // to name its record is cheaper
-		if room := max(own, MaxCites) - len(v.Refs); kept && room > 0 || invalid && room > -MaxRestsOn {
+		// Far beyond the work budget, the walk also stops at a removed version, because to name its record is cheaper.
+		stopsHere := b.keeps(ref) || x.s.budget.Overdrawn() && hasKnownSources(ref)
+		switch room := max(own, MaxCites) - len(v.Refs); {
+		case stopsHere && room > 0, invalid && room > -MaxRestsOn: // invalidated records may exceed the usual limit
 			v.Refs = append(v.Refs, strings.Clone(ref))
-		} else if kept || invalid || cited[ref] && dropped[ref] == nil && b.ancestryOf(ref) == nil {
+		case stopsHere, invalid: // the list is full
+			v.Incomplete = true
+		case cited[ref] && !hasKnownSources(ref): // it has gone without a trace
 			v.Incomplete = true
 		}
-		if !kept && len(todo) < 2*own+maxInherited {
+		if !stopsHere && len(todo) < 2*own+maxInherited {
 			expand(ref)
-		} else if !kept && (dropped[ref] != nil || b.ancestryOf(ref) != nil) {
+		} else if !stopsHere && hasKnownSources(ref) {
 			v.Incomplete = true
 		}
 	}
@@ -105,16 +113,19 @@ func (x *Txn) MayCiteRemoved(ref Ref, item string) bool {
 		return false
 	}
 	for source := range lineage.Sources(x.Lease(item)) {
-		if p, _ := ParsePattern(source.Name); ref.Kind == RefKey && p.Match(ref.Key) && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
+		p, _ := ParsePattern(source.Name)
+		isOfSource := ref.Kind == RefKey && p.Match(ref.Key)
+		if isOfSource && x.Key(ref.Key) == nil && ref.Number < x.head.versionFloor {
 			return true
 		}
 	}
 	return x.b.isCited(ref.String())
 }
 
-// keepFlags runs when the result of an item goes. The results that rest on it only through a pattern take over the
-// invalidated records below it. Of later invalidations they can only say that their validity is not known.
-func (x *Txn) keepFlags(l *boardpb.Lease, entry string) {
+// handOverInvalidations runs when the result of an item is removed. Some results rest on it only through a pattern, and would lose
+// their flags. So they take over the invalidated records that it rests on. Of later invalidations they can only say
+// that their validity is not known.
+func (x *Txn) handOverInvalidations(l *boardpb.Lease, entry string) {
 	if l.ResultRef == "" || markTable.on(x.b).len() == 0 || !x.b.lineage.ancestry.byPattern.has(entry) {
 		return
 	}

@@ -8,14 +8,16 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A follower is an item that comes after a pattern. Triggers may still add items to that pattern, so it must wait for those too.
+//
 // A feeder of a pattern is an unfinished item whose completion makes triggers post an item of that pattern, directly
-// or through others. A step waits for the feeders that existed when it was posted and that can run, and for the items
-// that triggers owe. Counts cannot tell which feeders can run. So a step names one of them, and a follow-up looks for
+// or through others. A follower waits for the feeders that existed when it was posted and that can run, and for the items
+// that triggers owe. Counts cannot tell which feeders can run. So a follower names one of them, and a follow-up looks for
 // the next when that one ends, or when somebody changes what can run.
 
 const onDone = boardpb.TriggerEvent_TRIGGER_EVENT_DONE
 
-// postsInto tells whether a trigger with a prefix can post an item of a pattern. Their keys go on with a number.
+// postsInto tells whether a trigger can post an item of a pattern. The keys that it posts are its prefix and a number.
 func postsInto(prefix string, p Pattern) bool {
 	if !strings.HasPrefix(prefix, p.Prefix()) && !strings.HasPrefix(p.Prefix(), prefix) {
 		return false
@@ -30,7 +32,7 @@ func postsIntoAny(prefix string, patterns []Pattern) bool {
 	return slices.ContainsFunc(patterns, func(p Pattern) bool { return postsInto(prefix, p) })
 }
 
-// feederPatterns lists the patterns of the feeders of some patterns. It uses the list of triggers up.
+// feederPatterns lists the patterns of the feeders of some patterns. It overwrites the list of triggers.
 func feederPatterns(triggers []*boardpb.Trigger, fed []Pattern) []Pattern {
 	all := slices.Clone(fed)
 	for i := 0; i < len(all); i++ {
@@ -63,7 +65,7 @@ func (b *Board) OwedItems(patterns ...Pattern) (n uint64) {
 	return n
 }
 
-// OwedItems is the same for a claim. What this Txn staged does not show.
+// OwedItems is Board.OwedItems for the pattern of a claim. What this Txn staged does not show.
 func (x *Txn) OwedItems(p Pattern) (n uint64) {
 	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, items uint64) {
 		if x.AtLevel(Level5) && !p.Literal() && postsInto(prefix, p) {
@@ -84,7 +86,7 @@ func eachOwed(owed *numberMap, triggers []*boardpb.Trigger, each func(prefix str
 	}
 }
 
-// awaitedPrefixes lists the prefixes of the triggers that a step may have to wait for. What this Txn staged does not show.
+// awaitedPrefixes lists the prefixes of the triggers that a follower may have to wait for. What this Txn staged does not show.
 func (x *Txn) awaitedPrefixes() (prefixes []string) {
 	eachOwed(&x.b.lineage.owed.byKey, x.b.triggers.awaited, func(prefix string, _ uint64) { prefixes = append(prefixes, prefix) })
 	for _, t := range x.b.triggers.awaited {
@@ -93,7 +95,7 @@ func (x *Txn) awaitedPrefixes() (prefixes []string) {
 	return prefixes
 }
 
-// followFeeders decides which steps must look for a feeder after a staged change of an item.
+// followFeeders decides which followers must look for a feeder after a staged change of an item.
 func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	const blocked = boardpb.ItemStatus_ITEM_STATUS_BLOCKED
 	if len(l.After) == 0 && x.b.after.followed == 0 {
@@ -102,17 +104,38 @@ func (x *Txn) followFeeders(old, l *boardpb.Lease) {
 	edited := !slices.Equal(old.GetAfter(), l.After) || !sameNeeds(old, l, (*boardpb.Lease).GetNeeds)
 	waits := func(l *boardpb.Lease) bool { return l.Status() == blocked || isHeld(l) }
 	searchIsDue := waits(old) && !waits(l) && !l.Lineage.GetNoFeeder()
-	if len(activeAfter(l)) > 0 && (edited || searchIsDue || cameBack(old, l)) && x.IsFed(l) {
+	mustSeek := edited || searchIsDue || cameBack(old, l)
+	if len(activeAfter(l)) > 0 && mustSeek && x.IsFed(l) {
 		x.seekFeeder(l.Key)
 	}
-	stopped := old.Pending() && !l.Pending() || isHeld(old) && !isHeld(l)
+	hasEnded, lostHolder := old.Pending() && !l.Pending(), isHeld(old) && !isHeld(l)
+	stopped := hasEnded || lostHolder
 	existed := x.b.packedLease(l.Key) != nil
-	mayFreeOne := cameBack(old, l) || existed && (edited || old.GetUnmatched() != l.Unmatched) || stopped && old.Status() == blocked
-	mayStopOne := x.b.lineage.feeders.pairs.Len() > 0 && (edited && x.isFollowed(l) || stopped &&
-		(l.Status() == blocked || l.Dependents > 0 && l.State == boardpb.LeaseState_LEASE_STATE_PARKED || x.b.lineage.feeders.has(l.Key)))
-	if (mayFreeOne || mayStopOne) && (x.mayHoldUpFeeders(l) || existed && x.mayHoldUpFeeders(old)) {
+	waitsDifferently := existed && (edited || old.GetUnmatched() != l.Unmatched)
+	endedWhileBlocked := stopped && old.Status() == blocked
+	mayFreeFeeder := cameBack(old, l) || waitsDifferently || endedWhileBlocked
+	mayStopFeeder := x.mayStopFeeder(l, edited, stopped)
+	if !mayFreeFeeder && !mayStopFeeder {
+		return
+	}
+	if x.mayHoldUpFeeders(l) || existed && x.mayHoldUpFeeders(old) {
 		x.RecheckFeeders()
 	}
+}
+
+// mayStopFeeder tells whether a change of an item may end a feeder that a follower has named, or keep it from running.
+// edited says that the item's needs or after have changed, and stopped that it has ended or lost its holder.
+func (x *Txn) mayStopFeeder(l *boardpb.Lease, edited, stopped bool) bool {
+	switch {
+	case x.b.lineage.feeders.pairs.Len() == 0:
+		return false
+	case edited && x.isFollowed(l):
+		return true
+	case !stopped:
+		return false
+	}
+	blocksDependents := l.Dependents > 0 && l.State == boardpb.LeaseState_LEASE_STATE_PARKED
+	return l.Status() == boardpb.ItemStatus_ITEM_STATUS_BLOCKED || blocksDependents || x.b.lineage.feeders.has(l.Key)
 }
 
 // IsFed tells whether an item, which may be nil, comes after the items of a trigger that it may have to wait for.
@@ -124,17 +147,24 @@ func (x *Txn) IsFed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.awaitedPrefixes(), func(prefix string) bool { return postsIntoAny(prefix, patterns) })
 }
 
-// isFollowed tells whether a pending step came after an item before this Txn.
+// isFollowed tells whether a pending follower came after an item before this Txn.
 func (x *Txn) isFollowed(l *boardpb.Lease) bool {
 	return slices.ContainsFunc(x.groupsMatching(l.Key), func(g *afterGroup) bool { return g.followers > 0 && Covers(g.pattern, l) })
 }
 
 // mayHoldUpFeeders tells whether an item, which may be nil, can be a feeder, or the reason why one is stuck.
 func (x *Txn) mayHoldUpFeeders(l *boardpb.Lease) bool {
-	return l != nil && (l.Dependents > 0 || len(x.TriggersOn(onDone, l.Key)) > 0 || len(l.Needs)+len(l.After) > 0 && x.isFollowed(l))
+	switch {
+	case l == nil:
+		return false
+	case l.Dependents > 0, len(x.TriggersOn(onDone, l.Key)) > 0: // a feeder may need it, or it may be one
+		return true
+	}
+	waitsForOthers := len(l.Needs)+len(l.After) > 0
+	return waitsForOthers && x.isFollowed(l)
 }
 
-// RecheckFeeders makes the steps that come after the items of triggers look for a feeder again. The prefixes are those
+// RecheckFeeders makes the followers that come after the items of triggers look for a feeder again. The prefixes are those
 // of triggers that this Txn has added, or has made owe items.
 func (x *Txn) RecheckFeeders(prefixes ...string) {
 	if !x.AtLevel(Level5) || x.b.after.followed == 0 {
@@ -169,7 +199,7 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 		if x.AtLevel(Level5) && x.b.lineage.owed.of(t.Post) == 0 && !slices.Contains(x.newlyOwed, t.Post) {
 			x.newlyOwed = append(x.newlyOwed, t.Post)
 			x.RecheckFeeders(t.Post)
-			for _, ch := range leaseTable.staged(x).list { // the index lacks the steps that this Txn has posted
+			for _, ch := range leaseTable.staged(x).list { // the index lacks the followers that this Txn has posted
 				if x.s.budget.Spend(budget.Key); len(x.newlyOwed) == 1 && len(activeAfter(ch.v)) > 0 {
 					x.seekFeeder(ch.key)
 				}
@@ -178,7 +208,10 @@ func (x *Txn) recheckOwed(f *boardpb.Firing) {
 	}
 }
 
-func (x *Txn) seekFeeder(step string) { x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: step}) }
+// seekFeeder leaves a follow-up that searches for a feeder of the follower with this key.
+func (x *Txn) seekFeeder(follower string) {
+	x.putFollowUp(&boardpb.FollowUp{Kind: feederLeft, Key: follower})
+}
 
-// SeeksFeeder tells that a step may seem ready although it has to wait.
-func (x *Txn) SeeksFeeder(step string) bool { return x.followUp(feederLeft, step) != nil }
+// SeeksFeeder tells that a follower may seem ready although it has to wait.
+func (x *Txn) SeeksFeeder(follower string) bool { return x.followUp(feederLeft, follower) != nil }

@@ -5,6 +5,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file encodes and decodes the lineage of an item, for its digest and its stored form, and gives its price in the
+// memory budget. Two flags of the item's earlier attempts are encoded with it.
+
 const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13 // see attemptInputTag
 
 func (e *encoder) writeLineage(l *boardpb.Lease) {
@@ -78,6 +81,11 @@ func isPatternOrEmpty(text string) bool {
 }
 
 func isSoundLineage(v *boardpb.Lineage) bool {
-	return v == nil || (v.CauseItem == "" || CheckKey(v.CauseItem) == "") && len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal &&
-		isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.Gaps.GetOutdatedBy())
+	if v == nil {
+		return true
+	}
+	hasSoundCause := v.CauseItem == "" || CheckKey(v.CauseItem) == ""
+	textsFit := len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal
+	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.Gaps.GetOutdatedBy())
+	return hasSoundCause && textsFit && hasSoundPatterns
 }

@@ -42,8 +42,12 @@ func (x *Txn) CountGrant(key string) {
 func nextSlide(r *boardpb.QueueRule) int64 {
 	t := oldestGrantEnd(r)
 	for _, s := range r.GetBudgets() {
-		if per := s.Budget.GetPerMs(); per > 0 && len(s.Spent) > 0 && (t == 0 || s.Spent[0].TMs+per < t) {
-			t = s.Spent[0].TMs + per
+		per := s.Budget.GetPerMs()
+		if per <= 0 || len(s.Spent) == 0 {
+			continue
+		}
+		if end := s.Spent[0].TMs + per; t == 0 || end < t {
+			t = end
 		}
 	}
 	return t
@@ -69,7 +73,7 @@ func (x *Txn) SlideWindow(pattern string) {
 	}
 }
 
-// SlideWindows does that for all rules, so that a claim need not wait behind other deadlines.
+// SlideWindows is SlideWindow for all rules, so that a claim need not wait behind other deadlines.
 func (x *Txn) SlideWindows() {
 	ruleTable.on(x.b).scan(func(pattern string, _ *Record[*boardpb.QueueRule]) bool {
 		x.SlideWindow(pattern)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -8,10 +9,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// Logs have a share of the memory beside the budget, so they never cause a refusal. The oldest go when it is used up.
-// A closed board must keep its digest, so its logs count against the budget instead.
+// The log of an attempt holds the end of its output, and its progress. Logs have a share of the memory beside the memory
+// budget, so they never cause a refusal. The oldest go when that share is used up. A closed board must keep its digest, so
+// its logs stay, and count against the memory budget instead.
 const (
-	logShare       = 16 // this fraction of the budget
+	logShare       = 16 // the share is 1/16 of the memory budget
 	maxLogMemory   = 256 << 20
 	logMemory      = 1280 // a record with its process, and its places in the indexes
 	logPieceMemory = 112
@@ -42,7 +44,8 @@ type logIndex struct {
 	lost     lostIndex
 }
 
-// follow adds a log, or with sign -1 takes it out. Those of running attempts go last, because the oldest of them hangs.
+// follow adds a log, or with sign -1 takes it out. The logs of running attempts are dropped last, because the oldest of
+// them may be that of a job that hangs.
 func (in *logIndex) follow(v *boardpb.AttemptLog, sign int) {
 	if v.GetKey() == "" {
 		return
@@ -91,7 +94,7 @@ func (x *Txn) commitLogs(at uint64) {
 	commitPlain(x, at, logTable, (*encoder).attemptLog)
 }
 
-// closedLogMemory is what the board's logs count against the budget.
+// closedLogMemory is what the board's logs count against the memory budget.
 func (b *board) closedLogMemory() int {
 	if b.head.closedRev == 0 {
 		return 0
@@ -116,7 +119,8 @@ func (s *State) TrimLogs() {
 		var oldest, board, id string
 		for name := range s.logging { // the least one does not depend on the order
 			age, first, _ := s.boards[name].logs.byAge.Min()
-			if !s.Paused(name) && (board == "" || age < oldest || age == oldest && name < board) {
+			isOldest := board == "" || cmp.Or(strings.Compare(age, oldest), strings.Compare(name, board)) < 0
+			if !s.Paused(name) && isOldest {
 				oldest, board, id = age, name, first
 			}
 		}
@@ -144,7 +148,7 @@ func (x *Txn) AttemptLog(key string, generation uint64) (v *boardpb.AttemptLog) 
 	return v
 }
 
-// AttemptLog is that of a View.
+// AttemptLog is Txn.AttemptLog for a reader.
 func (b *Board) AttemptLog(key string, generation uint64) *boardpb.AttemptLog {
 	v, _ := logTable.in(b.published).get(logID(key, generation), b.at)
 	return v
@@ -195,7 +199,8 @@ func (s *soundness) logs() {
 			s.must(piece.Offset >= ends[piece.Stdout] && piece.Offset < most, "the log of %q is not in order", v.Key)
 			ends[piece.Stdout] = piece.Offset + uint64(len(piece.Data))
 		}
-		return s.must(ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces && within(v.RetryTMs) &&
-			within(v.KeepsOutputTMs) && CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == ""), "the log of %q is not valid", v.Key)
+		outputFits := ends[true] <= v.StdoutBytes && ends[false] <= v.StderrBytes && len(v.Output) <= boardpb.MaxLogPieces
+		hasSoundNames := CheckProcess(v.Process) == "" && (v.SharesKey == "" || CheckKey(v.SharesKey) == "")
+		return s.must(outputFits && within(v.RetryTMs, v.KeepsOutputTMs) && hasSoundNames, "the log of %q is not valid", v.Key)
 	})
 }

@@ -174,7 +174,8 @@ func (c *session) collectAnswers(ctx context.Context) {
 			r = refusal.ResultOf(a.err)
 		}
 		mayTryAgain := refusal.WasNotDone(r) && !a.abandoned
-		if mayTryAgain || r.File != nil || query.NeedsMarks(r) { // a file's status and the marks may have to wait for a View
+		readsBoard := r.File != nil || query.NeedsMarks(r) || service.MayWarnOfWrite(a.command, r) // which may wait for a View
+		if mayTryAgain || readsBoard {
 			c.finishInGoroutine(ctx, a, r, a.leader)
 			continue
 		}

@@ -22,7 +22,7 @@ func (s *Service) Told(ctx context.Context, c *boardpb.Command, r *boardpb.Resul
 	if c.GetActor() == nil { // the call was refused before it got an actor
 		return r
 	}
-	r = s.withMarks(ctx, c, r)
+	r = s.withWriteWarnings(ctx, c, s.withMarks(ctx, c, r))
 	if !board.AboutFiles(c) && r.File == nil || r.Code == boardpb.Code_CODE_UNAVAILABLE {
 		return r
 	}
