@@ -79,7 +79,9 @@ func decodeMark(record []byte) (*commitMark, error) {
 // excludes tells whether no log can hold both the marked entry and an entry of this index and term.
 // Terms never fall along a log.
 func (m *commitMark) excludes(index, term uint64) bool {
-	return index > 0 && (index <= m.Index && term > m.Term || index >= m.Index && term < m.Term)
+	earlierWithHigherTerm := index <= m.Index && term > m.Term
+	laterWithLowerTerm := index >= m.Index && term < m.Term
+	return index > 0 && (earlierWithHigherTerm || laterWithLowerTerm)
 }
 
 // commitMarker keeps the mark of a running node.
@@ -89,7 +91,7 @@ type commitMarker struct {
 	mark    atomic.Pointer[commitMark]
 	dirty   atomic.Bool
 	failing atomic.Bool
-	refused bool // of the goroutine that applies: nothing is applied any more
+	refused bool // admit has found a conflict; only the goroutine that applies uses it
 }
 
 // load reads the stored mark. A snapshot that is restored afterwards may raise it.
@@ -173,7 +175,7 @@ type markFile struct {
 
 	mu     sync.Mutex
 	file   *os.File
-	linked bool // its name is durable; of Sync
+	linked bool // its name is durable; only Sync uses it
 }
 
 func (f *markFile) Load() ([]byte, error) {

@@ -10,7 +10,7 @@ import (
 
 const timesShown = 3
 
-// Status is how a schedule stands.
+// Status says when a schedule is due next, and why its item is late, if it is.
 type Status struct {
 	Next          []string
 	HeldUp        string
@@ -27,7 +27,7 @@ func StatusOf(b *state.Board, t *boardpb.Trigger, nowMs int64) (s Status) {
 	if refusal != nil {
 		return Status{HeldUp: duetime.HeldUpUnreadable, HeldUpSinceMs: p.MarkMs}
 	}
-	from := dealtWith(p, nowMs)
+	from := handledThrough(p, nowMs)
 	switch oldest := due.next(from); {
 	case oldest > nowMs:
 	case b.Lease(p.LastItem).Pending():

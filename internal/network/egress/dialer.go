@@ -35,8 +35,11 @@ type attempt struct {
 	err  error
 }
 
-// Dial returns a *net.TCPConn, unless it goes through a proxy that itself speaks TLS. If it has asked a proxy in vain,
-// the error is an *Error.
+// Dial connects to addr. If a proxy applies, it tries directly first, asks the proxy too after a head start, and takes the first
+// connection that stands.
+//
+// The result is a *net.TCPConn, unless it goes through a proxy that itself speaks TLS. If Dial has asked a proxy in vain, the
+// error is an *Error.
 func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	via := proxyFor(addr)
 	if via == nil {
@@ -61,8 +64,11 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		case <-askProxy:
 			tunnel = start(ctx, func() (net.Conn, error) { return via.tunnel(ctx, addr, d.open) })
 		case a := <-direct:
+			if a.err == nil {
+				return a.conn, nil
+			}
 			// A node that was reached directly has most likely stopped, and a proxy that hangs must not delay the failover.
-			if a.err == nil || tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
+			if tunnel == nil && (reached.(bool) || failedOnLoopback(a.err)) {
 				return a.conn, a.err
 			}
 			if failure.direct = a.err; tunnel == nil {

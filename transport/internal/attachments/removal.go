@@ -65,7 +65,8 @@ func (s *Service) BeforeRemoval(ctx context.Context, idOrName string) (folder st
 	return folder, refused
 }
 
-// sharesStoreWith takes the word of a node whose store is down, which is often the reason for its removal.
+// sharesStoreWith tells whether node n uses the same store as the others. It needs no proof from a node whose store is down,
+// because that is often the reason for its removal.
 func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nodes []*wirepb.NodeState, n *wirepb.NodeState) bool {
 	if errors.Is(s.compare(ctx, uptime, nodes), errNotShared) {
 		return false
@@ -77,7 +78,11 @@ func (s *Service) sharesStoreWith(ctx context.Context, uptime time.Duration, nod
 // mayHaveFiles is false for a node that does not answer, or whose probe has found a store without the cluster's files.
 func mayHaveFiles(n *wirepb.NodeState) bool {
 	store := n.Attachments
-	return store != nil && (store.Proof != "" || store.Problem != "wrong_store" && store.Problem != "not_shared")
+	if store == nil {
+		return false
+	}
+	lacksFiles := store.Problem == "wrong_store" || store.Problem == "not_shared"
+	return store.Proof != "" || !lacksFiles
 }
 
 // dropPresent deletes from needed the hashes that this node's store has, or that the cluster never stored. It only lists

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	patience = 20 * time.Second // for one step, such as a listing or a block of data
+	patience = 20 * time.Second // for one call, such as a listing or a block of data
 	maxStuck = 256              // each call that hangs in the kernel, as on a lost mount, keeps a thread
 )
 
@@ -80,8 +80,9 @@ func (s *Store) Expires() bool {
 	return is && b.expires.Load()
 }
 
-// step runs one call of the backend. It leaves the call behind if that takes too long, or if ctx ends.
-func step[T any](ctx context.Context, s *Store, call func(context.Context) (T, error)) (none T, _ error) {
+// callInTime runs one call of the backend. It stops waiting if that takes too long, or if ctx ends, and counts the call as stuck
+// until it returns.
+func callInTime[T any](ctx context.Context, s *Store, call func(context.Context) (T, error)) (none T, _ error) {
 	if s.stuck.Load() >= maxStuck {
 		return none, ErrSilent
 	}
@@ -108,7 +109,7 @@ func step[T any](ctx context.Context, s *Store, call func(context.Context) (T, e
 }
 
 func (s *Store) do(ctx context.Context, call func(context.Context) error) error {
-	_, err := step(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
+	_, err := callInTime(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, call(ctx) })
 	return err
 }
 
@@ -121,7 +122,7 @@ func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 
 // Get returns a small object.
 func (s *Store) Get(ctx context.Context, name string) ([]byte, error) {
-	return step(ctx, s, func(ctx context.Context) ([]byte, error) {
+	return callInTime(ctx, s, func(ctx context.Context) ([]byte, error) {
 		r, err := s.backend.get(ctx, name, 0)
 		if err != nil {
 			return nil, err
@@ -133,7 +134,7 @@ func (s *Store) Get(ctx context.Context, name string) ([]byte, error) {
 
 // List returns what is directly in a directory. One that does not exist is empty.
 func (s *Store) List(ctx context.Context, dir string) ([]Object, error) {
-	return step(ctx, s, func(ctx context.Context) ([]Object, error) { return s.backend.list(ctx, dir) })
+	return callInTime(ctx, s, func(ctx context.Context) ([]Object, error) { return s.backend.list(ctx, dir) })
 }
 
 // Remove deletes an object, if it exists.
@@ -197,7 +198,7 @@ type Reader struct {
 
 // Read opens an object at an offset. End ctx to close it.
 func (s *Store) Read(ctx context.Context, name string, offset int64) (*Reader, error) {
-	return step(ctx, s, func(context.Context) (*Reader, error) {
+	return callInTime(ctx, s, func(context.Context) (*Reader, error) {
 		body, err := s.backend.get(ctx, name, offset)
 		if err != nil {
 			return nil, err

@@ -25,8 +25,8 @@ import (
 
 const maxForwarded = 4096 // commands of one peer that are being proposed here
 
-// PeerFace is the face for the other nodes. Only here a command may arrive with an actor:
-// the node that sends it has resolved the credential.
+// PeerFace implements the gRPC service Peer, which the other nodes use. Only here may a command arrive with an actor, because
+// the node that sends it has checked the credential.
 type PeerFace struct {
 	*peer.Handler
 	Member  *member.Local
@@ -37,7 +37,7 @@ type PeerFace struct {
 	Attachments *attachments.Service
 }
 
-// Fence answers the index that a follower's read has to reach (RAFT, the read fence).
+// Fence returns the log index that a follower must have applied before it answers a linearizable read.
 func (f *PeerFace) Fence(ctx context.Context, _ *wirepb.FenceRequest) (*wirepb.FenceResponse, error) {
 	n, err := f.CheckCaller(ctx)
 	if err != nil {
@@ -72,41 +72,41 @@ func (f *PeerFace) NodeStatus(ctx context.Context, request *wirepb.NodeStatusReq
 	return &wirepb.NodeStatusResponse{State: f.Monitor.OwnState()}, nil
 }
 
-// Forward proposes what other nodes were asked. It never forwards further: who does not
-// lead any more answers that nothing was done, and who might lead now.
+// Forward proposes the commands that other nodes have received. It never forwards them again: a node that no longer leads
+// answers that nothing was done, and names the leader that it knows.
 func (f *PeerFace) Forward(stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]) error {
 	n, err := f.CheckCaller(stream.Context())
 	if err != nil {
 		return err
 	}
-	p := &forwarded{PeerFace: f, node: n, stream: stream, asks: newAsks()}
-	defer p.asks.end()
+	p := &forwardReceiver{PeerFace: f, node: n, stream: stream, async: newAsyncCalls()}
+	defer p.async.end()
 	requests, ended := make(chan *wirepb.ForwardRequest), make(chan error, 1)
 	go func() { ended <- receive(stream.Context(), stream.Recv, requests) }()
 	return p.loop(requests, ended)
 }
 
-// forwarded is the receiving end of one forwarding stream; its loop alone sends.
-type forwarded struct {
+// A forwardReceiver is the leader's end of one forwarding stream. Only its loop sends.
+type forwardReceiver struct {
 	*PeerFace
 	node   *node.Node
 	stream grpc.BidiStreamingServer[wirepb.ForwardRequest, wirepb.ForwardResponse]
 	packs  bool // the other node takes several answers in one message
-	asks   *asks
+	async  *asyncCalls
 	ready  []*wirepb.ForwardResponse // to be sent
 }
 
-func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan error) error {
+func (p *forwardReceiver) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan error) error {
 	for {
 		select {
 		case request := <-requests:
 			p.takeAll(request)
-		case <-p.asks.wake:
-		case <-p.asks.late.C:
+		case <-p.async.wake:
+		case <-p.async.expiry.C:
 			if service.Replicating(p.node) {
-				p.asks.extend()
+				p.async.extend()
 			}
-			p.asks.expire()
+			p.async.expire()
 		case err := <-ended:
 			if errors.Is(err, io.EOF) {
 				return nil
@@ -122,8 +122,8 @@ func (p *forwarded) loop(requests <-chan *wirepb.ForwardRequest, ended <-chan er
 }
 
 // flush sends everything that is ready by now.
-func (p *forwarded) flush() error {
-	for _, a := range p.asks.taken() {
+func (p *forwardReceiver) flush() error {
+	for _, a := range p.async.takeAnswered() {
 		r := a.result
 		if a.err != nil {
 			r = refusal.ResultOf(a.err)
@@ -145,7 +145,7 @@ func (p *forwarded) flush() error {
 			}
 			n++
 		}
-		ready[0].Leader = leader // of all of them
+		ready[0].Leader = leader // it counts for all answers of the message
 		if n > 1 {
 			ready[0].More = slices.Clone(ready[1:n])
 		}
@@ -163,7 +163,7 @@ func (p *forwarded) flush() error {
 }
 
 // takeAll starts the commands of one message.
-func (p *forwarded) takeAll(request *wirepb.ForwardRequest) {
+func (p *forwardReceiver) takeAll(request *wirepb.ForwardRequest) {
 	if request.Packs {
 		p.packs = true
 		p.ready = append(p.ready, &wirepb.ForwardResponse{Packs: true})
@@ -176,17 +176,17 @@ func (p *forwarded) takeAll(request *wirepb.ForwardRequest) {
 }
 
 // take starts one command, or answers at once why it is not started.
-func (p *forwarded) take(request *wirepb.ForwardRequest) {
+func (p *forwardReceiver) take(request *wirepb.ForwardRequest) {
 	if request.Cancel {
-		p.asks.giveUp(request.Id, context.Canceled)
+		p.async.giveUp(request.Id, context.Canceled)
 		return
 	}
 	refused := service.CheckForwarded(request.Command)
 	switch {
 	case refused != nil:
-	case p.asks.out[request.Id] != nil:
+	case p.async.pending[request.Id] != nil:
 		refused = refusal.BadField("id", "the id of a forwarded command is in use", "")
-	case len(p.asks.out) >= maxForwarded:
+	case len(p.async.pending) >= maxForwarded:
 		refused = refusal.NotDone("the leader has too many forwarded commands in flight", "wait and repeat")
 	}
 	if refused != nil {
@@ -199,10 +199,10 @@ func (p *forwarded) take(request *wirepb.ForwardRequest) {
 	}
 	defer func() {
 		if panicked := recover(); panicked != nil {
-			delete(p.asks.out, request.Id)
+			delete(p.async.pending, request.Id)
 			p.ready = append(p.ready, &wirepb.ForwardResponse{Id: request.Id, Result: p.Service.Panicked(panicked, debug.Stack())})
 		}
 	}()
 	now := time.Now()
-	p.asks.begin(p.node, &ask{id: request.Id, command: request.Command, began: now, deadline: now.Add(timeout)})
+	p.async.begin(p.node, &asyncCall{id: request.Id, command: request.Command, began: now, deadline: now.Add(timeout)})
 }

@@ -31,12 +31,11 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// session is one multiplexed stream: any number of calls at once, answered as they are
-// done. Its main loop is the only one that sends. What is ready at the same time goes in one
-// message, if the client can take that. Commands for this node's log are asks; any other call has
-// a goroutine, which hands its answer over through a channel, and
-// holds no place at the node while it waits for a slow client. A client that does not read its answers is not read from
-// either.
+// A session is one multiplexed stream: it runs any number of calls at once, and answers each when it is done. Only its main loop
+// sends. Answers that are ready together go into one message, if the client can take that.
+//
+// Most calls are asyncCalls. Any other has a goroutine, which passes its answer through a channel, and counts against no limit
+// of the node while it waits for a slow client. The loop takes no requests from a client that does not read its answers.
 type session struct {
 	*BoardFace
 	actor  *boardpb.Actor // resolved once, when the stream opened
@@ -44,21 +43,21 @@ type session struct {
 	packs  bool // the client takes several answers in one message
 
 	knowsAttachments bool
-	membersChanged   <-chan struct{} // nil unless the client said packs
+	membersChanged   <-chan struct{} // nil unless the client has set packs
 
-	asks     *asks
-	gets     []*ask // reads that wait for the next fence
+	async    *asyncCalls
+	gets     []*asyncCall // reads that readGets has yet to start
 	answers  chan *wirepb.SessionResponse
 	running  sync.WaitGroup
 	calls    map[uint64]context.CancelFunc // with a goroutine; touched by the main loop alone
-	waiting  map[uint64]bool               // the calls that wait on a board; they have a limit of their own
+	waiting  map[uint64]bool               // the calls that the node holds until something happens; they have a limit of their own
 	omitting map[uint64]bool               // the calls that said omit_values
 	ready    []*wirepb.SessionResponse     // to be sent
 }
 
-// Session answers the calls of one stream until the client ends it, or the server
-// drains: then it says Goodbye, refuses what is new as not done, finishes what runs, and
-// ends when the client has closed its side or the time for finishing is over.
+// Session answers the calls of one stream until the client ends it. When the server drains, the session says Goodbye, refuses
+// new calls as not done, and finishes the running ones. It then ends when the client has closed its side, or when the time for
+// finishing is over.
 func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionRequest, wirepb.SessionResponse]) error {
 	actor, refused := f.Auth.ResolveActor(stream.Context())
 	if refused == nil {
@@ -73,21 +72,20 @@ func (f *BoardFace) Session(stream grpc.BidiStreamingServer[wirepb.SessionReques
 	f.Logger.Debug("a session opened", "as", actor.Principal, "client", refusal.Clip(strings.Join(md.Get(auth.ClientHeader), " "), 128))
 	ctx, cancel := context.WithCancel(stream.Context())
 	c := &session{
-		BoardFace: f, actor: actor, stream: stream, asks: newAsks(), knowsAttachments: query.KnowsAttachments(ctx),
+		BoardFace: f, actor: actor, stream: stream, async: newAsyncCalls(), knowsAttachments: query.KnowsAttachments(ctx),
 		answers: make(chan *wirepb.SessionResponse, f.PerSession),
 		calls:   map[uint64]context.CancelFunc{},
 		waiting: map[uint64]bool{}, omitting: map[uint64]bool{},
 	}
 	defer c.running.Wait()
 	defer cancel()
-	defer c.leaveAsks()
+	defer c.abandonAsync()
 	requests, ended := make(chan *wirepb.SessionRequest), make(chan error, 1)
 	go func() { ended <- receive(ctx, stream.Recv, requests) }()
 	return c.loop(ctx, requests, ended)
 }
 
-// receive passes requests on until the stream ends; it ends with the handler's
-// return, which ends the stream.
+// receive passes requests on until the stream ends, at the latest when its handler returns.
 func receive[Request any](ctx context.Context, next func() (Request, error), requests chan<- Request) error {
 	for {
 		request, err := next()
@@ -107,15 +105,15 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 	defer age.Stop()
 	drain, over := c.Member.Draining, (<-chan struct{})(nil)
 	leaving, halfClosed := false, false
-	var look <-chan time.Time
+	var linkCheck <-chan time.Time
 	for !halfClosed || c.inFlight() > 0 {
 		var goodbye string
-		if look == nil {
-			look = c.nextLook()
+		if linkCheck == nil {
+			linkCheck = c.nextLinkCheck()
 		}
 		select {
-		case <-look:
-			look = nil
+		case <-linkCheck:
+			linkCheck = nil
 			c.waitForLink()
 		case request := <-requests:
 			c.takeAll(ctx, request, leaving)
@@ -125,10 +123,10 @@ func (c *session) loop(ctx context.Context, requests <-chan *wirepb.SessionReque
 			if list := c.members(); list != nil {
 				c.ready = append(c.ready, &wirepb.SessionResponse{Members: list})
 			}
-		case <-c.asks.wake:
-		case <-c.asks.late.C:
+		case <-c.async.wake:
+		case <-c.async.expiry.C:
 			c.waitForLink()
-			c.asks.expire()
+			c.async.expire()
 		case err := <-ended:
 			if !errors.Is(err, io.EOF) {
 				return err
@@ -171,9 +169,9 @@ func (c *session) members() *wirepb.MembersResponse {
 	return roster.List
 }
 
-func (c *session) inFlight() int { return len(c.calls) + len(c.asks.out) }
+func (c *session) inFlight() int { return len(c.calls) + len(c.async.pending) }
 
-// finish has the answer of a call with a goroutine sent.
+// finish queues the answer of a call that had a goroutine.
 func (c *session) finish(answer *wirepb.SessionResponse) {
 	c.calls[answer.Id]()
 	delete(c.calls, answer.Id)
@@ -186,7 +184,7 @@ func (c *session) flush(ctx context.Context) error {
 	for len(c.answers) > 0 {
 		c.finish(<-c.answers)
 	}
-	c.settle(ctx)
+	c.collectAnswers(ctx)
 	c.readGets(ctx)
 	c.omitValues()
 	for ready := c.ready; len(ready) > 0; {
@@ -232,14 +230,15 @@ func (c *session) omitValues() {
 // moreField is the number of SessionResponse.more.
 const moreField = 20
 
-// pack encodes the first answer with those that fit into its message, and tells how many it took.
-// Who answered, and who leads, is said once. Each answer is sized once, which costs as much as encoding it.
+// pack encodes the first answer together with those that fit into its message, and tells how many it took. An answer leaves out
+// the node and the leader if they are those of the answer before it. Each answer is sized only once, because that costs as much
+// as encoding it.
 func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error) {
 	size := proto.Size(ready[0])
-	leader, by := saidBy(ready[0])
+	leader, by := senderFields(ready[0])
 	var sizes [limits.MaxPacked]int
 	for n = 1; n < len(ready); n++ {
-		l, id := saidBy(ready[n])
+		l, id := senderFields(ready[n])
 		repeats := id != nil && by != nil && *l == *leader
 		if repeats {
 			*l, *id = nil, ""
@@ -247,7 +246,7 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 			leader, by = l, id
 		}
 		if sizes[n] = proto.Size(ready[n]); size+sizes[n]+limits.PackedExtra > limits.MaxPackedBytes {
-			if repeats { // it begins the next message
+			if repeats { // this answer begins the next message, so it needs them back
 				*l, *id = *leader, *by
 			}
 			break
@@ -267,8 +266,8 @@ func pack(ready []*wirepb.SessionResponse) (message mem.Buffer, n int, err error
 	return mem.NewBuffer(b, pool), n, err
 }
 
-// saidBy is where an answer says who leads and who answered; nil and nil if it does not.
-func saidBy(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
+// senderFields points to the fields in which an answer names the leader and the answering node. Both are nil if it has none.
+func senderFields(answer *wirepb.SessionResponse) (leader **wirepb.Leader, node *string) {
 	switch a := answer.Answer.(type) {
 	case *wirepb.SessionResponse_Applied:
 		return &a.Applied.Leader, &a.Applied.NodeId
@@ -292,7 +291,7 @@ func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, l
 	for _, next := range request.More {
 		c.take(ctx, now, next, leaving)
 	}
-	if n := c.Member.Node.Load(); n != nil && len(c.asks.out) > 0 {
+	if n := c.Member.Node.Load(); n != nil && len(c.async.pending) > 0 {
 		n.Kick()
 	}
 }
@@ -301,7 +300,7 @@ func (c *session) takeAll(ctx context.Context, request *wirepb.SessionRequest, l
 // of its own.
 func (c *session) take(ctx context.Context, now time.Time, request *wirepb.SessionRequest, leaving bool) {
 	if request.GetCancel() != nil {
-		c.asks.giveUp(request.Id, context.Canceled)
+		c.async.giveUp(request.Id, context.Canceled)
 		if stop := c.calls[request.Id]; stop != nil {
 			stop()
 		}
@@ -318,7 +317,7 @@ func (c *session) take(ctx context.Context, now time.Time, request *wirepb.Sessi
 	if request.TimeoutMs > 0 {
 		timeout = min(time.Duration(min(request.TimeoutMs, limits.MaxCallTimeout.Milliseconds()))*time.Millisecond, limits.MaxCallTimeout)
 	}
-	if until := now.Add(min(timeout, service.ProposeWithin())); c.ask(request, now, until) || c.askGet(request, now, until) {
+	if until := now.Add(min(timeout, service.ProposeWithin())); c.startCommand(request, now, until) || c.startGet(request, now, until) {
 		return
 	}
 	call, cancel := transfer.WithTimeout(ctx, timeout)
@@ -337,6 +336,7 @@ func (c *session) handOver(ctx context.Context, answer *wirepb.SessionResponse) 
 	}
 }
 
+// refuse returns the reason why a call may not start, or nil.
 func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.Result {
 	running, limit := c.inFlight()-len(c.waiting), c.PerSession
 	if service.Held(request) {
@@ -345,7 +345,7 @@ func (c *session) refuse(request *wirepb.SessionRequest, leaving bool) *boardpb.
 	switch {
 	case request.Id == 0:
 		return refusal.BadField("id", "a call on a session needs an id above 0", "number the calls from 1")
-	case c.calls[request.Id] != nil || c.asks.out[request.Id] != nil:
+	case c.calls[request.Id] != nil || c.async.pending[request.Id] != nil:
 		return refusal.BadField("id", fmt.Sprintf("call %d of this session is still running", request.Id), "give each call its own id")
 	case request.TimeoutMs < 0:
 		return refusal.BadField("timeout_ms", fmt.Sprintf("timeout_ms is %d", request.TimeoutMs), "give the time left, or 0 for the default")
@@ -371,8 +371,7 @@ func (c *session) refusal(request *wirepb.SessionRequest, r *boardpb.Result) *wi
 	return answer
 }
 
-// answer runs one call. A panic in it is answered as internal and logged; it costs the
-// others nothing.
+// answer runs one call. It logs a panic and answers it as an internal error, so that the other calls go on.
 func (c *session) answer(ctx context.Context, request *wirepb.SessionRequest) (answer *wirepb.SessionResponse) {
 	defer c.recovered(request, &answer)
 	began := time.Now()

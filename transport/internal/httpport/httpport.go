@@ -117,7 +117,8 @@ func (p *Port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.gateway.ServeHTTP(w, r)
 }
 
-// knowsAttachments is also true of a model, which reads files with the tools of this node.
+// knowsAttachments tells whether an HTTP caller can work on items that have files. A model that uses MCP or the tools always
+// can, because it reads the files with the tools of this node.
 func knowsAttachments(r *http.Request) bool {
 	_, route, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1/boards/"), "/")
 	return strings.EqualFold(r.Header.Get(inprocess.AttachmentsHeader), "true") || r.URL.Path == "/mcp" || strings.HasPrefix(route, "tools/")
@@ -166,8 +167,12 @@ func (p *Port) Authenticate(r *http.Request, defaultName string) (inprocess.Conn
 func (c *inProcessConn) sameCaller(tokens, names []string, defaultName string) bool {
 	sameSecret := func(a, b string) bool { return subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1 }
 	n := c.port.Member.Node.Load()
-	return slices.EqualFunc(c.md[auth.TokenHeader], tokens, sameSecret) && slices.Equal(c.md[auth.AsHeader], names) && c.md[auth.UserHeader][0] == defaultName &&
-		n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
+	sameTokens := slices.EqualFunc(c.md[auth.TokenHeader], tokens, sameSecret)
+	sameNames := slices.Equal(c.md[auth.AsHeader], names) && c.md[auth.UserHeader][0] == defaultName
+	if !sameTokens || !sameNames {
+		return false
+	}
+	return n != nil && board.Holds(n.View().Cluster(), c.actor) == nil
 }
 
 // Drain refuses new requests, and waits until the running ones have answered or ctx ends.
@@ -178,7 +183,7 @@ func (p *Port) Drain(ctx context.Context) {
 	defer time.AfterFunc(httpDrainTime, p.cancel).Stop()
 	ctx, cancel := context.WithTimeout(ctx, 2*httpDrainTime)
 	defer cancel()
-	_ = p.server.Shutdown(ctx) // close cuts off what is left
+	_ = p.server.Shutdown(ctx) // Close cuts off what is left
 }
 
 func (p *Port) Close() {

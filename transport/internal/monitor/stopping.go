@@ -10,6 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A node that is told to stop can wait until the cluster can spare its vote. This file decides when that is.
+
 const (
 	// toldToStopNote ends the note of a node that waits in AwaitSpare, so that nodes before 0.5.0 do not count on its vote.
 	toldToStopNote = "was told to stop"
@@ -69,7 +71,8 @@ func (s *Monitor) need(ctx context.Context) need {
 	others := slices.Delete(slices.Clone(states), i, i+1)
 	for _, a := range others { // one that lags, or reaches only this node, cannot stand in for it
 		linked := func(b *wirepb.NodeState) bool { return a != b && !blocked(a, b) && !blocked(b, a) }
-		a.Ready = a.Ready && !q.lags(a) && (len(others) == 1 || slices.ContainsFunc(others, linked))
+		reachesAnother := len(others) == 1 || slices.ContainsFunc(others, linked)
+		a.Ready = a.Ready && !q.lags(a) && reachesAnother
 	}
 	return needOf(self, others, s.Member.Leader() != nil)
 }

@@ -48,12 +48,12 @@ type Config struct {
 	Logger          hclog.Logger
 }
 
-// Enlistment is how this node comes to belong to a cluster, once in its life (ECOSYSTEM
-// §1.1). Fresh nodes that expect to found one exchange Hello over --join, each with the
-// sorted ids it sees. When exactly as many as expected report the same set, the one with
-// the smallest name writes down what the cluster will be (its intent), asks every member
-// to accept that durably, and then bootstraps. A node that was stopped in between resumes.
-// Where a cluster is found instead, the node asks to join it.
+// Enlistment makes this node a member of a cluster, once in its life (ECOSYSTEM §1.1). A node is fresh until then. If one of the
+// addresses of --join belongs to a cluster, the node asks to join that.
+//
+// Otherwise the fresh nodes found one. They exchange Hello, each with the sorted ids of the fresh nodes that it sees. When
+// exactly as many as expected report the same set, the one with the smallest name stores its intent, which describes the new
+// cluster. It asks every member to accept that durably, and then bootstraps Raft. A node that was stopped in between resumes.
 type Enlistment struct {
 	cfg    Config
 	self   *boardpb.Node
@@ -63,10 +63,10 @@ type Enlistment struct {
 	logger hclog.Logger
 	Links  *Links
 	member *member.Local
-	layer  *streamLayer // below the node; set before it
+	layer  *streamLayer // Raft's connections; set before the node opens
 
 	process  string         // tells this process from others with its id
-	asking   chan struct{}  // a token for each known address that is being asked
+	asking   chan struct{}  // bounds the searches for a rival that run at once
 	refusals rate.Sometimes // how often a refusal is logged
 
 	replacedBy atomic.Pointer[helloAnswer] // see noticeRecovery
@@ -78,7 +78,7 @@ type Enlistment struct {
 	seen   map[string]*sighting // fresh nodes heard of lately, by id
 	waits  string               // what the last round waited for
 	conns  map[string]*grpc.ClientConn
-	named  map[string]string // the name that an address of --join was found by
+	named  map[string]string // for each resolved address of --join, its DNS name
 	closed bool
 
 	reached []*boardpb.Node // see reachRaft
@@ -122,11 +122,11 @@ func (e *Enlistment) Founder() (node.Intent, bool, error) {
 	return in, least.ID == e.self.Id, nil
 }
 
-// Run works until the node belongs to a cluster. The error is one that waiting cannot mend.
+// Run works until the node belongs to a cluster. It returns only errors that waiting cannot mend.
 func (e *Enlistment) Run(ctx context.Context) error {
 	said := time.Now().Add(-progressEvery)
 	for {
-		waits, err := e.step(ctx)
+		waits, err := e.tryToEnlist(ctx)
 		if err != nil {
 			return err
 		}
@@ -157,8 +157,8 @@ func (e *Enlistment) Waiting() string {
 	return e.waits
 }
 
-// step does what can be done now and answers what it waits for.
-func (e *Enlistment) step(ctx context.Context) (waits string, err error) {
+// tryToEnlist makes one attempt to join or found a cluster, and returns what the node still waits for.
+func (e *Enlistment) tryToEnlist(ctx context.Context) (waits string, err error) {
 	in, founder, err := e.Founder()
 	if err != nil {
 		return "", err
@@ -199,8 +199,8 @@ func (e *Enlistment) step(ctx context.Context) (waits string, err error) {
 	return e.found(ctx, in, answers)
 }
 
-// agreed answers the founding members if exactly the expected number of fresh nodes report
-// the same set, or what is missing.
+// agreed returns the founding members if exactly the expected number of fresh nodes report the same set, and otherwise what is
+// missing.
 func (e *Enlistment) agreed() (members []*boardpb.Node, waits string) {
 	ids := e.seenIDs()
 	if len(ids) != e.cfg.BootstrapExpect {
@@ -321,17 +321,17 @@ type helloAnswer struct {
 	process string // which process it is; "" if it does not say
 }
 
-// round says Hello to every address of --join at once and takes down who answers.
+// round says Hello to every address of --join at once, and notes the answers.
 func (e *Enlistment) round(ctx context.Context) (answers []helloAnswer, rival string) {
 	answers, rival = e.greetAll(ctx, e.targets(ctx))
 	for _, a := range answers {
-		e.takeDown(a)
+		e.noteAnswer(a)
 	}
 	return answers, rival
 }
 
-// greetAll says Hello to addresses at once and answers who let us in, and where another
-// process with this node's id runs, if one of them knows.
+// greetAll says Hello to some addresses at once, and returns the answers that are no refusals. rival is the address of another
+// process with this node's id, if an answer reveals one.
 func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []helloAnswer, rival string) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -361,7 +361,7 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 		switch {
 		case a.hello == nil:
 		case a.hello.Refused != "":
-			e.sayRefused(a)
+			e.logRefusal(a)
 		case a.hello.GetNode().GetId() != e.self.Id: // --join may list this node too
 			answers = append(answers, a)
 		}
@@ -369,20 +369,20 @@ func (e *Enlistment) greetAll(ctx context.Context, addrs []string) (answers []he
 	return answers, rival
 }
 
-// takeDown notes what an answer says of who is where.
-func (e *Enlistment) takeDown(a helloAnswer) {
+// noteAnswer learns from an answer which nodes exist, and where.
+func (e *Enlistment) noteAnswer(a helloAnswer) {
 	ours := e.ClusterID()
 	switch {
 	case a.hello.Fresh && ours == "":
 		if sameTiming(a.hello.Timing, e.cfg.Timing) {
-			e.sight(a.hello.Node, a.hello.Seen)
+			e.noteFreshNode(a.hello.Node, a.hello.Seen)
 		} else {
 			e.logger.Warn("a founding node has other timing; it must be equal everywhere", "node", a.hello.Node.GetName())
 		}
 	case ours != "" && a.hello.ClusterId == ours:
 		e.book.learn(a.hello.Node)
 		for _, n := range a.hello.Nodes {
-			e.book.hearsay(n)
+			e.book.learnSecondHand(n)
 		}
 	}
 }
@@ -395,8 +395,8 @@ func (e *Enlistment) ownHello() *wirepb.HelloRequest {
 	return &wirepb.HelloRequest{ClusterId: cluster, Node: e.self, Timing: timingOf(timing), Seen: e.seenIDs()}
 }
 
-// sight notes a fresh node. Who called without saying what it sees keeps what it said before.
-func (e *Enlistment) sight(n *boardpb.Node, sees []string) {
+// noteFreshNode records a fresh node, and the ids that it sees. With nil, its earlier list stays.
+func (e *Enlistment) noteFreshNode(n *boardpb.Node, sees []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if s := e.seen[n.Id]; s != nil && sees == nil {
@@ -434,7 +434,7 @@ func (e *Enlistment) seenNames() []string {
 	return names
 }
 
-// peer answers a client for an address; connections are kept until close.
+// peer returns a client for an address. The connection stays open until HangUp.
 func (e *Enlistment) peer(addr string) (wirepb.PeerClient, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -11,8 +11,11 @@ import (
 	"raftboard/transport/internal/rank"
 )
 
+// This file bounds the memory and the disk space of a node's search indexes. An index is only a cache, so the node drops it when
+// it is idle or its room is needed, and searches then scan. "Budget" here is the memory budget.
+
 const (
-	budgetShare      = 3 // the indexes may take this fraction of the budget beside it
+	budgetShare      = 3 // the indexes may take a third of the memory budget on top of it
 	bytesPerIndex    = 16 << 10
 	maxMemberIndexes = 4 // of one board
 
@@ -30,7 +33,7 @@ const (
 
 // A shortage is why an index was given up. Its slot stays, so that the next search does not build it again.
 type shortage struct {
-	way          string // of the searches meanwhile
+	way          string // the label that the searches get in the metrics meanwhile
 	until        time.Time
 	memory, disk int // what did not fit, or 0
 }
@@ -42,8 +45,9 @@ func (c *Indexes) budget(view *state.View) state.Budget {
 	return state.BudgetOf(view.Cluster())
 }
 
-// freeMemory is how much the indexes may still grow. Their share is a part of the room for a second state.
-// The caller holds mu.
+// freeMemory is how much the indexes may still grow. They may use their share and the unused part of the budget. That share
+// comes out of the memory that a node reserves for a second copy of the state, so they must yield it while a snapshot is
+// installed or a board is restored. The caller holds mu.
 func (c *Indexes) freeMemory(view *state.View) int {
 	if c.host.Installing() { // which outdates every index anyway
 		return -c.bytes
@@ -63,8 +67,8 @@ func (c *Indexes) freeDisk(view *state.View) int {
 	return min(c.host.Spare(), diskPerLiveByte*int(view.StateBytes())+diskForAny-int(c.diskBytes.Load()))
 }
 
-// storage is that of one update, whose goroutine holds the index.
-func (c *Indexes) storage(s *slot, newest func() *state.View) rank.Storage {
+// storage tells one update where to put its segments. The goroutine of that update holds the index.
+func (c *Indexes) storage(s *indexSlot, newest func() *state.View) rank.Storage {
 	const batchShare = 24 // of the budget
 	storage := rank.Storage{BatchBytes: min(int(c.budget(newest()).Bytes/batchShare), c.sizes.batch), SmallBytes: c.sizes.smallSegment}
 	if c.host.Create == nil {
@@ -89,7 +93,7 @@ func (c *Indexes) storage(s *slot, newest func() *state.View) rank.Storage {
 }
 
 // account notes the size of an index, and gives it up if it does not fit.
-func (c *Indexes) account(s *slot, u *update, view *state.View) {
+func (c *Indexes) account(s *indexSlot, u *update, view *state.View) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.ctx.Err() != nil {
@@ -106,7 +110,7 @@ func (c *Indexes) account(s *slot, u *update, view *state.View) {
 }
 
 // fail gives an index up after an error.
-func (c *Indexes) fail(s *slot, wait time.Duration, why string) {
+func (c *Indexes) fail(s *indexSlot, wait time.Duration, why string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.giveUp(s, shortage{way: scanFailed, until: time.Now().Add(wait)}, why)
@@ -155,7 +159,7 @@ func (c *Indexes) tidy(newest func() *state.View) {
 // The callers of the following methods hold mu.
 
 // trimJournal keeps an index that nobody searches from holding ever more of the journal.
-func (c *Indexes) trimJournal(s *slot, b *state.Board) {
+func (c *Indexes) trimJournal(s *indexSlot, b *state.Board) {
 	switch x := &s.index; {
 	case s.updating.Load() != nil, b == nil, x.origin.journal == nil:
 	case x.origin.journal != b.Journal().Of:
@@ -167,7 +171,7 @@ func (c *Indexes) trimJournal(s *slot, b *state.Board) {
 	}
 }
 
-func (c *Indexes) isOutdated(s *slot, b *state.Board) bool {
+func (c *Indexes) isOutdated(s *indexSlot, b *state.Board) bool {
 	if s.updating.Load() != nil {
 		return false
 	}
@@ -179,7 +183,7 @@ func (c *Indexes) isOutdated(s *slot, b *state.Board) bool {
 }
 
 // mayFitNow tells that an index which was given up deserves another try.
-func (c *Indexes) mayFitNow(s *slot, view *state.View, freeDisk int) bool {
+func (c *Indexes) mayFitNow(s *indexSlot, view *state.View, freeDisk int) bool {
 	switch lack := s.lacks; {
 	case lack.way == "":
 		return false
@@ -193,14 +197,14 @@ func (c *Indexes) mayFitNow(s *slot, view *state.View, freeDisk int) bool {
 }
 
 // oldestFirst lists the slots by their last search.
-func (c *Indexes) oldestFirst() []*slot {
-	return slices.SortedFunc(maps.Values(c.slots), func(a, b *slot) int { return a.used.Compare(b.used) })
+func (c *Indexes) oldestFirst() []*indexSlot {
+	return slices.SortedFunc(maps.Values(c.slots), func(a, b *indexSlot) int { return a.used.Compare(b.used) })
 }
 
-func (c *Indexes) resize(s *slot, bytes int) { s.bytes, c.bytes = bytes, c.bytes+bytes-s.bytes }
+func (c *Indexes) resize(s *indexSlot, bytes int) { s.bytes, c.bytes = bytes, c.bytes+bytes-s.bytes }
 
 // empty stops the update of an index, and frees it when its last search has ended.
-func (c *Indexes) empty(s *slot) {
+func (c *Indexes) empty(s *indexSlot) {
 	s.cancel()
 	s.disk = 0
 	c.closing.Go(func() {
@@ -210,13 +214,13 @@ func (c *Indexes) empty(s *slot) {
 	})
 }
 
-func (c *Indexes) drop(s *slot) {
+func (c *Indexes) drop(s *indexSlot) {
 	c.empty(s)
 	c.resize(s, 0)
 	delete(c.slots, s.name)
 }
 
-func (c *Indexes) giveUp(s *slot, lack shortage, why string) {
+func (c *Indexes) giveUp(s *indexSlot, lack shortage, why string) {
 	if s.ctx.Err() != nil {
 		return
 	}
@@ -226,11 +230,11 @@ func (c *Indexes) giveUp(s *slot, lack shortage, why string) {
 	s.lacks = lack
 }
 
-func (c *Indexes) lackDisk(s *slot, bytes int) {
+func (c *Indexes) lackDisk(s *indexSlot, bytes int) {
 	c.giveUp(s, shortage{way: scanDisk, until: time.Now().Add(indexIdle), disk: bytes}, "it does not fit into its share of the disk")
 }
 
-func (s *slot) isUnusedFor(d time.Duration) bool {
+func (s *indexSlot) isUnusedFor(d time.Duration) bool {
 	return time.Since(s.used) > d && s.lacks.way == "" && s.updating.Load() == nil
 }
 
@@ -247,12 +251,13 @@ func (c *Indexes) makeRoom(view *state.View, bytes int) bool {
 	return bytes <= c.freeMemory(view)
 }
 
-// makePlace keeps a reader who names ever new members from building an index for each. An idle one gives up its place.
+// makePlace tells whether a board may get another index for a JSON member, and drops an idle one if need be. Without this bound,
+// a reader who names ever new members would build an index for each.
 func (c *Indexes) makePlace(name slotName) bool {
 	if name.member == "" {
 		return true
 	}
-	members := slices.DeleteFunc(c.oldestFirst(), func(s *slot) bool { return s.name.board != name.board || s.name.member == "" })
+	members := slices.DeleteFunc(c.oldestFirst(), func(s *indexSlot) bool { return s.name.board != name.board || s.name.member == "" })
 	if len(members) == maxMemberIndexes && members[0].isUnusedFor(indexIdle) {
 		c.drop(members[0])
 		return true

@@ -14,21 +14,23 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// viewFor renders a view without what its caller wrote.
+// viewFor renders a view: the text about a board that an agent puts into its prompt. It leaves out what the caller wrote itself,
+// unless the query sets mine.
 func viewFor(ctx context.Context, b *state.Board, actor *boardpb.Actor, loop string, q *wirepb.ViewQuery, answer *wirepb.ReadResponse) *boardpb.Result {
 	request := view.Request{Viewer: state.Principal(actor),
 		Everything: state.ReadsEverything(actor),
 		Subscribe:  q.Subscribe, Pinned: q.Pinned, LimitTokens: q.LimitTokens, Nonce: q.Nonce, Mine: q.Mine, Headers: true}
 	var about *scan
 	if q.About != "" {
-		if len(q.Subscribe) == 0 { // a search shows as much
+		if len(q.Subscribe) == 0 { // all readable keys, which a search would show too
 			request.Subscribe, request.Everything = readablePatterns(b, actor), true
 		}
 		about = newScan(ctx, q.About)
 		request.Ranker, request.Passage = about.rankEntries, about.passage
 	}
 	request.Hides = hidesCopies(b, slices.Concat(request.Subscribe, q.Pinned))
-	if !q.Mine && !b.Past() && (q.Job != nil || loop != "") {
+	mayBeJob := q.Job != nil || loop != ""
+	if !q.Mine && !b.Past() && mayBeJob {
 		if job := inbox.NewReader(b, inbox.Query{Name: request.Viewer, Job: q.Job, HeldBy: loop}).Job; job != nil {
 			hideOnlyJob(b, &request, callerOf(b, request.Viewer, job))
 		}
@@ -69,7 +71,7 @@ func readablePatterns(b *state.Board, actor *boardpb.Actor) []string {
 	})
 }
 
-// hideOnlyJob makes a view show what the other jobs of the viewer's name wrote.
+// hideOnlyJob makes a view hide only what this job wrote, and so show what the other jobs of the same name wrote.
 func hideOnlyJob(b *state.Board, request *view.Request, job caller) {
 	others, author, e := request.Hides, b.Author(job.name), new(boardpb.Entry)
 	request.Viewer = ""
@@ -104,7 +106,10 @@ func hidesCopies(b *state.Board, patterns []string) func(*state.Current) bool {
 		if i < 0 && b.Past() { // a view must not fail because the history of another key is gone
 			return all.isInvalidated(record{entry: e})
 		}
-		return i >= 0 && viewed[i].isCopy(e) || all.copiesDeleted(e) || all.copiesReplaced(e) || all.isInvalidated(record{entry: e})
+		if i >= 0 && viewed[i].isCopy(e) { // the view shows the cause itself
+			return true
+		}
+		return all.copiesDeleted(e) || all.copiesReplaced(e) || all.isInvalidated(record{entry: e})
 	}
 }
 

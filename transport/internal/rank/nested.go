@@ -23,9 +23,9 @@ func (d *Decoder) Value(value []byte, source string) []byte {
 		return text
 	}
 	isString := value[0] == '"'
-	mayBePart := len(text) >= shortestPart || bytes.IndexByte(text, '"') >= 0
+	mayBePart := isString && (len(text) >= shortestPart || bytes.IndexByte(text, '"') >= 0)
 	switch {
-	case isString && mayBePart && !isDocument(text) && jsonFileSource.MatchString(source):
+	case mayBePart && !isDocument(text) && jsonFileSource.MatchString(source):
 		return d.nested().unescaped(text)
 	case isString:
 		return d.Plain(text)
@@ -59,7 +59,7 @@ func (d *Decoder) nested() *Decoder {
 	return d.inner
 }
 
-// isDocument tells an object or an array, or one on each line.
+// isDocument tells whether a text is a JSON object or array, or has one on each line.
 func isDocument(text []byte) bool {
 	text = bytes.TrimSpace(text)
 	if !bytes.HasPrefix(text, []byte("{")) && !bytes.HasPrefix(text, []byte("[")) {

@@ -9,7 +9,7 @@ import (
 	"github.com/blevesearch/snowballstem/english"
 )
 
-// functionWords make a question of its subject. They can be rare in terse findings, so their rarity would overrate them.
+// functionWords are left out of a query that has other words. They can be rare in terse findings, so BM25 would overrate them.
 const functionWords = " a about an and any are as at be been by can could did do does for from had has have how i if in is it its me my of on or our " +
 	"s should so that the their there these they this those to was we were what when where which who why will with would you your "
 
@@ -17,21 +17,21 @@ const (
 	longestStemmed = 40 // bytes; a longer word is no English
 	longestVersion = 4  // digits; more make an id
 	recentBits     = 12
-	firstRecent    = 256 // places; a search of an index meets few words, and allocating all took much of its time
+	firstRecent    = 256 // the first size of recent; a search of an index meets few words, and the full size took much of its time
 )
 
-// A query is the distinct stems of some words, which it calls terms. A stem has an even number. The odd one after it
-// stands for the words that add a version to it, as sqlite3 does.
+// A query holds the distinct stems of the words that are searched for. Each stem has two terms. The even one stands for the
+// words with that stem, and the odd one after it for those that add a version, as sqlite3 does to sqlite.
 type query struct {
 	text   string
 	terms  map[string]int
-	starts map[uint16][]string // what a word must begin with in order to have one of the stems, by its mesh
+	starts map[uint16][]string // the prefixes that a word with one of the stems must have, by their sieveHash
 	sieve  *sieve
 	recent []recentWord
 	misses int // of recent
 }
 
-// A recentWord spares the next such word the stemmer. A map is slower, and grows.
+// A recentWord caches the term of a word, so that its next occurrence needs no stemming. A map would be slower, and would grow.
 type recentWord struct {
 	word []byte
 	term int
@@ -65,7 +65,7 @@ func (q *query) add(word string) {
 		}
 	}
 	for _, start := range starts {
-		if at := mesh([]byte(start)); !slices.Contains(q.starts[at], start) {
+		if at := sieveHash([]byte(start)); !slices.Contains(q.starts[at], start) {
 			q.sieve.add([]byte(start))
 			q.starts[at] = append(q.starts[at], start)
 		}
@@ -108,7 +108,7 @@ func isVersioned(term int) bool { return term%2 == 1 }
 // termOf is the number of a word's term, or -1.
 func (q *query) termOf(word []byte) int {
 	n := len(word)
-	mixed := uint64(mesh(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
+	mixed := uint64(sieveHash(word)) | uint64(word[n-1])<<16 | uint64(word[n/2])<<24 | uint64(word[n*3/4])<<32 | uint64(n)<<40
 	recent := &q.recent[mixed*0x9e3779b97f4a7c15>>(64-recentBits)&uint64(len(q.recent)-1)]
 	if bytes.Equal(recent.word, word) {
 		return recent.term
@@ -117,7 +117,7 @@ func (q *query) termOf(word []byte) int {
 		q.recent = make([]recentWord, 1<<recentBits)
 	}
 	term := -1
-	if slices.ContainsFunc(q.starts[mesh(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
+	if slices.ContainsFunc(q.starts[sieveHash(word)], func(start string) bool { return string(word[:min(len(start), len(word))]) == start }) {
 		if number, found := q.terms[stemOf(string(word))]; found {
 			term = number
 		} else if number, found := q.terms[stemOf(nameBeforeVersion(word))]; found {

@@ -70,6 +70,7 @@ func (r *Ranking) End(last bool) {
 	r.splitter.length, r.found = 0, r.found[:0]
 }
 
+// keep stores the current document as a match.
 func (r *Ranking) keep(last bool) {
 	if n := len(r.blocks); n == 0 || len(r.blocks[n-1]) > blockBytes-blockBytes/16 {
 		r.blocks = append(r.blocks, make([]byte, 0, blockBytes))
@@ -119,19 +120,22 @@ func score(weight, count, length, average float64) float64 {
 	return weight * count * (saturation + 1) / (count + float64(saturation*(1-lengthWeight+lengthWeight*length/average)))
 }
 
-// leaders keeps the n best of some hits.
-type leaders struct {
+// topHits keeps the n best of some hits.
+type topHits struct {
 	n     int
 	order func(a, b int) int // of the ids of equal hits
 	hits  []Hit
-	bar   *Hit // n hits are at least this good
+	bar   *Hit // the worst of the best n at the last sort; a worse hit need not be added
 }
 
-func (l *leaders) mayTake(hit Hit) bool {
-	return l.bar == nil || hit.tier < l.bar.tier || hit.tier == l.bar.tier && hit.Score >= l.bar.Score
+func (l *topHits) mayTake(hit Hit) bool {
+	if l.bar == nil {
+		return true
+	}
+	return hit.tier < l.bar.tier || hit.tier == l.bar.tier && hit.Score >= l.bar.Score
 }
 
-func (l *leaders) add(hit Hit) {
+func (l *topHits) add(hit Hit) {
 	if l.bar != nil && l.compare(hit, *l.bar) > 0 {
 		return
 	}
@@ -141,18 +145,18 @@ func (l *leaders) add(hit Hit) {
 	}
 }
 
-func (l *leaders) compare(a, b Hit) int {
+func (l *topHits) compare(a, b Hit) int {
 	return cmp.Or(cmp.Compare(a.tier, b.tier), cmp.Compare(b.Score, a.Score), l.order(a.ID, b.ID))
 }
 
-func (l *leaders) sorted() []Hit {
+func (l *topHits) sorted() []Hit {
 	slices.SortFunc(l.hits, l.compare)
 	return l.hits[:min(l.n, len(l.hits))]
 }
 
 // Best returns up to n hits, the best first, and equal ones in the order in which they were read. n must be positive.
 func (r *Ranking) Best(n int) []Hit {
-	weights, average, best := r.weights(), float64(r.words)/float64(r.Documents), leaders{n: n, order: cmp.Compare[int]}
+	weights, average, best := r.weights(), float64(r.words)/float64(r.Documents), topHits{n: n, order: cmp.Compare[int]}
 	for _, block := range r.blocks {
 		next := func() uint64 {
 			v, size := binary.Uvarint(block)

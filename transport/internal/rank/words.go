@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// smallBit makes a capital of ASCII small. Digits have it already.
+// smallBit turns an ASCII capital into lower case. Digits have that bit already.
 const smallBit = 'a' - 'A'
 
 // The classes of bytes. Zero separates words.
@@ -49,11 +49,14 @@ type splitter struct {
 }
 
 func (s *splitter) emit(word []byte, at int) {
-	if s.wanted == nil || s.wanted.words[mesh(word)] {
+	if s.wanted == nil || s.wanted.words[sieveHash(word)] {
 		s.each(word, at)
 	}
 }
 
+// split calls each for the words of a text. It takes the text in windows (window.go), in which each bit of a mask stands for one
+// byte. It looks only at the words that pass the sieve, and at those with a capital, an underscore or a byte beyond ASCII after
+// their start, which may have several parts.
 func (s *splitter) split(text []byte) {
 	for at := 0; at < len(text); {
 		w, size := s.windowAt(text[at:])
@@ -117,7 +120,11 @@ func (s *splitter) endIdentifier(at int) {
 		} else if r != '_' {
 			s.folded = append(s.folded, byte(r)|smallBit)
 		}
-		if len(s.folded) > from && (i+1 == len(s.letters) || r == '_' || !isSmallASCII(s.letters[i+1]) && beginsPart(s.letters, i+1)) {
+		endsPart := i+1 == len(s.letters) || r == '_'
+		if !endsPart && !isSmallASCII(s.letters[i+1]) { // most letters are small, which saves the call
+			endsPart = beginsPart(s.letters, i+1)
+		}
+		if endsPart && len(s.folded) > from {
 			s.emit(s.folded[from:], at)
 			from, parts = len(s.folded), parts+1
 		}
@@ -128,11 +135,15 @@ func (s *splitter) endIdentifier(at int) {
 	s.letters = s.letters[:0]
 }
 
-// beginsPart finds both capitals H of parseHTTPHeader, and none in URLs or E42B.
+// beginsPart tells whether a new part of an identifier begins at i. It finds both capitals H of parseHTTPHeader, and none in
+// URLs or E42B.
 func beginsPart(letters []rune, i int) bool {
 	if !isUpper(letters[i]) {
 		return false
 	}
 	lowerAt := func(i int) bool { return i < len(letters) && isLower(letters[i]) }
-	return lowerAt(i-1) || lowerAt(i+1) && (letters[i+1] != 's' || lowerAt(i+2))
+	if lowerAt(i - 1) {
+		return true
+	}
+	return lowerAt(i+1) && (letters[i+1] != 's' || lowerAt(i+2)) // a lone s is the plural of an acronym
 }

@@ -20,9 +20,8 @@ const (
 	MaxExports  = 4         // at once on one node
 )
 
-// ServeExport streams one board as a View shows it: the head first, then every record. The
-// View does not change under it, so all of them are of one rev, and no more is in memory
-// than one message besides what the board holds anyway.
+// ServeExport streams one board: a header, every record, and an end. All come from one View and so from one rev. The export
+// takes only the memory of one message, beside what that View holds.
 func (s *Service) ServeExport(ctx context.Context, actor *boardpb.Actor, request *wirepb.ExportRequest,
 	send func(*wirepb.ExportResponse) error) *boardpb.Result {
 	if refused := checkExport(actor, request); refused != nil {
@@ -80,21 +79,21 @@ func checkExport(actor *boardpb.Actor, request *wirepb.ExportRequest) *boardpb.R
 
 // exporter cuts the records of one export into messages.
 type exporter struct {
-	s     *Service
-	send  func(*wirepb.ExportResponse) error
-	pace  *exportPace
-	holds func() *boardpb.Result // nil while the caller's credential does
-	cut   *boardpb.Result        // why it goes no further
-	page  []*boardpb.SnapshotRecord
-	size  int
-	count uint64
+	s               *Service
+	send            func(*wirepb.ExportResponse) error
+	pace            *exportPace
+	checkCredential func() *boardpb.Result // returns nil while the caller's credential is valid
+	stopped         *boardpb.Result        // why the export was stopped, or nil
+	page            []*boardpb.SnapshotRecord
+	size            int
+	count           uint64
 }
 
 // errCut ends the walk over the board; the reason is in the exporter.
 var errCut = errors.New("the export goes no further")
 
-func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, send func(*wirepb.ExportResponse) error, holds func() *boardpb.Result) *boardpb.Result {
-	x := &exporter{s: s, send: send, holds: holds, pace: pace}
+func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, send func(*wirepb.ExportResponse) error, checkCredential func() *boardpb.Result) *boardpb.Result {
+	x := &exporter{s: s, send: send, checkCredential: checkCredential, pace: pace}
 	digest := backup.Digest()
 	err := x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_Header{Header: &wirepb.ExportHeader{
 		Board: b.Name(), Incarnation: b.Incarnation(), Rev: b.Rev(), Digest: digest[:], TMs: b.T(), WallMs: b.Wall(), NodeId: s.member.Self.Id}}})
@@ -108,8 +107,8 @@ func (s *Service) export(b *state.Board, backup state.Backup, pace *exportPace, 
 		err = x.put(&wirepb.ExportResponse{Message: &wirepb.ExportResponse_End{End: &wirepb.ExportEnd{Records: x.count}}})
 	}
 	switch {
-	case x.cut != nil:
-		return x.cut
+	case x.stopped != nil:
+		return x.stopped
 	case err != nil:
 		return refusal.NotDone("the caller went away: "+err.Error(), "begin anew")
 	}
@@ -140,15 +139,15 @@ func (x *exporter) flush() error {
 func (x *exporter) put(m *wirepb.ExportResponse) error {
 	select {
 	case <-x.s.member.Draining:
-		x.cut = refusal.NotDone("this node is stopping", "begin anew at another node")
+		x.stopped = refusal.NotDone("this node is stopping", "begin anew at another node")
 		return errCut
 	default:
 	}
-	if x.cut = x.holds(); x.cut != nil {
+	if x.stopped = x.checkCredential(); x.stopped != nil {
 		return errCut
 	}
 	if err := x.pace.next(); err != nil {
-		x.cut = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v, and %v", exportPinned, err),
+		x.stopped = refusal.New(boardpb.Code_CODE_SLOW_READER, fmt.Sprintf("the export was not taken within %v, and %v", exportPinned, err),
 			"write it to a faster disk, or nearer to the node; a snapshot of the whole cluster has no time limit")
 		return errCut
 	}
