@@ -24,7 +24,7 @@ import (
 
 // startCommand queues a command at this node, or forwards it to the leader. It returns false if the command may wait for
 // anything but the log, and so needs a goroutine.
-func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline time.Time) bool {
+func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline time.Time) (started bool) {
 	s, cmd := c.Service, request.GetApply().GetCommand()
 	n := c.Member.Node.Load()
 	hasHooks := s.Hooks.BeforeWrite != nil || s.Hooks.AfterRead != nil
@@ -35,7 +35,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 	if mayBeHeld || service.HasReport(cmd) || board.AboutFiles(cmd) {
 		return false
 	}
-	if s.MayDeclare(n, cmd) {
+	if s.MayDeclare(n, cmd) || cmd.GetBoardCreate() != nil { // Service.Apply adjusts their namespaces
 		return false
 	}
 	here := n.IsLeader()
@@ -54,6 +54,7 @@ func (c *session) startCommand(request *wirepb.SessionRequest, now, deadline tim
 			delete(c.async.pending, request.Id)
 			s.Leave()
 			c.ready = append(c.ready, c.refusal(request, s.Panicked(p, debug.Stack())))
+			started = true // the caller has its answer, so no goroutine may run the command again
 		}
 	}()
 	refused := service.CheckFromClient(cmd)
