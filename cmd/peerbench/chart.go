@@ -12,7 +12,9 @@ import (
 	"strings"
 )
 
-// The chart's measures, in pixels.
+// This file draws the rows of a report as an SVG bar chart of raftboard's speed relative to each peer.
+
+// The chart's dimensions, in pixels.
 const (
 	chartWidth = 860
 	margin     = 16
@@ -55,9 +57,12 @@ func loadRows(paths []string) (rows []row, err error) {
 	return rows, nil
 }
 
-// repeats tells whether two rows measured the same thing. One without figures does not know its writes.
+// repeats tells whether two rows measured the same thing. A row without figures does not record its numbers of
+// writes and items, so those are not compared.
 func (r row) repeats(old row) bool {
-	return old.Workload == r.Workload && old.Callers == r.Callers && old.RTT == r.RTT && (old.Writes == r.Writes && old.Items == r.Items || min(old.Rounds, r.Rounds) == 0)
+	sameSize := old.Writes == r.Writes && old.Items == r.Items || min(old.Rounds, r.Rounds) == 0
+	sameSetup := old.Workload == r.Workload && old.Callers == r.Callers && old.RTT == r.RTT
+	return sameSetup && sameSize
 }
 
 func (r row) position() int {

@@ -12,8 +12,8 @@ import (
 	"raftboard/cmd/raftboard/bench"
 )
 
-// The versioned set through the faces other than gRPC. Both systems get plain HTTP/1.1 at their leader,
-// with one connection for each caller.
+// These workloads run the versioned set through the APIs other than gRPC. Both raftboard and etcd get plain
+// HTTP/1.1 at their leader, with one connection for each caller.
 const (
 	setOverHTTP = "set over HTTP"
 	setOverMCP  = "set over MCP"
@@ -48,7 +48,8 @@ func bodyOf(resp *http.Response, err error) ([]byte, error) {
 	return io.ReadAll(resp.Body)
 }
 
-// versionedSets lets each caller go round its keys. set returns the version that the next write names.
+// versionedSets lets each caller write its own keys in rotation. set returns the key's new version, which the
+// next write to that key expects.
 func versionedSets(all []own, set func(ctx context.Context, key string, version int64) (int64, error)) bench.Work {
 	return bench.Work{Do: func(ctx context.Context, caller int) (err error) {
 		o := &all[caller]

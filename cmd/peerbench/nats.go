@@ -15,7 +15,7 @@ import (
 type natsCluster struct {
 	nodes       []*natsNode
 	connections int
-	places      int // so far, for their names
+	places      int // how many were opened so far, which numbers their names
 }
 
 type natsNode struct {
@@ -23,7 +23,7 @@ type natsNode struct {
 	client, monitor string // addresses
 }
 
-// startNATS gives the servers what a cluster needs. Apart from the sync, all else is left as it comes.
+// startNATS starts three servers. It configures only what a cluster needs and whether every write is synced.
 func startNATS(ctx context.Context, binary, home string, where site, connections int, syncAlways bool) (_ *natsCluster, err error) {
 	c := &natsCluster{connections: connections}
 	defer func() {

@@ -13,7 +13,8 @@ import (
 	"raftboard/cmd/raftboard/bench"
 )
 
-// natsPlace is a bucket or a work queue of its own. Either is one stream, with three replicas on files.
+// natsPlace is the fresh key-value bucket or work queue on which one measurement runs. Either is one stream,
+// with three replicas on files.
 type natsPlace struct {
 	cluster *natsCluster
 	name    string
@@ -22,7 +23,7 @@ type natsPlace struct {
 	admin   jetstream.JetStream
 	stream  string // its name, once work has made it
 	clients []jetstream.JetStream
-	stops   []func() // of what pulls messages
+	stops   []func() // these stop the consumers that pull messages
 }
 
 func (c *natsCluster) open(_ context.Context, callers int) (place, error) {
@@ -117,7 +118,8 @@ func (p *natsPlace) work(ctx context.Context, name string) (bench.Work, error) {
 	return bench.Work{}, fmt.Errorf("NATS has no work %q", name)
 }
 
-// makeBucket returns a handle for each connection. They go to the leader, which saves a hop, or else to all servers.
+// makeBucket creates the bucket, and returns a handle for each connection. With atLeader, all connections go
+// to the leader, which saves a hop. Otherwise they are spread over all servers.
 func (p *natsPlace) makeBucket(ctx context.Context, atLeader bool) ([]jetstream.KeyValue, error) {
 	p.stream = "KV_" + p.name
 	err := await(ctx, "the bucket was not made", func(ctx context.Context) error { // a young cluster may not know all its servers yet
@@ -168,7 +170,8 @@ func (p *natsPlace) updates(ctx context.Context) (bench.Work, error) {
 	}}, err
 }
 
-// puts uses all servers, because a client takes minutes to leave a silent one. The gap is then the cluster's, not the client's.
+// puts is the workload during a failover. It uses all servers, because a client takes minutes to leave a
+// silent one. The measured pause in writes is then the cluster's, not the client's.
 func (p *natsPlace) puts(ctx context.Context) (bench.Work, error) {
 	buckets, err := p.makeBucket(ctx, false)
 	all := owners("", p.callers)

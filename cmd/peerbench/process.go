@@ -21,7 +21,7 @@ const (
 	lookEvery   = 50 * time.Millisecond
 )
 
-// process is a node of a peer. Its output goes to NAME.log in home.
+// process is one server of a system that raftboard is compared with. Its output goes to NAME.log in home.
 type process struct {
 	name, home string
 	command    []string
@@ -66,7 +66,8 @@ func childEnv() []string {
 	return env
 }
 
-// children are those of the main thread. If /proc does not list them, their work counts as a disturbance.
+// children lists the child processes of the main thread. If /proc does not list them, the benchmark takes
+// their CPU time for a disturbance by other programs.
 func (p *process) children() (pids []int) {
 	list, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", p.cmd.Process.Pid))
 	for field := range strings.FieldsSeq(string(list)) {

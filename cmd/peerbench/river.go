@@ -31,10 +31,10 @@ type riverQueue struct {
 	*postgresCluster
 	connections int
 	cooldown    time.Duration
-	places      int // so far, for their names
+	places      int // how many were opened so far, which numbers their names
 }
 
-// riverPlace is a database of its own with River's tables.
+// riverPlace is the fresh database, with River's tables, on which one measurement runs.
 type riverPlace struct {
 	queue    *riverQueue
 	database string

@@ -35,7 +35,7 @@ HOW DOES THE linker resolve relocations?
 IS IT safe TO copy A mutex?`
 )
 
-// searcher is a place of a system that takes part in the workloads of search.
+// searcher is a full-text index that the search workloads measure: a board, or a table of SQLite.
 type searcher interface {
 	// add stores n entries of the text, numbered from first. It may run while find does.
 	add(ctx context.Context, text corpus, first, n int) error
@@ -65,7 +65,9 @@ func goComments(ctx context.Context) (corpus, error) {
 		}
 		source, err := os.ReadFile(path)
 		for line := range strings.Lines(string(source)) {
-			if line, ok := strings.CutPrefix(strings.TrimSpace(line), "// "); ok && len(line) >= 50 && len(line) < entryBytes && !seen[line] {
+			line, isComment := strings.CutPrefix(strings.TrimSpace(line), "// ")
+			hasUsefulLength := len(line) >= 50 && len(line) < entryBytes
+			if isComment && hasUsefulLength && !seen[line] {
 				seen[line] = true
 				text.WriteString(line + " ")
 			}
@@ -75,7 +77,8 @@ func goComments(ctx context.Context) (corpus, error) {
 	return corpus(text.String()), err
 }
 
-// search fills a place, and then asks one question at a time beside a writer. It returns the mean time of a search for each workload.
+// search fills an index, and then asks one question at a time while a writer adds entries. It returns the mean
+// time of a search for each workload.
 func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.Duration, err error) {
 	if r.text == "" {
 		if r.text, err = goComments(ctx); err != nil {
@@ -100,7 +103,10 @@ func (r *runner) search(ctx context.Context, p searcher) (times map[string]time.
 	// Only whole passes count, so that every system gets the same mix of questions.
 	ask := func(atLeast time.Duration, list ...string) time.Duration {
 		began, n := time.Now(), 0
-		for ; err == nil && (n == 0 || n%len(list) > 0 || time.Since(began) < atLeast); n++ {
+		for ; err == nil; n++ {
+			if endedPass := n > 0 && n%len(list) == 0; endedPass && time.Since(began) >= atLeast {
+				break
+			}
 			var hits int
 			if hits, err = p.find(ctx, list[n%len(list)]); err == nil && hits != topHits {
 				err = fmt.Errorf("%q has %d hits instead of %d: raise --entries", list[n%len(list)], hits, topHits)

@@ -11,7 +11,8 @@ import (
 
 const inputBytes, resultBytes = 8000, 4000
 
-// prose has only ASCII, so that all languages cut it at the same places.
+// prose is the text that the inputs of jobs are cut from. It has only ASCII, so that all languages cut it at
+// the same places.
 type prose string
 
 func readProse(dir string) (prose, error) {

@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// side is a client process with its own servers.
+// side is one contestant of the benchmark: a client process with its own servers.
 type side struct {
 	name, steps string
-	programs    string // a directory
+	programs    string // the directory with the binary and the clients
 	isEarlier   bool
 	costs       []cost // of each round
 
@@ -87,7 +87,7 @@ func (s *side) close() error {
 	return os.RemoveAll(s.home)
 }
 
-// turn returns the cost of one job.
+// turn lets the client post and run one batch, checks the results, and returns the mean cost of a job.
 func (s *side) turn(ctx context.Context, work batch) (cost, error) {
 	// A client whose jobs fail would never answer.
 	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(len(work.items))*time.Second)

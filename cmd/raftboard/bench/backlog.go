@@ -74,8 +74,8 @@ func (l Load) Drain(ctx context.Context, b Backlog) (*Sample, error) {
 	return s, nil
 }
 
-// Backlog is the workload work: PostAll posts the items, and one call of Work with a slot for each caller
-// completes each with its input as the result.
+// Backlog is the workload "work". PostAll posts the items, and one call of Work runs as many jobs at once as
+// there are callers. Each job returns its input as the result.
 func (b *Board) Backlog(items int) Backlog { return b.backlog(items, echo) }
 
 func echo(ctx context.Context, lease *client.Lease) (client.Done, error) {

@@ -9,8 +9,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// BacklogWithRules is the workload work-rules, which is work as a long run sets it up: keep_done keeps a tenth of the
-// items, a running limit leaves a quarter of the slots waiting, and each job reports a count. It fails if one of these has no effect.
+// BacklogWithRules is the workload "work-rules": the workload "work" with the settings that a long-running
+// queue would have. keep_done keeps a tenth of the items, a running limit leaves a quarter of the worker's
+// slots waiting, and each job reports a count. The workload fails if one of these has no effect.
 func (b *Board) BacklogWithRules(items int) Backlog {
 	board, settings := b.clients[0].Board(b.name), roomySettings()
 	keep, limit := max(items/10, 1), uint32(max(b.t.Callers*3/4, 1))

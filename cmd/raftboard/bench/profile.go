@@ -16,7 +16,8 @@ import (
 	"raftboard/deploy/localcluster"
 )
 
-// measureWithProfiles is measure with a CPU profile of the window from each node and from this process.
+// measureWithProfiles runs measure, and saves a CPU profile of the measured period from each node and from
+// this process.
 func (o *Options) measureWithProfiles(ctx context.Context, cluster *localcluster.Cluster, workload string, l Load) ([]Row, error) {
 	if err := os.MkdirAll(o.ProfileDir, 0o755); err != nil {
 		return nil, err
@@ -30,7 +31,8 @@ func (o *Options) measureWithProfiles(ctx context.Context, cluster *localcluster
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	var profiles errgroup.Group
-	// A profile can outlast a backlog, and should not show the check of its results.
+	// A backlog can be drained before the profiles end. The check of its results waits, so that it does not show
+	// in them.
 	l.settle = append(l.settle, func() { _ = profiles.Wait() }) // group reports the error
 	l.began = append(l.began, func() {
 		profiles.Go(func() error { return profileSelf(ctx, o.Duration, path("client")) })
