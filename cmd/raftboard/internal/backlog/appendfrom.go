@@ -21,7 +21,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// AddAppendFrom gives the command append its form with --from. common returns what its other flags say of every row.
+// AddAppendFrom adds --from to the command append, which then appends an entry for each row of a file or each
+// text file of a folder. common returns the fields that append's other flags set for every row.
 func AddAppendFrom(c *cobra.Command, g *cli.Globals, console *cli.Console, remote *cli.Remote, common func() *boardpb.Append) {
 	a, f, fs := &app{g: g, console: console, remote: remote}, fromFlags{}, pflag.NewFlagSet("", pflag.ContinueOnError)
 	fs.StringVar(&f.path, "from", "", "append each row of the file, or each text file of the folder, at this `path`; - is standard input")

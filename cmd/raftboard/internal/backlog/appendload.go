@@ -26,8 +26,9 @@ import (
 
 const batchesAtOnce = 8
 
-// load appends the rows that the board lacks. It reads what their keys hold, and guards each transaction with the
-// versions that it has read. So it needs no record of earlier runs, and two loads at once add each row once.
+// load is one run of append --from. It appends the rows that the board lacks. It reads what their keys hold,
+// and guards each transaction with the versions that it has read. So it needs no record of earlier runs, and
+// two loads at once add each row once.
 type load struct {
 	*app
 	file     *backlogfile.File
@@ -45,7 +46,7 @@ type load struct {
 
 	ofOtherFolder []string // the refs of entries whose source could be taken for this folder
 
-	rowsOfKey                    int // in one transaction; fewer once a cluster below level 5 has refused them
+	rowsOfKey                    int // the most rows of one key in a transaction; lowered if a cluster below feature level 5 refuses so many
 	added, existing, invalidated int
 }
 
@@ -102,7 +103,8 @@ func (l *load) prepare(ctx context.Context) (err error) {
 	return l.remote.FillGenerations(ctx, &boardpb.Command{Op: &boardpb.Command_Append{Append: l.common}})
 }
 
-// entry refuses leased keys too, where the first row would post an item.
+// entry refuses a row that the board would not take. It also refuses a leased key, where the first row would
+// post an item.
 func (c *backlogCheck) entry(row *boardpb.Append) error {
 	const otherKey = "choose a key such as findings/notes; {schema} shows the namespaces"
 	space := c.schema.Find(row.Key)
@@ -125,7 +127,9 @@ func refusedAt(row *boardpb.Append, err error) error {
 	return err
 }
 
-// keysInUse saves a read for each of many new keys. A token may not reach their pattern, and then all are read.
+// keysInUse returns the keys whose history must be read. If there are many, one listing of their pattern finds
+// those that exist, which saves a read for each new key. If the listing fails, as for a token that does not
+// reach the pattern, it returns all keys.
 func (l *load) keysInUse(ctx context.Context, pattern string) (used []string) {
 	for after := ""; len(l.keys) > cli.ListPage; {
 		page, _, err := l.board.List(ctx, pattern, cli.ListPage, after, client.ReadOptions{})
@@ -173,10 +177,13 @@ func (l *load) catchUp(ctx context.Context, keys []string) error {
 	})
 }
 
+// compare matches an entry of the board with the rows. It marks the row as present, or notes the entry as outdated if
+// it came from this input and no row has it any more.
 func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 	ref := fmt.Sprintf("%s@%d", e.Key, e.Version)
 	invalidated := slices.ContainsFunc(marks, func(m *boardpb.Mark) bool { return m.Invalidation != nil && strings.TrimPrefix(m.Ref, "kv:") == ref })
 	rest, sameName := strings.CutPrefix(e.Source, strings.TrimSuffix(l.common.Source, "/"))
+	fromThisInput := sameName && strings.IndexAny(rest, ":/") == 0 && l.flags.path != userfile.Standard
 	i, found := l.file.Find(e.Key, e.Value)
 	if l.folder != nil && (found || !invalidated) {
 		l.folder.note(e, ref, found)
@@ -186,7 +193,7 @@ func (l *load) compare(e *boardpb.Entry, marks []*boardpb.Mark) {
 		if l.onBoard[i], l.existing = true, l.existing+1; invalidated {
 			l.invalidated++
 		}
-	case !found && !invalidated && sameName && strings.IndexAny(rest, ":/") == 0 && l.flags.path != userfile.Standard:
+	case !found && !invalidated && fromThisInput:
 		l.outdated = append(l.outdated, ref)
 	}
 }
@@ -203,7 +210,8 @@ type batch struct {
 	result *boardpb.Result
 }
 
-// nextBatches takes at most so many of the rows that the board lacks. No two batches share a key, so they can be sent at once.
+// nextBatches groups the rows that the board lacks into transactions. It starts at the row from, and takes no
+// more than most rows. No two batches share a key, so they can be sent at once.
 func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err error) {
 	b, batchOf := &batch{}, map[string]*batch{}
 	for i := from; i < l.file.Len() && most > 0 && len(all) <= batchesAtOnce; i++ {
@@ -211,7 +219,9 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 			continue
 		}
 		row, err := l.row(i)
-		full := len(b.rows) == l.rowsOfKey || len(b.rows) >= state.MaxTxn && (len(b.txn.Guards) > 1 || batchOf[row.Key] != b)
+		// Only a batch whose rows all have one key may grow beyond MaxTxn.
+		hasSeveralKeys := len(b.txn.Guards) > 1 || batchOf[row.Key] != b
+		full := len(b.rows) == l.rowsOfKey || len(b.rows) >= state.MaxTxn && hasSeveralKeys
 		if b.bytes += proto.Size(row); b.bytes > userfile.MaxBytes/2 || full {
 			b = &batch{bytes: proto.Size(row)}
 		}
@@ -234,7 +244,7 @@ func (l *load) nextBatches(from, most int) (all []*batch, keys []string, err err
 }
 
 // send appends the rows of each key in order. After a refusal it sends half as many, to find the row at fault,
-// which a hook does not name.
+// because the refusal of a validation hook does not name the row.
 func (l *load) send(ctx context.Context) error {
 	const rowsAtOnce = batchesAtOnce * state.MaxTxn
 	for from, most, lastWrite := 0, rowsAtOnce, time.Now(); ; l.showProgress() {

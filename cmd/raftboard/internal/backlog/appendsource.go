@@ -10,21 +10,24 @@ import (
 	"raftboard/internal/worker/workpath"
 )
 
-// folderSource chooses the name with which the sources of a folder's notes begin. It is an end of the folder's real
-// path, such as docs or api/docs. The whole path would differ between machines, so the notes on the board have to
-// tell which end the folder was loaded under, and which belongs to another folder.
+// folderSource chooses the name under which append --from records a folder. Each file becomes an entry with
+// the source NAME/FILE:LINE, by which a later run finds the entries that are outdated.
+//
+// NAME is a suffix of the folder's real path, such as docs or api/docs, because the whole path would differ
+// between machines. The entries on the board must therefore tell which suffix this folder was loaded under,
+// and which suffix belongs to another folder.
 type folderSource struct {
 	root  string
 	names []*folderName // the shortest first
-	usual int           // the name for a first load
+	usual int           // the index of the name for a first load
 }
 
-// folderName has what the board holds under one name.
+// folderName is a candidate for NAME, with what the board holds under it.
 type folderName struct {
 	text      string
-	unchanged bool     // the folder has one of the notes
-	lacking   []string // the refs of those that it lacks
-	foreign   bool     // one of those has no file that was edited since
+	unchanged bool     // the folder still has the text of some entry
+	lacking   []string // the refs of the entries whose text the folder lacks
+	foreign   bool     // no edit of a file explains some lacking entry, so that entry may be another folder's
 }
 
 func (n *folderName) isUsed() bool { return n.unchanged || len(n.lacking) > 0 }
@@ -60,7 +63,7 @@ func isWithin(path, dir string) bool {
 	return err == nil && filepath.IsLocal(rest)
 }
 
-// note takes account of an entry of the board.
+// note records an entry of the board under each name with which its source begins.
 func (s *folderSource) note(e *boardpb.Entry, ref string, inFolder bool) {
 	for _, name := range s.names {
 		place, under := strings.CutPrefix(e.Source, name.text+"/")
@@ -74,7 +77,8 @@ func (s *folderSource) note(e *boardpb.Entry, ref string, inFolder bool) {
 	}
 }
 
-// editedSince takes a path within the folder, followed by a colon and a line.
+// editedSince tells whether a file was modified at or after wallMs. place is FILE:LINE, with a path within the
+// folder.
 func (s *folderSource) editedSince(place string, wallMs int64) bool {
 	path := filepath.FromSlash(place[:max(0, strings.LastIndexByte(place, ':'))])
 	if !filepath.IsLocal(path) {
@@ -92,7 +96,7 @@ func (s *folderSource) owns(i int) bool {
 		return false
 	case i > s.usual:
 		return true
-	case i == 0 && s.usual > 0: // many folders share a last name, and release 0.5.0 recorded no more
+	case i == 0 && s.usual > 0: // many folders share a base name, and release 0.5.0 recorded only that
 		return n.unchanged && !n.foreign
 	default:
 		return n.unchanged || !n.foreign
@@ -100,7 +104,7 @@ func (s *folderSource) owns(i int) bool {
 }
 
 // choose returns the folder's name and its outdated entries. For a folder that the board does not know, it returns
-// the entries of its namesakes instead.
+// the entries of other folders with the same name instead.
 func (s *folderSource) choose() (name string, outdated, ofOthers []string) {
 	for i, n := range slices.Backward(s.names) {
 		if s.owns(i) {

@@ -12,7 +12,7 @@ type app struct {
 	remote    *cli.Remote
 	completer cli.Completer
 
-	endPost func() // lets a wait of the job go on; see beginPost
+	endPost func() // lets a waiting step end the job again; see beginPost
 }
 
 // Commands returns the top-level commands of this package.

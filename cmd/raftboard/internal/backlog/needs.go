@@ -96,7 +96,7 @@ func (n *needsList) printKeys(ctx context.Context, keys []string) error {
 }
 
 func (n *needsList) printPattern(ctx context.Context, pattern string) error {
-	lastSteps, err := n.comingAfter(ctx, pattern)
+	alsoWaiting, err := n.comingAfter(ctx, pattern)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (n *needsList) printPattern(ctx context.Context, pattern string) error {
 			return err
 		}
 		removed = page.GetRemoved()
-		for _, item := range slices.DeleteFunc(page.GetItems(), func(item *wirepb.ItemResult) bool { return lastSteps[item.Key] }) {
+		for _, item := range slices.DeleteFunc(page.GetItems(), func(item *wirepb.ItemResult) bool { return alsoWaiting[item.Key] }) {
 			if err := n.print(item.Key, item); err != nil {
 				return err
 			}

@@ -25,14 +25,16 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// applyFlags leaves a priority and an assignee that the item has, and adds to its lists.
+// applyFlags sets the options of post's flags on an item. The item's own priority and assignee win, and its
+// lists of prerequisites are extended.
 func applyFlags(f cli.ItemFlags, item *boardpb.Item) {
 	item.Priority, item.Assignee = cmp.Or(item.Priority, f.Priority), cmp.Or(item.Assignee, f.Assignee)
 	item.DelayMs, item.Question = time.Duration(f.Delay).Milliseconds(), f.Question
 	item.Needs, item.After = joined(item.Needs, f.Needs), joined(item.After, f.After)
 }
 
-// joined lets the rows without a list of their own share that of the flag, which may be long.
+// joined appends the flag's list to a row's own. Rows without a list share the flag's slice, which may be
+// long.
 func joined(own, common []string) []string {
 	if len(own) == 0 {
 		return common
@@ -273,7 +275,7 @@ func (a *app) uploadInput(ctx context.Context, key string, files []transfer.File
 	if err != nil {
 		return nil, err
 	}
-	mayRepeat := identical || cli.Getenv("RAFTBOARD_KEY") != ""                                       // a job that has waited may
+	mayRepeat := identical || cli.Getenv("RAFTBOARD_KEY") != ""                                       // a job posts again after a wait
 	if got, _, _ := b.Get(ctx, key, client.ReadOptions{}); got.GetLease().GetPosted() && !mayRepeat { // Upload reports a failure
 		return nil, a.postedAlready(key, false)
 	}

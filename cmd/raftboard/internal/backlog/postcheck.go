@@ -18,7 +18,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// backlogCheck finds what the board would refuse in the middle of a backlog.
+// backlogCheck checks the rows of --from before any is sent, so that the board does not refuse one halfway
+// through.
 type backlogCheck struct {
 	a        *app
 	board    *client.Board
@@ -42,7 +43,7 @@ func (a *app) newBacklogCheck(ctx context.Context, b *client.Board) (*backlogChe
 	return &backlogCheck{a: a, board: b, schema: schema, settings: settings, level3: room != nil && room.BudgetBytes != nil, left: room}, nil
 }
 
-// items also sums up the list for the notes.
+// items checks every item. It also fills in the list's summary, from which the later notes are made.
 func (c *backlogCheck) items(list *postList) error {
 	list.patterns, list.growth = map[string]bool{}, make([]uint16, list.Len())
 	for i, item := range list.all() {
@@ -203,7 +204,8 @@ func (c *backlogCheck) inMemory(bytes uint64, value []byte) uint64 {
 	return bytes
 }
 
-// roomForEntries refuses rows that cannot fit. A full board drops old versions, so only the board can tell whether fewer do.
+// roomForEntries refuses rows that cannot fit. It compares them with the board's whole limit and not with what
+// is left of it, because a full board drops old versions to make room.
 func (c *backlogCheck) roomForEntries(ctx context.Context, bytes, inMemory uint64) error {
 	refuse := func(need, left uint64, field, advice string) error {
 		r := &boardpb.Result{Code: boardpb.Code_CODE_LIMIT_BOARD_BYTES, Field: field, Hint: c.a.console.Hint(advice),

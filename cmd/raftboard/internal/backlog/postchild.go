@@ -17,7 +17,8 @@ type postMode struct {
 	result           *resultFlags // nil unless the post waits for it
 }
 
-// isInJob tells whether a post has a parent. Ask it before any file is read or uploaded.
+// isInJob tells whether this command runs inside a job, whose item can be the parent of what it posts. Call it
+// before any file is read or uploaded.
 func isInJob() bool {
 	parent, _ := posts.Inherited()
 	return parent != nil
@@ -38,7 +39,8 @@ func applyAsk(name string, order *cli.ItemFlags, from *fromFlags) error {
 	return nil
 }
 
-// beginPost keeps a wait from ending the job until endPost. Call it after reading the input, which may come from that wait.
+// beginPost keeps a waiting step of the same job from ending the job's process until endPost is called. Call
+// it only after reading the input, which may be piped from that very step.
 func (a *app) beginPost(ctx context.Context) (err error) {
 	a.endPost, err = job.OwnStepDir().PassGate(ctx)
 	return err

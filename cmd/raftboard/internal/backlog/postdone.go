@@ -13,8 +13,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// dropEndedPatterns removes the after patterns that match only rows which --done-if left out. The board never
-// sees those rows, so it would wait for ever for a first match.
+// dropEndedPatterns removes from the items' After lists the patterns that match only rows which --done-if left
+// out. The board never sees those rows, so the items would wait for ever for a first match.
 func (c *backlogCheck) dropEndedPatterns(ctx context.Context, list *postList) error {
 	if list.Done.Len() == 0 || len(list.patterns) == 0 {
 		return nil
@@ -67,7 +67,8 @@ func (c *backlogCheck) dropEndedPatterns(ctx context.Context, list *postList) er
 	return list.err
 }
 
-// noteDoneOnlyInFile is for somebody who posts a newer export, in which more rows are done.
+// noteDoneOnlyInFile warns of rows that are done in the file but unfinished on the board. That happens when
+// somebody posts a newer export, in which more rows are done.
 func (a *app) noteDoneOnlyInFile(ctx context.Context, b *client.Board, list *postList) {
 	const keysPerRead = 1000
 	count, first := 0, ""

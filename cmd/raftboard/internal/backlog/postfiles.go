@@ -14,7 +14,8 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// findFiles checks the files of every row. Those in common go with each.
+// findFiles finds and checks the files to attach to every row. Each row also gets the files in common, which
+// --attach names.
 func (c *backlogCheck) findFiles(list *postList, common []transfer.File) error {
 	limits, files := transfer.NewUploader(c.a.console, c.board, c.settings), make([][]transfer.File, list.Len())
 	for i := range files {
@@ -44,14 +45,16 @@ func placeholders(files []transfer.File) (list []*boardpb.Attachment) {
 	return list
 }
 
-// postWithFiles uploads only for the rows that the board lacks. If it removes an item meanwhile, it refuses that
-// row for the want of a ticket. Another pass then uploads the files.
+// postWithFiles uploads files only for the rows that the board lacks. If the board removes an item meanwhile,
+// it refuses that row, whose files have no ticket to prove an upload. Another pass then uploads them.
 func (c *backlogCheck) postWithFiles(ctx context.Context, list *postList, opts client.PostAllOptions) (client.Posted, error) {
 	for earlier, refusedRow := 0, -1; ; {
 		posted, err := c.postPass(ctx, list, opts, refusedRow < 0)
 		posted.New, posted.Existing = posted.New+earlier, max(0, posted.Existing-earlier)
 		row, named := errors.AsType[*client.ItemError](err)
-		if e, is := errors.AsType[*client.Error](err); !is || !named || e.Result.GetField() != "ticket" || row.Index == refusedRow {
+		e, isRefusal := errors.AsType[*client.Error](err)
+		rowLacksTicket := isRefusal && named && e.Result.GetField() == "ticket"
+		if !rowLacksTicket || row.Index == refusedRow {
 			return posted, err
 		}
 		earlier, refusedRow = posted.New, row.Index

@@ -22,13 +22,13 @@ type postList struct {
 	ended    map[string]bool   // the after patterns that match only rows which are done
 	files    [][]transfer.File // of each row; nil if none has any
 	names    *rowNames         // under --to
-	err      error             // that ended a pass of all
+	err      error             // why the method all stopped early
 
 	// backlogCheck.items fills in the rest.
 	keys     keyPattern
-	patterns map[string]bool // in after
-	steered  bool
-	growth   []uint16 // the bytes that finishing each item adds to the board
+	patterns map[string]bool // the patterns in the items' After lists
+	steered  bool            // some item has an assignee or an After list
+	growth   []uint16        // the bytes that finishing each item adds to the board
 }
 
 func (l *postList) item(i int) (*boardpb.Item, error) {
@@ -47,7 +47,8 @@ func (l *postList) item(i int) (*boardpb.Item, error) {
 	return item, nil
 }
 
-// settleFlags treats the lists that all items share once, because they may be long.
+// settleFlags resolves the prerequisites of --needs and --after once and not for each row, because the lists
+// may be long.
 func (l *postList) settleFlags() {
 	l.flags.Needs, l.flags.After = l.prerequisites(l.flags.Needs), l.prerequisites(l.flags.After)
 }

@@ -19,8 +19,9 @@ const maxUnmatchedReads = 200
 
 func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 
-// noteUnmatched names the patterns in the posted items' after that no item has matched. Such a pattern may be a
-// typing error, which would block its item for ever. It also names those whose items have all ended. A failed read only leaves the note out.
+// noteUnmatched warns of patterns in the posted items' After lists that no item has matched. Such a pattern
+// may be a typing error, which would block its item for ever. It also warns of patterns whose items have all
+// ended. If a read fails, the note is left out.
 func (a *app) noteUnmatched(ctx context.Context, pattern string, items iter.Seq2[int, *boardpb.Item]) {
 	b, err := a.remote.Board(ctx)
 	if err != nil || a.g.Quiet {

@@ -15,11 +15,12 @@ import (
 	"raftboard/internal/worker/posts"
 )
 
-// unnamedRow stands between the queue and a row's number in the keys that the file's reader makes under --to.
-// The real keys depend on whether an earlier run had the same rows, which is known only after the last one.
+// unnamedRow is part of the provisional keys, QUEUE/unnamed-row-N, that rows get while post --to --from reads
+// its file. The real keys depend on whether an earlier run had the same rows, which is known only after the
+// last row.
 const unnamedRow = "/unnamed-row-"
 
-// rowNames replaces those keys.
+// rowNames replaces the provisional keys with the real ones.
 type rowNames struct {
 	prefix string
 	rows   int
@@ -82,7 +83,8 @@ func (a *app) postBacklogTo(ctx context.Context, check *backlogCheck, list *post
 	return posted, err
 }
 
-// isJobOfItem is false under the lease of a mere lock, which keeps no record of posts.
+// isJobOfItem tells whether this command runs in the job of an item, for which the board records what it
+// posts. A command that only holds a lock has a lease too, but no such record.
 func isJobOfItem(ctx context.Context, b *client.Board) bool {
 	job, inBatch := posts.Inherited()
 	if job == nil || job.Board != b.Name() {
@@ -95,7 +97,8 @@ func isJobOfItem(ctx context.Context, b *client.Board) bool {
 	return got.GetLease().GetPosted()
 }
 
-// firstName is that of an unfinished run with the same rows, or else a new one.
+// firstName returns the generated name of the first row: that of an unfinished run with the same rows, or else
+// a new one.
 func (a *app) firstName(ctx context.Context, b *client.Board, digest string, rows int, afresh bool) (itemname.Name, error) {
 	board, _, err := b.Describe(ctx, client.ReadOptions{})
 	for _, run := range slices.Backward(board.GetBacklogs()) {

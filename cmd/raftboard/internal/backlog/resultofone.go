@@ -17,7 +17,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// resultAsText is results --text.
+// resultAsText runs results --text, which prints the result of one item.
 func (a *app) resultAsText(ctx context.Context, _ *client.Board, key string, f resultFlags) error {
 	if strings.Contains(key, "*") {
 		return exitcode.Usagef(a.console.Hint("{results $pattern -o $form}", key, "template={{.result}}"), "--text prints the result of one item, and %s is a pattern", key)

@@ -41,6 +41,7 @@ type resultFlags struct {
 }
 
 func (f resultFlags) check(form render.Form) error {
+	needsWholeList := f.all || f.inputColumns || f.order != orderByKey
 	switch {
 	case f.order != orderByKey && f.order != orderByPosting:
 		return exitcode.Usagef("--order posted", "--order %q is neither key nor posted", f.order)
@@ -56,7 +57,7 @@ func (f resultFlags) check(form render.Form) error {
 		return exitcode.Usagef("leave out one of them", "--text prints only the result, and -o csv prints a table")
 	case f.waits && f.follow:
 		return exitcode.Usagef("leave out one of them", "--wait prints once at the end, and --follow prints each item as it finishes")
-	case f.follow && (f.all || f.inputColumns || f.order != orderByKey):
+	case f.follow && needsWholeList:
 		return exitcode.Usagef("leave out --follow, and export once the work is done",
 			"--follow prints each item as it finishes, so it cannot take --all, --order or --input-columns")
 	}
@@ -262,8 +263,9 @@ func (a *app) warnRemoved(removed *wirepb.RemovedCount) bool {
 	return count != ""
 }
 
-// warnOfMark prefers the mark of the result, which usually repeats that of the input. It also says what the input lacked,
-// and whether the job used doubtful steps.
+// warnOfMark warns if an item's result or input is marked as invalid or doubtful. It prefers the mark of the
+// result, which usually repeats that of the input. It also says what the input lacked, and whether the job
+// used doubtful steps.
 func (a *app) warnOfMark(item *wirepb.ItemResult) {
 	a.console.WarnOfMark(cmp.Or(item.ResultMark, item.InputMark))
 	ofInput := marktext.InputWarnings(&boardpb.InputNotes{Gaps: item.Gaps})

@@ -91,9 +91,9 @@ type resultSheet struct {
 	out             *render.Printer
 	flags           resultFlags
 	inputs, results valueColumns
-	landings        bool // some item has one
-	ignored         bool // some landing names such files
-	files           bool // some item has any, or may have
+	landings        bool // some item has a landing: a record of what became of its changes in Git
+	ignored         bool // some landing names files that Git ignores
+	files           bool // some item has attached files, or may have
 }
 
 func newResultSheet(out *render.Printer, f resultFlags) *resultSheet {

@@ -11,8 +11,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// explainSuspended gives the items of a page whose jobs wait or sleep that as their reason. The page follows the key after.
-// In JSON the reason stays what programs know it to be: a failure.
+// explainSuspended sets the Reason of each item whose job is waiting or sleeping, so that a table or CSV says
+// so. items is the page that follows the key after. JSON is left alone, because programs take its reason for a
+// failure.
 func (a *app) explainSuspended(ctx context.Context, b *client.Board, pattern, after string, items []*wirepb.ItemResult) error {
 	if a.console.Out.Machine() && a.console.Out.Form != render.FormCSV {
 		return nil

@@ -13,7 +13,7 @@ type rowStream struct {
 	table render.Table
 	live  bool // the list has no end, so each row is printed at once and by itself
 
-	list  *spool.List // of a document
+	list  *spool.List // takes the rows of a JSON or YAML document
 	bytes int         // of the cells in table
 }
 
@@ -25,7 +25,8 @@ func (s *rowStream) isDocument() bool {
 	return !s.live && (s.out.Form == render.FormJSON || s.out.Form == render.FormYAML)
 }
 
-// begin must precede the rows of a document, which is the summary with the list as one more member.
+// begin must be called before the first row. JSON and YAML print one document, which is the summary with the
+// list as one more member.
 func (s *rowStream) begin(summary render.Object, member string) error {
 	if !s.isDocument() {
 		return nil

@@ -6,12 +6,19 @@ import (
 	"unicode"
 )
 
+// This file refuses CSV and TSV that can be read in two ways, where a wrong guess would lose rows.
+// A title is a line above the header.
+
 // checkTitle refuses a table whose title may be the header of a single column, with the delimiter
 // inside its cells. A column name in a flag, or a flag for the layout, settles the question.
 func (r *reader) checkTitle(l layout) error {
 	delimiter := l.header.rest.delimiter
-	if len(l.titles) == 0 || l.named > 0 || r.opts.Delimiter != "" || l.header.rest.isSheet || delimiter == '\t' ||
-		strings.TrimSpace(l.header.cells[0]) == "" { // as in a Markdown table
+	settledByFlag := l.named > 0 || r.opts.Delimiter != ""
+	hasSureDelimiter := l.header.rest.isSheet || delimiter == '\t'
+	if len(l.titles) == 0 || settledByFlag || hasSureDelimiter {
+		return nil
+	}
+	if strings.TrimSpace(l.header.cells[0]) == "" { // as in a Markdown table
 		return nil
 	}
 	for _, title := range l.titles {
@@ -33,7 +40,11 @@ func (r *reader) checkTitle(l layout) error {
 func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns int) error {
 	first, rest, _ := strings.Cut(strings.TrimSuffix(record, "\n"), "\n")
 	separator := string(delimiter)
-	if rest == "" || r.opts.Quoting != "" || strings.Count(first, separator) != columns-1 || columns == 1 && delimiter != '\t' {
+	if rest == "" || r.opts.Quoting != "" {
+		return nil
+	}
+	isOneCSVColumn := columns == 1 && delimiter != '\t'
+	if isOneCSVColumn || strings.Count(first, separator) != columns-1 {
 		return nil
 	}
 	label, _, _ := strings.Cut(first, separator)
@@ -45,8 +56,12 @@ func (r *reader) checkSwallowed(line int, record string, delimiter byte, columns
 		lines++
 		start, _, _ := strings.Cut(text, separator)
 		isRow := strings.Count(text, separator) == columns-1 && (start == "") == (label == "")
+		if !isRow {
+			continue
+		}
+		likeProse := strings.HasPrefix(text[len(start):], separator+" ")
 		// Commas are common in text, and CSV is quoted as a rule, so it takes more evidence than TSV.
-		if isRow && (delimiter == '\t' || shapeOf(start) == shapeOf(label) && !strings.HasPrefix(text[len(start):], separator+" ")) {
+		if delimiter == '\t' || shapeOf(start) == shapeOf(label) && !likeProse {
 			rows++
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Condition holds for a row whose cell in a column is one of some values.
+// Condition is one --done-if. It holds for a row whose cell in a column has one of some values.
 type Condition struct {
 	column string
 	values []string // folded like the names of columns; "*" stands for any text
@@ -21,7 +21,8 @@ func ParseCondition(text string) (Condition, error) {
 	for value := range strings.SplitSeq(values, ",") {
 		c.values = append(c.values, foldValue(strings.TrimSpace(value)))
 	}
-	if c.column == "" || slices.Contains(c.values, "") || strings.HasSuffix(c.column, "!") || strings.HasPrefix(values, "=") {
+	hasOtherOperator := strings.HasSuffix(c.column, "!") || strings.HasPrefix(values, "=") // != or ==
+	if c.column == "" || slices.Contains(c.values, "") || hasOtherOperator {
 		return c, errors.New("name a column and its values, as in status=closed,done")
 	}
 	return c, nil

@@ -26,9 +26,9 @@ type File struct {
 	identities keyset.Set // under that option, the key and the hash of each row
 
 	records *spool.Spool // an encoded item for each row, done or not
-	ends    []int64      // of the records, after a leading 0
-	lines   []uint32     // in which each row starts
-	rows    []uint32     // of each item
+	ends    []int64      // the offset at which each record ends, after a leading 0
+	lines   []uint32     // the line in which each row starts
+	rows    []uint32     // the row of each item
 }
 
 // Len counts the items.

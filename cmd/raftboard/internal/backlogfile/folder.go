@@ -15,7 +15,9 @@ import (
 	"raftboard/internal/worker/workpath"
 )
 
-// partBytes bounds one value. It does not follow a board's limit, or a new limit would make new values of an old file.
+// partBytes is the largest value that one part of a long text file becomes. It does not follow a board's
+// limit, because a changed limit would then cut an unchanged file into different parts, which would be
+// appended again.
 const partBytes = boardpb.DefaultValueBytes
 
 // Skipped is a file or folder that ReadFolder left out.

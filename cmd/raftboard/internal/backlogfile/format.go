@@ -63,7 +63,10 @@ func (r *reader) detectFormat(text window) (Format, error) {
 // isJSONPerLine recognises strings or arrays as jq prints them. Bare numbers stay plain lines.
 func isJSONPerLine(text window) bool {
 	for line := range text.lines() {
-		if line = strings.TrimSpace(line); line != "" && (line[0] != '"' && line[0] != '[' || !json.Valid([]byte(line))) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		if isStringOrArray := line[0] == '"' || line[0] == '['; !isStringOrArray || !json.Valid([]byte(line)) {
 			return false
 		}
 	}

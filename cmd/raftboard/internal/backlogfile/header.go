@@ -6,6 +6,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file guesses the delimiter and the header line of a table from a sample of its first records.
+// Records above the header are called titles.
+
 const (
 	delimiters = ",;\t|"
 	// sampleRecords is how many records are searched for the header. Options.HeaderLine reaches further.
@@ -64,7 +67,10 @@ func (r *reader) findLayout(text window, format Format) layout {
 		l := r.layoutWith(s)
 		// A lone column that nobody named is no evidence for a delimiter, and a delimiter that
 		// occurs only inside the cells must not turn the real header into a title.
-		if i > 0 && l.named <= best.named && (width(l.header.cells) < 2 || len(l.titles) > len(best.titles) && 2*best.matching > best.sampled) {
+		isLoneColumn := width(l.header.cells) < 2
+		demotesHeader := len(l.titles) > len(best.titles) && 2*best.matching > best.sampled
+		findsNoMoreNames := i > 0 && l.named <= best.named
+		if findsNoMoreNames && (isLoneColumn || demotesHeader) {
 			continue
 		}
 		if i == 0 || slices.Compare(l.score(), best.score()) > 0 {

@@ -133,7 +133,7 @@ func (j *jsonRows) readRowsOf(line int, document part) error {
 	return nil
 }
 
-// readRowsOfLarge is readRowsOf for a document that is larger than the window. It takes a pass for each step of the path.
+// readRowsOfLarge is readRowsOf for a document that is larger than the window. It takes a pass for each segment of the path.
 func (j *jsonRows) readRowsOfLarge(lead leadIn) (err error) {
 	if !j.startsWith("{") && !j.startsWith("[") {
 		return j.syntaxError(lead)

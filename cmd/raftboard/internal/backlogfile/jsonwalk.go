@@ -12,7 +12,8 @@ import (
 	"raftboard/fsm/board"
 )
 
-// The methods of this file move through JSON that may be larger than the window, and check what they pass.
+// The methods of this file move through JSON that may be larger than the window, the part of the input that is
+// in memory. They check the syntax of what they pass.
 
 type place struct {
 	offset int64
@@ -70,7 +71,9 @@ func (j *jsonRows) takeValue(lead leadIn) (value string, replaced bool, err erro
 // skipValue is takeValue for a value that may be a large array or object.
 func (j *jsonRows) skipValue(lead leadIn, depth int) (err error) {
 	const maxDepth = 32 // each level scans a whole window
-	if value, fits := j.peekValue(); fits || depth == maxDepth || value[0] != '[' && value[0] != '{' {
+	value, fits := j.peekValue()
+	isLargeContainer := !fits && (value[0] == '[' || value[0] == '{')
+	if !isLargeContainer || depth == maxDepth {
 		_, _, err = j.takeValue(lead)
 	} else {
 		_, err = j.eachPart(func(_ string, lead leadIn) error { return j.skipValue(lead, depth+1) })
@@ -134,7 +137,8 @@ func (j *jsonRows) syntaxError(lead leadIn) error {
 	}
 	finite, _ = appendFinite(finite, j.text.view())
 	text, above := string(finite), lead.line-1
-	if !j.text.seesEnd() && (startsJSON(text[start:], false) || inSequence && json.Valid(finite[start:])) {
+	validSoFar := func() bool { return startsJSON(text[start:], false) || inSequence && json.Valid(finite[start:]) }
+	if !j.text.seesEnd() && validSoFar() {
 		return errorAt(j.line, "if the rows are an array inside this value, name its field with --rows-from; otherwise post a reference to the data",
 			"the JSON value takes more than %d bytes", j.limits.rowBytes)
 	}

@@ -10,7 +10,8 @@ import (
 	"raftboard/fsm/state"
 )
 
-// readNeeds adds up the ids that a row has in some columns.
+// readNeeds collects the ids of a row's prerequisites from some columns, as --needs-from and --after-from name
+// them.
 func (r *reader) readNeeds(line int, columns []*column, cells []string) (all []string, _ error) {
 	for cell := range cellsOf(cells, columns...) {
 		ids, err := r.splitNeeds(line, cell)
@@ -133,6 +134,12 @@ func (r *reader) resolveID(line int, verb, id string) (string, error) {
 	return key, nil
 }
 
+// keyHasPlainID tells whether a row's key has its id as it is, neither hashed nor as a slug.
+func (r *reader) keyHasPlainID() bool {
+	idFillsKey := r.file.KeyOfID != nil && r.keyColumns[0] != nil
+	return idFillsKey && !r.opts.Key.hashes() && !r.opts.Key.placeholders[0].slug
+}
+
 // resolvePattern turns a pattern of ids, such as page-*, into one of keys. That works only where the id itself
 // stands in the key.
 func (r *reader) resolvePattern(line int, text string) (string, error) {
@@ -140,7 +147,7 @@ func (r *reader) resolvePattern(line int, text string) (string, error) {
 	pattern := text
 	switch {
 	case strings.Contains(text, "/"):
-	case r.file.KeyOfID != nil && r.keyColumns[0] != nil && !r.opts.Key.hashes() && !r.opts.Key.placeholders[0].slug:
+	case r.keyHasPlainID():
 		pattern = r.file.KeyOfID(text)
 	default:
 		return "", errorAt(line, hint, "the row comes after %s, but --key does not make the keys from the ids as they are", quote(text))

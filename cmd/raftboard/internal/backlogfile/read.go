@@ -64,6 +64,7 @@ func usualLimits() limits {
 	return limits{fileBytes: 2 << 30, itemBytes: 4 << 30, anyExpansionBytes: 256 << 20, rows: 5_000_000, rowBytes: 16 << 20, memoryBytes: 16 << 20}
 }
 
+// reader is the state of one Read. The parser of each format hands it rows through add, which makes the items.
 type reader struct {
 	opts   Options
 	limits limits
@@ -78,8 +79,8 @@ type reader struct {
 	record  []byte
 
 	names                  []string  // the columns of the current row
-	columns                []*column // all of the following that are not nil
-	keyColumns             []*column // one for each placeholder; nil for a built-in
+	columns                []*column // every column that the options name; the fields below point into it
+	keyColumns             []*column // one for each placeholder of the key; nil for {@row} and {@hash}
 	priority, assignee, id *column
 	needs, after, attach   []*column
 	doneIf                 []*doneTest

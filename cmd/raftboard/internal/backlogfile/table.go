@@ -84,7 +84,7 @@ func (r *reader) readTable(l layout) error {
 			}
 			cells = append(cells, make([]string, named-len(cells))...)
 		}
-		seen := cells // by the key and the flags that name a column
+		seen := cells // what the key's template and the flags read, which merged cells can make differ from the value
 		if s.isSheet {
 			if r.sheet.skipsRow(line) {
 				r.rowNumber++ // so that another filter gives a row the same {@row}
@@ -94,7 +94,8 @@ func (r *reader) readTable(l layout) error {
 		}
 		value = append(value[:0], '{')
 		for i, cell := range cells[:min(len(cells), len(header))] {
-			if header[i] == "" && strings.TrimSpace(cell) == "" || s.isSheet && r.sheet.skipsCell(line, i, cell) {
+			isPadding := header[i] == "" && strings.TrimSpace(cell) == ""
+			if isPadding || s.isSheet && r.sheet.skipsCell(line, i, cell) {
 				continue
 			}
 			value = append(render.AppendString(append(value, members[i]...), cell), ',')

@@ -25,8 +25,9 @@ const (
 func (w window) pieces() iter.Seq[string] {
 	const slack = 16
 	splits := func(last byte, rest string) bool {
-		return !utf8.RuneStart(rest[0]) || last == '\r' && strings.Contains(rest[:min(3, len(rest))], "\n") ||
-			(last == '\r' || last == '\n') && strings.HasPrefix(rest, byteOrderMark)
+		inLineBreak := last == '\r' && strings.Contains(rest[:min(3, len(rest))], "\n")
+		beforeMark := (last == '\r' || last == '\n') && strings.HasPrefix(rest, byteOrderMark)
+		return !utf8.RuneStart(rest[0]) || inLineBreak || beforeMark
 	}
 	return func(yield func(string) bool) {
 		for size := w.r.limits.rowBytes / 64; w.more(); {
@@ -138,6 +139,8 @@ func withoutCodeFence(text window) window {
 
 // encodingOf goes by the start of the input and by the survey of all of it.
 func (r *reader) encodingOf(raw string, found survey) (encoding.Encoding, error) {
+	// UTF-16 without a byte order mark shows in the high bytes of the first two characters, which are zero for ASCII.
+	hasHighBytesAt := func(i int) bool { return len(raw) >= 4 && raw[i] == 0 && raw[i+2] == 0 }
 	switch marked := userfile.MarkedEncoding(raw); {
 	case marked != nil:
 		return marked, nil
@@ -147,9 +150,9 @@ func (r *reader) encodingOf(raw string, found survey) (encoding.Encoding, error)
 			return nil, errorAt(0, encodingHint, "the encoding %q is unknown", r.opts.Encoding)
 		}
 		return enc, nil
-	case len(raw) >= 4 && raw[1] == 0 && raw[3] == 0 && strings.Contains(raw, "\n\x00"):
+	case hasHighBytesAt(1) && strings.Contains(raw, "\n\x00"):
 		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), nil
-	case len(raw) >= 4 && raw[0] == 0 && raw[2] == 0 && strings.Contains(raw, "\x00\n"):
+	case hasHighBytesAt(0) && strings.Contains(raw, "\x00\n"):
 		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), nil
 	}
 	// A file with valid multi-byte characters beside invalid bytes is damaged UTF-8, not Latin-1.

@@ -8,12 +8,14 @@ import (
 	"raftboard/cmd/raftboard/internal/spool"
 )
 
-// window reads a text that may be too large for memory. A copy of a window keeps its own position.
+// window reads a text that may be too large for memory, from a spool that may be on disk. A parser looks at
+// the view, which is the next stretch of the text, and skips what it has consumed. A copy of a window keeps
+// its own position.
 type window struct {
 	r       *reader
 	source  *spool.Spool
-	at, end int64  // what is left of the text
-	loaded  string // the start of that
+	at, end int64  // the offsets of the text that is left
+	loaded  string // the text from at onwards, as far as it is in memory
 }
 
 func (r *reader) windowOn(source *spool.Spool) window {
@@ -22,7 +24,8 @@ func (r *reader) windowOn(source *spool.Spool) window {
 
 func (w *window) more() bool { return w.at < w.end }
 
-// view returns as much of what is left as a row may take. A part of it must be copied if it is to be kept.
+// view returns the start of the remaining text, up to the most bytes that a row may take. A caller that keeps
+// a part of it must copy that part, or the whole view stays in memory.
 func (w *window) view() string {
 	reach := int64(w.r.limits.rowBytes)
 	n := min(w.end-w.at, reach)

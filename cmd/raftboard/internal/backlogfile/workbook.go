@@ -16,7 +16,8 @@ import (
 
 const saveAsCSVHint = "if you trust the workbook, save the sheet as CSV"
 
-// openBook is a workbook as the library reads it, and as the survey does.
+// openBook is an .xlsx workbook that is read in two ways. The library excelize gives the cells. The survey,
+// this package's own pass over the XML, gives their sizes, styles and layout.
 type openBook struct {
 	*excelize.File
 	survey      *bookSurvey
@@ -24,7 +25,8 @@ type openBook struct {
 	packedBytes int64
 }
 
-// sheet must come before the library reads a row of that sheet.
+// sheet surveys a sheet once. Call it before the library reads a row of that sheet, because the survey finds
+// rows that are too large to load.
 func (b *openBook) sheet(name string) (_ *sheetSurvey, err error) {
 	if b.sheets[name] == nil {
 		b.sheets[name], err = b.survey.surveySheet(name)

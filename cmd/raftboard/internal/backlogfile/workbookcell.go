@@ -21,6 +21,14 @@ const (
 	kindDuration = "elapsed"
 )
 
+func isTimeKind(kind string) bool {
+	switch kind {
+	case kindDate, kindDateTime, kindTime, kindDuration:
+		return true
+	}
+	return false
+}
+
 const lastDay = 2_958_465 // 9999-12-31
 
 // cellReader turns cells into text that does not depend on the locale or on how many digits a cell shows.
@@ -140,7 +148,7 @@ func (c *cellReader) text(line int, stored, formatted string) string {
 		return stored
 	case formatted == "TRUE", formatted == "FALSE":
 		return formatted
-	case math.Abs(number) <= lastDay && (kind == kindDate || kind == kindDateTime || kind == kindTime || kind == kindDuration):
+	case math.Abs(number) <= lastDay && isTimeKind(kind):
 		return c.timeText(number, kind)
 	case strings.TrimLeft(formatted, "0") == strings.TrimLeft(stored, "0"):
 		return formatted

@@ -30,8 +30,8 @@ func areaOf(reference string) area {
 
 // areas finds the area that covers a cell while the rows are read from the top.
 type areas struct {
-	waiting []area
-	latest  []*area // in each column
+	waiting []area  // those that start below the current row
+	latest  []*area // for each column, the last area that has started in it
 }
 
 func (a *areas) add(one area) { a.waiting = append(a.waiting, one) }
@@ -65,7 +65,7 @@ type sheetLayout struct {
 	r          *reader
 	header     []string
 	headerLine int
-	steers     []bool // a flag reads the column, and the key does not
+	steers     []bool // by column: a flag such as --priority-from reads it, and it gives neither the key nor the id
 	linkNames  map[int]string
 	hidden     tally
 }

@@ -33,7 +33,7 @@ const (
 	differenceCount
 )
 
-// note has a place for the count and the first cell.
+// note returns the text for the user, as a format whose %v takes a cellTally.
 func (d difference) note() string {
 	return [differenceCount]string{
 		uncomputed:        "the workbook has formulas without a stored result, which are read as empty (%v); saving it in a spreadsheet program computes them",
@@ -71,7 +71,7 @@ func (set *differences) setIf(d difference, holds bool) {
 // cellTally counts the cells that a note is about.
 type cellTally struct{ cells, line, column int }
 
-// add takes a column from 0.
+// add counts one cell. Columns are numbered from 0.
 func (t *cellTally) add(line, column int) {
 	if t.cells++; t.cells == 1 {
 		t.line, t.column = line, column

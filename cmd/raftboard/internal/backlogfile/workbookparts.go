@@ -18,8 +18,9 @@ import (
 // errLongElement is a constant: an element of a part is longer than a row may be.
 var errLongElement = errors.New("an element is too long")
 
-// archive reads the parts of a workbook itself. The library shows merges, links, formulas and fonts only after
-// it has built the whole sheet in memory, and it takes a damaged sheet for a shorter one.
+// archive reads the parts of a workbook, which are the XML files in its zip archive, without the library
+// excelize. That library shows merges, links, formulas and fonts only after it has built the whole sheet in
+// memory, and it takes a damaged sheet for a shorter one.
 type archive struct {
 	parts        map[string]*zip.File // by name in lower case
 	main         string               // the name of workbook.xml

@@ -8,6 +8,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// This file reads the fonts and number formats of a workbook. It finds the cells whose stored value differs from
+// what the sheet shows, so that the user can be told of those differences (workbooknotes.go).
+
 // font has the properties that change what a text means.
 type font struct {
 	Strike *struct {
@@ -142,14 +145,18 @@ func (s cellStyle) ofNumber(n float64) (found differences) {
 	}
 	switch s.kind {
 	case "":
-		found.setIf(numberFormat, s.changesNumber || s.rounds && !survives('f', s.decimals) || math.Abs(n) < 1e15 && !survives('g', 15))
+		formatChangesIt := s.changesNumber || s.rounds && !survives('f', s.decimals)
+		// A spreadsheet shows at most 15 digits. Numbers from 1e15 on get a note of their own.
+		found.setIf(numberFormat, formatChangesIt || math.Abs(n) < 1e15 && !survives('g', 15))
 	case kindDuration:
 		found.setIf(partialDate, math.Abs(n) > lastDay)
 	case kindTime:
 		found.setIf(partialDate, n < 0 || n >= 1)
 	default:
 		const leapDay1900 = 60 // which only spreadsheets have
-		found.setIf(partialDate, s.partialDate || n < 1 || n > lastDay || math.Trunc(n) == leapDay1900 || s.kind == kindDate && n != math.Trunc(n))
+		isNoDate := n < 1 || n > lastDay || math.Trunc(n) == leapDay1900
+		hidesTime := s.kind == kindDate && n != math.Trunc(n)
+		found.setIf(partialDate, s.partialDate || isNoDate || hidesTime)
 	}
 	return found
 }

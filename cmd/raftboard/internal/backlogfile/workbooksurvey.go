@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// A survey is a pass over the XML of a workbook, before the library excelize reads its cells. It measures the rows,
+// collects merges, links and hidden cells, and counts the cells whose stored value differs from what the sheet shows.
+
 // bookSurvey has what the sheets of a workbook share.
 type bookSurvey struct {
 	*archive
@@ -30,7 +33,8 @@ func surveyBook(a *archive) (*bookSurvey, error) {
 			b.sheetParts[e.attribute("name")] = partName(a.main, relations[e.attribute("id")].target)
 		case "calcPr":
 			completed := e.attribute("calcCompleted")
-			b.stale = isTrue(e.attribute("fullCalcOnLoad")) || e.attribute("calcMode") == "manual" || completed != "" && !isTrue(completed)
+			wasCutShort := completed != "" && !isTrue(completed)
+			b.stale = isTrue(e.attribute("fullCalcOnLoad")) || e.attribute("calcMode") == "manual" || wasCutShort
 		case "styleSheet":
 			return e.decode(&b.styleSheet)
 		case "si":
