@@ -13,7 +13,8 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
-// suggest follows an error with the user's own line, corrected. It returns false if it had nothing to say.
+// suggest prints the user's own command line, corrected, after an error. It offers only a line that passes the
+// checks of its flags and arguments. It returns false if it had nothing to say.
 func (a *app) suggest(ctx context.Context, line *guess.Line, err error) bool {
 	refused, byBoard := errors.AsType[*exitcode.Refused](err)
 	mendable := byBoard && mend.Applies(refused.Result)

@@ -13,7 +13,8 @@ import (
 func (r Raw) Text() string {
 	var text string
 	value := bytes.TrimSpace(r)
-	if len(value) > 0 && (value[0] == '"' || value[0] == 'n') && json.Unmarshal(value, &text) == nil {
+	isStringOrNull := len(value) > 0 && (value[0] == '"' || value[0] == 'n')
+	if isStringOrNull && json.Unmarshal(value, &text) == nil {
 		return text
 	}
 	return string(value)

@@ -65,7 +65,7 @@ raftboard invite ci --boards default --keys 'claims/**' --ttl 24h`,
 	return c
 }
 
-// credential is nil for a join string.
+// credential checks the flags, and returns the credential of a login string. It returns nil for a join string.
 func (f *inviteFlags) credential(flags *pflag.FlagSet, args []string) (*boardpb.Credential, error) {
 	switch {
 	case !f.node && len(args) == 0:
@@ -173,7 +173,8 @@ func (a *app) explainStore(ctx context.Context) {
 	}
 }
 
-// warnOfUncertified does not refuse, because the same string works once a node has been restarted with the name.
+// warnOfUncertified warns of hosts in --address that no node's certificate names. It does not refuse them,
+// because the same string works once a node has been restarted with the name.
 func (a *app) warnOfUncertified(ctx context.Context, addresses []string) {
 	nodes := slices.Clone(a.g.Endpoints)
 	if members, err := a.remote.Conn.Cluster().Membership(ctx, false); err == nil {
@@ -190,12 +191,14 @@ func (a *app) warnOfUncertified(ctx context.Context, addresses []string) {
 	}
 }
 
-// signIn falls back on the node of this machine, so that the first invitation needs no flag.
+// signIn chooses the credential. If the user gave none, it falls back on the node of this machine, so that the
+// first invitation needs no flag.
 func (a *app) signIn(ctx context.Context) error {
 	if a.g.DataDir != "" {
 		a.awaitNode(ctx, a.g.DataDir)
 	}
-	if a.g.DataDir != "" || a.g.HasCredential() || a.g.Profile != "" && a.g.Profile != profile.None {
+	namesProfile := a.g.Profile != "" && a.g.Profile != profile.None
+	if a.g.DataDir != "" || a.g.HasCredential() || namesProfile {
 		return a.remote.SignIn()
 	}
 	hasEndpoints := a.console.Command.Flags().Changed("endpoints")
@@ -239,10 +242,11 @@ func (a *app) signedInBy() string {
 }
 
 // directoryWithin is how long a node that was just started may take to create its directory, unless --timeout is given.
-// A mistyped name costs as much.
+// A user who mistypes the directory waits this long for the error.
 const directoryWithin = 3 * time.Second
 
-// awaitNode gives a node that has only just started the time to listen, and to be elected. Signing in reports one that does not.
+// awaitNode gives a node that has only just started the time to listen, and to be elected. If it never does,
+// the sign-in that follows reports that.
 func (a *app) awaitNode(ctx context.Context, dir string) {
 	a.g.AwaitFirstLeader()
 	ctx, cancel := context.WithTimeout(ctx, a.g.Timeout)
@@ -257,8 +261,9 @@ func (a *app) awaitNode(ctx context.Context, dir string) {
 			return
 		}
 		_, missing := os.Stat(dir)
-		hopeless := err != nil && !errors.Is(err, fs.ErrNotExist) || missing != nil && time.Since(began) > directoryWithin && !a.g.Typed("timeout")
-		if hopeless || concurrent.Sleep(ctx, 100*time.Millisecond) != nil {
+		unreadable := err != nil && !errors.Is(err, fs.ErrNotExist)
+		dirOverdue := missing != nil && time.Since(began) > directoryWithin && !a.g.Typed("timeout")
+		if unreadable || dirOverdue || concurrent.Sleep(ctx, 100*time.Millisecond) != nil {
 			return
 		}
 	}

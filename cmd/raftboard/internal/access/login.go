@@ -151,9 +151,12 @@ func describeLogin(ctx context.Context, cfg client.Config) (p profile.Profile, y
 // nameProfile chooses the name, and returns what the user must be told about it. Only the flag --profile
 // replaces the login of another cluster or principal, whose token may exist nowhere else.
 func (a *app) nameProfile(p *profile.Profile) (remark string, err error) {
+	// holder describes the other login that a profile holds. It returns "" if the new login may take the name.
 	holder := func(name string) string {
 		old, err := a.store.Read(name)
-		if _, absent := os.Lstat(old.Dir); absent != nil || errors.Is(err, profile.ErrMissing) || err == nil && sameLogin(old, *p) {
+		_, absent := os.Lstat(old.Dir)
+		isFree := absent != nil || errors.Is(err, profile.ErrMissing)
+		if isFree || err == nil && sameLogin(old, *p) {
 			return "" // Save reports a directory that cannot be entered
 		}
 		if err != nil { // a newer release may have written it

@@ -48,7 +48,7 @@ func CompleteProfiles(*cobra.Command, []string, string) ([]string, cobra.ShellCo
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// meant is the profile of the argument, or else the one in use.
+// meant returns the name of the profile that a command is about: its argument, or else the profile in use.
 func (a *app) meant(args []string) (string, error) {
 	if len(args) > 0 && args[0] == "" { // an unset variable of a script must not mean the current profile
 		return "", exitcode.Usagef("raftboard profile list", "the profile's name is empty")

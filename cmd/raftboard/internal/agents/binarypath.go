@@ -8,8 +8,9 @@ import (
 
 const binaryName = "raftboard"
 
-// lastingPath names this program as PATH or its user does. os.Executable follows links, and package managers link
-// into a folder that the next upgrade removes.
+// lastingPath returns a path to this program that survives an upgrade: the one on PATH, or the one that the
+// user typed. os.Executable is only the fallback, because it follows links, and package managers link into a
+// folder that the next upgrade removes.
 func lastingPath() (string, error) {
 	binary, err := os.Executable()
 	if err != nil {

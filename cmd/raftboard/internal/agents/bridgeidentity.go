@@ -14,7 +14,9 @@ import (
 	"raftboard/internal/gateway/lease"
 )
 
-// adoptItem returns the lease of the worker that started the agent, or nil if there is none. It then lets the
+// This file decides whom the bridge acts as. The bridge is "raftboard mcp", which an agent's host starts as its MCP server.
+
+// adoptItem returns the lease of the worker that started the agent, or nil if there is none. With a lease, it lets the
 // worker's variables win over the flags, because one configuration serves agents with and without a worker, and
 // only the worker's name on the worker's board can use that lease.
 func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
@@ -32,8 +34,10 @@ func (a *app) adoptItem(fs *pflag.FlagSet) (*lease.Handle, error) {
 		f := fs.Lookup(name)
 		_, passed := os.LookupEnv(cli.VariableOf(f))
 		value := cli.Getenv(cli.VariableOf(f))
-		// A host may drop empty variables, and half of one identity does not go with half of another.
-		if value != "" || passed && name != "board" || hasCredential && slices.Contains(identity, name) {
+		workerSetsIt := value != "" || passed && name != "board"
+		// A host may drop empty variables. If the worker has a credential, the other flags of the identity are
+		// cleared all the same, so that parts of two identities are never mixed.
+		if workerSetsIt || hasCredential && slices.Contains(identity, name) {
 			if err := f.Value.Set(value); err != nil {
 				return nil, err
 			}

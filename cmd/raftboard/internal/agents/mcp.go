@@ -19,7 +19,8 @@ import (
 	"raftboard/internal/login/invite"
 )
 
-// mcpOptions are the flags that the bridge and its configuration share.
+// mcpOptions are the flags that "mcp" and "mcp config" share. "mcp" runs the bridge: a local MCP server that
+// an agent's host starts, and that passes the agent's tool calls on to the cluster.
 type mcpOptions struct{ toolsets, agent string }
 
 func (o *mcpOptions) declare(fs *pflag.FlagSet) {
@@ -115,8 +116,10 @@ func (a *app) newBridge(ctx context.Context, o mcpOptions, fs *pflag.FlagSet) (*
 	return bridge, nil
 }
 
-// explainToHost serves tools that name the cause until the input ends, and then returns it. Hosts hide the error of a
-// server that exits, and Codex does not start at all. Under a worker that is right, because the attempt must fail.
+// explainToHost is for a bridge that cannot start. It serves tools that answer with the cause until the input
+// ends, and then returns the cause. It does not exit at once, because hosts hide the error of a server that
+// exits, and Codex then does not start at all. Under a worker it does return at once, because the attempt must
+// fail.
 func (a *app) explainToHost(ctx context.Context, o mcpOptions, cause error) error {
 	if a.console.StdinTerminal || cli.Getenv("RAFTBOARD_LEASE") != "" {
 		return cause

@@ -111,17 +111,19 @@ func (a *app) printMCPConfig(ctx context.Context, host mcpconfig.Host, o mcpConf
 	p := a.g.ProfileInUse()
 	// The host would send the token to any server at --url, whereas the command line sends it only to the profile's cluster.
 	foreign := p != nil && !a.g.Typed("profile") && !slices.ContainsFunc(p.URLs, func(own string) bool { return sameServer(own, o.url) })
-	if server.Token && p != nil && !foreign && a.g.TokenFile == p.TokenFile() {
+	needsProfileToken := server.Token && p != nil && a.g.TokenFile == p.TokenFile()
+	if needsProfileToken && !foreign {
 		file := hint.Quote(p.TokenFile())
 		a.console.Warn("the host cannot read the profile %s, so before you start it: %s", p.Name,
 			hint.Local.Choose("export RAFTBOARD_TOKEN=$(cat "+file+")", "$env:RAFTBOARD_TOKEN = Get-Content -LiteralPath "+file))
 	} else if server.Token {
 		a.console.Warn("%s before you start the host", hint.Local.Choose("export RAFTBOARD_TOKEN", "set $env:RAFTBOARD_TOKEN"))
 	}
-	if server.Token && foreign && a.g.TokenFile == p.TokenFile() {
+	if needsProfileToken && foreign {
 		a.console.Warn("note: --url names no node of the profile %s; if it leads to that cluster, add --profile %[1]s to see where the token is", p.Name)
 	}
-	if o.url != "" && a.g.TLS.CA != "" && (!foreign || a.g.TLS.CA != p.CAFile()) {
+	caIsOfOtherCluster := foreign && a.g.TLS.CA == p.CAFile()
+	if o.url != "" && a.g.TLS.CA != "" && !caIsOfOtherCluster {
 		a.console.Warn("the host must trust the nodes: %s", hint.Local.Export(host.CAVariable, cli.FromRoot(a.g.TLS.CA)))
 	}
 	if o.agent != "" {
@@ -142,7 +144,10 @@ func (o mcpConfigOptions) config(host mcpconfig.Host, server mcpconfig.Server) (
 func sameServer(one, other string) bool {
 	a, errA := url.Parse(one)
 	b, errB := url.Parse(other)
-	return errA == nil && errB == nil && a.Scheme == b.Scheme && strings.EqualFold(a.Host, b.Host)
+	if errA != nil || errB != nil {
+		return false
+	}
+	return a.Scheme == b.Scheme && strings.EqualFold(a.Host, b.Host)
 }
 
 // bridgeCommand repeats the flags of this command line. Its paths are absolute, because a host has
@@ -186,9 +191,16 @@ func (a *app) profileToPin() string {
 	return ""
 }
 
+// isBareHTTPURL tells whether u is an http or https address without a user, a query or a fragment.
+func isBareHTTPURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	hasExtras := u.User != nil || u.RawQuery+u.Fragment != ""
+	return isHTTP && u.Host != "" && !hasExtras
+}
+
 func (a *app) httpServer(o mcpConfigOptions) (mcpconfig.Server, error) {
 	u, err := url.Parse(o.url)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery+u.Fragment != "" {
+	if err != nil || !isBareHTTPURL(u) {
 		return mcpconfig.Server{}, exitcode.Usagef("--url http://127.0.0.1:8972", "--url must be an http or https address without a password or a query")
 	}
 	if u.Scheme == "http" && a.g.Token+a.g.TokenFile != "" {

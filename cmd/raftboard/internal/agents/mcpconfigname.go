@@ -12,7 +12,12 @@ import (
 // answer forbidden. A host that calls --url may get another token, so that case gets only a warning.
 func (a *app) checkLoginMayActAs(ctx context.Context, o mcpConfigOptions) error {
 	p, name := a.g.ProfileInUse(), a.g.AsName()
-	if p == nil || a.g.TokenFile != p.TokenFile() || name == "" || name == p.Principal || o.hook && o.url == "" {
+	if p == nil || a.g.TokenFile != p.TokenFile() {
+		return nil
+	}
+	actsAsOther := name != "" && name != p.Principal
+	hookCallsBridge := o.hook && o.url == "" // the bridge has a configuration of its own
+	if !actsAsOther || hookCallsBridge {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.g.Timeout)

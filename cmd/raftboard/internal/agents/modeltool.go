@@ -14,21 +14,28 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
-// useTool runs a model's call, and adds the news to the answer.
+// useTool runs a model's tool call for "raftboard tool". It adds the agent's news, such as unread messages, to
+// the answer.
 func (a *app) useTool(ctx context.Context, b *client.Board, name string, input []byte) (*client.Observation, error) {
 	agent := &toolset.Agent{Loops: &lease.Loops{}, Dir: ".", Caller: lease.Caller{Client: a.remote.Conn, Board: a.g.Board, Bound: b, Loop: a.g.Loop}}
-	// Under --require-finish the tools serve the worker's one item, as those of the bridge do. Other jobs may claim more keys.
+	// Under --require-finish the tools serve the worker's one item, as those of "raftboard mcp" do. Other jobs may
+	// claim more keys.
 	item, err := lease.Parse(cli.Getenv("RAFTBOARD_LEASE"))
-	if err == nil && item.Loop == a.g.Loop && (cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" || completesWithFiles(item, name, input)) {
+	inWorkersLoop := err == nil && item.Loop == a.g.Loop
+	if inWorkersLoop && (cli.Getenv("RAFTBOARD_REQUIRE_FINISH") == "true" || completesWithFiles(item, name, input)) {
 		agent.Item, agent.Outputs = &item, new(outputs).upload
 	}
 	return agent.WithNews(ctx, name, input, func(ctx context.Context) (*client.Observation, error) { return a.runTool(ctx, agent, name, input) })
 }
 
+// completesWithFiles tells whether a call completes the worker's item while RAFTBOARD_OUT has files to attach.
 func completesWithFiles(item lease.Handle, tool string, input []byte) bool {
 	var call struct{ Lease, Action string }
-	return tool == "bb_finish" && json.Unmarshal(input, &call) == nil && call.Action == "complete" && call.Lease == item.String() &&
-		len(job.ListFiles(cli.Getenv("RAFTBOARD_OUT"))) > 0
+	if tool != "bb_finish" || json.Unmarshal(input, &call) != nil {
+		return false
+	}
+	completesItem := call.Action == "complete" && call.Lease == item.String()
+	return completesItem && len(job.ListFiles(cli.Getenv("RAFTBOARD_OUT"))) > 0
 }
 
 // runTool lets the client's own tools bypass the catalog, which would cut their waits short.

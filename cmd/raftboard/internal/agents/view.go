@@ -71,7 +71,8 @@ raftboard view 'facts/*' --pin plan --limit-tokens 500 --as lead`,
 	return c
 }
 
-// whyEmpty asks for the bare count of a view with the caller's own entries.
+// whyEmpty explains an empty view. It asks for the smallest view that includes the caller's own entries, to
+// see whether there are any.
 func whyEmpty(ctx context.Context, b *client.Board, q *wirepb.ViewQuery, opts client.ReadOptions) string {
 	all, _, err := b.View(ctx, &wirepb.ViewQuery{Subscribe: q.Subscribe, Pinned: q.Pinned, About: q.About, Mine: true, LimitTokens: view.MinTokens}, opts)
 	switch {

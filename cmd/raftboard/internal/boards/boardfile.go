@@ -49,7 +49,7 @@ raftboard board snapshot vega --to vega.jsonl`,
 	return c
 }
 
-// replayHint is for a name that is taken.
+// replayHint ends the error for a file that exists already.
 func replayHint(path string) string {
 	return "; raftboard board replay " + hint.Quote(path) + " shows what it is"
 }
@@ -57,7 +57,8 @@ func replayHint(path string) string {
 // exporter is Export or ExportStale of a board.
 type exporter func(context.Context, io.Writer) (client.Exported, error)
 
-// exportOf is a board as the content of a file. Its check proves the digest and fills in head.
+// exportOf returns a board's export as the content of a file. The content's Check verifies the digest and
+// fills in head.
 func (a *app) exportOf(ctx context.Context, export exporter, head *savedBoard) userfile.Content {
 	return userfile.Content{Write: func(w io.Writer) error {
 		_, err := export(ctx, w)
@@ -83,8 +84,9 @@ func (a *app) saveExport(ctx context.Context, export exporter, path string, comp
 	return a.console.PrintSaved(path, a.exportObject(path, head), exportLine(path, head, "saved"))
 }
 
-// closeBoard cannot be undone, so it saves the open board first. The final state then replaces that copy.
-// Standard output can be written only once, which must be after the last write to the board.
+// closeBoard closes a board and saves it. Closing cannot be undone, so a file first gets a copy of the open
+// board, which the final state then replaces. Standard output can be written only once, so it gets only the
+// final state.
 func (a *app) closeBoard(ctx context.Context, c *client.Client, name, path string, compress *compression) error {
 	var head savedBoard
 	export, toFile := compress.of(a.exportOf(ctx, c.Board(name).Export, &head)), !userfile.IsStdout(path)

@@ -74,12 +74,16 @@ func (f *schemaFile) applyFileRate() error {
 		return nil
 	}
 	var rate []uint32
-	if err := f.FileRate.Decode(&rate); err != nil || len(rate) != 2 || rate[0] == 0 || rate[1] == 0 || rate[1] > state.MaxFileWindowMs/1000 {
+	if err := f.FileRate.Decode(&rate); err != nil || len(rate) != 2 || !isFileRate(rate[0], rate[1]) {
 		return cli.Refusal(boardpb.Code_CODE_BAD_REQUEST, fmt.Sprintf("file_rate (line %d) is a list of writes and seconds, at most %d, or null",
 			f.FileRate.Line, state.MaxFileWindowMs/1000), "file_rate: [60, 60]")
 	}
 	f.FileWrites, f.FileWindowMS = rate[0], units.Millis(rate[1]*1000)
 	return nil
+}
+
+func isFileRate(writes, seconds uint32) bool {
+	return writes > 0 && seconds > 0 && seconds <= state.MaxFileWindowMs/1000
 }
 
 // readSchema reads the file of --schema. A member it does not know is an error with its line.

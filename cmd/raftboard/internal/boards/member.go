@@ -14,7 +14,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// memberCommand groups the verbs of those who share the files of a board.
+// memberCommand groups the commands about members: the agents that have registered on a board.
 func (a *app) memberCommand() *cobra.Command {
 	return cli.Noun(cli.Verb{Use: "member", Short: "Register agents, and see who is at work",
 		Long: `A member is an agent that has registered on the board. "raftboard wait" tells others when it ends.`,
@@ -23,7 +23,7 @@ raftboard member list`},
 		a.memberStartCommand(), a.memberEndCommand(), a.memberListCommand())
 }
 
-// member registers a member and prints the answer.
+// member sends a member's start or end, and prints the answer.
 func (a *app) member(ctx context.Context, did string, cmd *boardpb.Command) error {
 	r, err := a.remote.Apply(ctx, cmd)
 	if err != nil {
@@ -70,7 +70,7 @@ that it never asked for its tools.`,
 		Run:     func(ctx context.Context, _ []string) error { return a.printMembers(ctx) }})
 }
 
-// printMembers is also what stats --members shows (SPEC SM-48).
+// printMembers serves both member list and stats --members.
 func (a *app) printMembers(ctx context.Context) error {
 	b, err := a.remote.Board(ctx)
 	if err != nil {

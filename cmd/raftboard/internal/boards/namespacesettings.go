@@ -36,8 +36,8 @@ func namespaceSettings() []namespaceSetting {
 	}
 }
 
-// changeNamespaces takes NAME for every leased namespace, or PATTERN:NAME for those that the pattern names.
-// It tells whether the name is that of such a setting.
+// changeNamespaces sets a number of some namespaces. The target is NAME for every leased namespace, or
+// PATTERN:NAME for those that the pattern names. known is false if NAME is no setting of namespaces.
 func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string, n uint64) (known bool, err error) {
 	pattern, name, some := strings.Cut(target, ":")
 	if !some {
@@ -45,7 +45,7 @@ func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string,
 	}
 	all := namespaceSettings()
 	i := slices.IndexFunc(all, func(q namespaceSetting) bool { return q.name == name })
-	if i < 0 || all[i].anyMode && !some { // that one is the board's own
+	if i < 0 || all[i].anyMode && !some { // without a pattern, max_value_bytes is the board's limit
 		return false, nil
 	}
 	if n > all[i].most {
@@ -72,7 +72,8 @@ func changeNamespaces(con *cli.Console, s *boardpb.BoardSettings, target string,
 func names(pattern string, ns *boardpb.Namespace) bool {
 	given, why := state.ParsePattern(pattern)
 	own, _ := state.ParsePattern(ns.GetPattern())
-	return pattern == ns.GetPattern() || why == "" && strings.HasSuffix(pattern, "**") && given.Covers(own)
+	isRecursive := why == "" && strings.HasSuffix(pattern, "**")
+	return pattern == ns.GetPattern() || isRecursive && given.Covers(own)
 }
 
 // declareNamespace takes PATTERN:mode, PATTERN:writer and PATTERN:purpose. The mode adds the namespace if the

@@ -19,7 +19,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// whatARestoreDoes is said by both verbs that restore.
+// whatARestoreDoes is the help text that snapshot restore and board import share.
 const whatARestoreDoes = `A restored board gets a new identity, called its incarnation. Its loops have ended, held items are
 free, and lease handles and cursors from before are refused. If the store lacks attached files, the
 command names them after the restore, and exits with 1. Schedules are paused until you resume them.`
@@ -104,8 +104,8 @@ raftboard board import juno.jsonl --yes`,
 	return c
 }
 
-// sameCluster refuses a snapshot of another cluster that nobody asked for: no node that it names,
-// or that led, is one of this cluster's.
+// sameCluster refuses a snapshot of another cluster, unless other is set by --new-cluster. A snapshot is of
+// this cluster if it names one of this cluster's nodes, as a member or as an earlier leader.
 func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, other bool) error {
 	if other {
 		return nil
@@ -127,7 +127,7 @@ func (a *app) sameCluster(ctx context.Context, header *boardpb.SnapshotHeader, o
 	return exitcode.Usagef("say so with --new-cluster", "the snapshot is of another cluster: none of its nodes is a node of this one")
 }
 
-// restore replaces boards one after the other, after it said which.
+// restore asks for confirmation of its plan, and then replaces the boards one after the other.
 func (a *app) restore(ctx context.Context, c *client.Client, file savedFile, boards []*storedBoard, credentials []*boardpb.CredentialPut, yes cli.ConfirmFlags) error {
 	answer, err := c.Boards(ctx)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// MissingCredentials leaves out those that the cluster has a record of, so a revoked one stays revoked. It also leaves out
-// join strings, which were made for another cluster and would hand out the key of this one's authority.
+// MissingCredentials returns the valid credentials of a snapshot that a restore may add to the live cluster.
+// It leaves out those that the cluster has a record of, so a revoked one stays revoked. It also leaves out
+// join strings, which were made for another cluster and would hand out the key of this cluster's authority.
 func MissingCredentials(saved, live *boardpb.ClusterRecord) []*boardpb.CredentialPut {
 	known := map[string]bool{}
 	for _, c := range live.GetCredentials() {

@@ -20,7 +20,8 @@ const (
 	raiseDiskBudget   = "give the nodes larger volumes, or raise the budget with {disk-budget} if they have the space"
 )
 
-// budgetForecast compares one budget with what all boards will count against it after a restore.
+// budgetForecast compares the cluster's memory budget or its disk budget with what all boards will take after
+// a restore.
 type budgetForecast struct {
 	budget uint64 // 0 if the cluster has none
 	limit  uint64 // how far a restore may fill it
@@ -59,7 +60,8 @@ func (f budgetForecast) outcome() string {
 	return "the restore will probably fail"
 }
 
-// warnBeyondBudgets does not refuse, because only the nodes can decide whether the reserves take the boards.
+// warnBeyondBudgets warns of a restore that exceeds a budget. It does not refuse it, because a restore may
+// also use reserves beyond the budget, and only the nodes can decide whether those suffice.
 func (a *app) warnBeyondBudgets(f restoreForecast) {
 	if outcome := f.disk.outcome(); outcome != "" {
 		a.console.Suggest("warning: the boards will take $size, which is more than the disk budget of $budget, so $outcome; "+raiseDiskBudget,

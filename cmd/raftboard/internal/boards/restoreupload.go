@@ -22,12 +22,13 @@ type upload struct {
 	client *client.Client
 	there  map[string]*wirepb.BoardRow // the boards that the cluster had before
 
-	restorer   *client.Restorer // of the board that is being sent, like the next three
+	// These are about the board that is being sent.
+	restorer   *client.Restorer
 	refs       references
-	sent, told uint64
+	sent, told uint64 // the bytes so far, and at the last note of progress
 
 	restored  render.View
-	withFiles []string
+	withFiles []string // the restored boards that refer to attached files
 }
 
 func newUpload(a *app, c *client.Client, there map[string]*wirepb.BoardRow) *upload {

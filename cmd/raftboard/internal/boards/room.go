@@ -93,7 +93,8 @@ func (a *app) printBudgets(ctx context.Context) {
 	}
 }
 
-// howToRemove names the commands by which an operator frees a use. A deleted value stays as history until a compaction.
+// howToRemove names the commands by which an operator frees the room of one row of stats --room. A deleted
+// value stays as history until a compaction.
 func (a *app) howToRemove(ctx context.Context, u *wirepb.RoomUse, rev uint64) string {
 	switch {
 	case u.GetNamespace() == state.TranscriptUse && u.GetLargestKey() == "":

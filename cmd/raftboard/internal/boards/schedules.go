@@ -7,7 +7,8 @@ import (
 	"raftboard/internal/format/triggertext"
 )
 
-// notePausedSchedules follows a fork or a restore. That has succeeded, so an error here would mislead.
+// notePausedSchedules tells the user that a fork or a restore has left the board's schedules paused. It
+// ignores errors, because the fork or restore itself has succeeded.
 func (a *app) notePausedSchedules(ctx context.Context, board string) {
 	c, err := a.remote.Connect(ctx)
 	if err != nil {

@@ -39,7 +39,8 @@ func settingsText(s *boardpb.BoardSettings) string {
 	return strings.Join(append(lines, namespaceSettingLines(s)...), "\n")
 }
 
-// ChangeSettings takes NAME=VALUE, where a size or a duration may have a unit; 0 is the default.
+// ChangeSettings applies arguments of the form NAME=VALUE to s. A size or a duration may have a unit, and 0
+// restores the default.
 func ChangeSettings(con *cli.Console, s *boardpb.BoardSettings, args []string) error {
 	for _, arg := range args {
 		name, value, is := strings.Cut(arg, "=")
@@ -107,7 +108,7 @@ func parseSetting(name, value string) (uint64, error) {
 	return n, nil
 }
 
-// surfaces reads the names of those that a board is without.
+// surfaces parses the features that without= turns off on a board, such as phases and files.
 func surfaces(words []string) (out []boardpb.Surface, err error) {
 	if out, err = jsonform.ParseSurfaces(words); err != nil {
 		return nil, exitcode.Usagef("without=phases,files", "%v", err)

@@ -130,8 +130,10 @@ func reclaimNote(s *wirepb.StatsAnswer) string {
 	return fmt.Sprintf("%d leases ran out, no holder was heard from afterwards: workers died", c.GetExpiries())
 }
 
-// addFlagsToAdvice words the advice for this call. An older node sends no wordings, so this program makes the one
-// that removes data by itself. If that fails, the advice ends with a note that names the flags.
+// addFlagsToAdvice rewrites the node's advice so that its commands carry the flags of this call, such as
+// --board. For that, the node sends each text's template, its wording. An older node sends none, so this
+// program builds the one for the advice that removes data. If that fails, the advice ends with a note that
+// names the flags.
 func (a *app) addFlagsToAdvice(ctx context.Context, s *wirepb.StatsAnswer) {
 	wordings := s.GetAdviceWordings()
 	if len(wordings) < len(s.GetAdvice()) {

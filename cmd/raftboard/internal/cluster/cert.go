@@ -64,8 +64,9 @@ raftboard cert issue --ca pki --out pki --name worker-1 --client --ttl 24h`,
 		Args: cobra.NoArgs,
 		Run: func(context.Context, []string) error {
 			r.Nodes = !client
+			isPlainFileName := r.Name != "" && r.Name == filepath.Base(r.Name) && !strings.HasPrefix(r.Name, ".")
 			switch {
-			case r.Name == "" || r.Name != filepath.Base(r.Name) || strings.HasPrefix(r.Name, ".") || r.Name == certs.AuthorityName:
+			case !isPlainFileName || r.Name == certs.AuthorityName:
 				return exitcode.Usagef("--name n1", "--name %q cannot name a certificate and its files", r.Name)
 			case r.Nodes && len(r.Hosts) == 0:
 				return exitcode.Usagef("--host n1,127.0.0.1", "a node needs --host: the names and addresses that it is dialled by")
@@ -105,7 +106,7 @@ func (a *app) warnOfLongLife(r certs.Request) {
 	}
 }
 
-// keepPair writes a pair and shows what was made.
+// keepPair writes a certificate and its key to dir, and shows the certificate.
 func (a *app) keepPair(pair certs.Pair, dir, name string, force bool) error {
 	at, err := pair.Write(dir, name, force)
 	if errors.Is(err, fs.ErrExist) {
@@ -158,7 +159,7 @@ func (a *app) showCertificates(path string) error {
 	return a.console.Out.Print(v)
 }
 
-// goodFor says what a certificate opens.
+// goodFor says what a certificate may be used for.
 func goodFor(c *x509.Certificate) string {
 	uses := func(u x509.ExtKeyUsage) bool {
 		return slices.Contains(c.ExtKeyUsage, u) || slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny) || len(c.ExtKeyUsage) == 0

@@ -71,7 +71,8 @@ func ensureAuthority(caFile, bundle string) (*certs.Authority, error) {
 		return authority, authority.WriteBundle(bundle)
 	}
 	own, ownErr := certs.Read(caFile)
-	if errors.Is(err, fs.ErrNotExist) || bundleErr == nil && ownErr == nil && !slices.ContainsFunc(trusted, own[0].Equal) {
+	trustsAnother := bundleErr == nil && ownErr == nil && !slices.ContainsFunc(trusted, own[0].Equal)
+	if errors.Is(err, fs.ErrNotExist) || trustsAnother {
 		return nil, exitcode.Usagef("restore that authority, or delete "+bundle+" and give every client the new one",
 			"%s trusts an authority that is not in %s", bundle, dir)
 	}

@@ -156,7 +156,8 @@ func statusTitle(s *wirepb.StatusResponse) string {
 		term, render.Duration(up))
 }
 
-// statusRest is what stands below the table: boards, holds that look stuck, warnings.
+// statusRest prints what follows the table of nodes: the cluster's state, its boards, expired leases and
+// warnings.
 func (a *app) statusRest(ctx context.Context, s *wirepb.StatusResponse) error {
 	w := render.Document(a.console.Stdout, a.console.StdoutTerminal)
 	if s.GetCluster().GetLeaderTerm() != 0 { // a node that has applied nothing does not know the level
@@ -218,7 +219,8 @@ func (a *app) stuckHolds(ctx context.Context) {
 	}
 }
 
-// nodeTable is one row a node. ADDRESS is what --endpoints takes. LAG counts the entries a node has not applied of those the furthest one has.
+// nodeTable has a row for each node. ADDRESS is what --endpoints takes. LAG is how many log entries a node is
+// behind the node that has applied the most.
 func nodeTable(nodes []*wirepb.NodeState, leader string) *render.Table {
 	t := &render.Table{Columns: render.Cols("NODE", "ADDRESS", "STATE", "VERSION", "APPLIED", "LAG", "LAST CONTACT",
 		"STATE SIZE", "LOG SIZE",

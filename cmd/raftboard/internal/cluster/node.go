@@ -50,7 +50,7 @@ func leaderOf(nodes []*wirepb.NodeState) string {
 	return ""
 }
 
-// operate makes one call of the operators' face and prints what it says.
+// operate makes one call of the cluster's admin API about a node, and prints its message.
 func (a *app) operate(ctx context.Context, name string, call func(*client.Cluster) (string, error)) error {
 	c, err := a.remote.Cluster(ctx)
 	if err != nil {

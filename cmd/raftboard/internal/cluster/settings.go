@@ -127,7 +127,8 @@ type settingsChange struct {
 	memory, disk *uint64 // the budgets; 0 is auto
 }
 
-// parseSettings hands attachment_grace to its flag.
+// parseSettings reads the NAME=VALUE arguments. It stores attachment_grace in the flag --attachment-grace, and
+// not in change.
 func parseSettings(args []string, flags *pflag.FlagSet) (change settingsChange, err error) {
 	for _, arg := range args {
 		switch name, value, _ := strings.Cut(arg, "="); name {

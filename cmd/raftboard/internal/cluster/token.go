@@ -14,7 +14,7 @@ import (
 	"raftboard/internal/format/jsonform"
 )
 
-// tokenCommand is for who may come in where a server checks credentials.
+// tokenCommand manages the credentials that a cluster with authentication accepts.
 func (a *app) tokenCommand() *cobra.Command {
 	return cli.Noun(cli.Verb{Use: "token", Short: "Create and revoke the credentials of callers",
 		Example: `raftboard token create worker-1 --role worker

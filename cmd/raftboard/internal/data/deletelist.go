@@ -91,7 +91,8 @@ func (a *app) noteQueues(ctx context.Context, pattern string) {
 	}
 }
 
-// previewDelete shows what a pattern matches. Unless that is all that was asked for, it refuses the pattern as bad_key, which scripts rely on.
+// previewDelete shows what a pattern matches, and deletes nothing. Without dryRun, the user has left out
+// --yes, so it also refuses the pattern as bad_key, which scripts rely on.
 func (a *app) previewDelete(ctx context.Context, pattern string, dryRun bool) error {
 	matched, first := 0, []string{}
 	table := &render.Table{Columns: render.Cols("KEY", "VERSION", "TIME", "AUTHOR", "BYTES")}

@@ -167,7 +167,7 @@ func (d *dumper) lease(l *boardpb.Lease, now int64) error {
 		return d.document.leases.Add(render.From(o))
 	}
 	if d.a.console.Out.Form != render.FormLines && d.a.console.Out.Form != render.FormTemplate {
-		return nil // people read claims
+		return nil // people see leases with the command claims
 	}
 	return d.a.console.Out.Stream(append(render.Obj("type", "lease"), render.From(o)...), l.GetKey(), nil, nil)
 }

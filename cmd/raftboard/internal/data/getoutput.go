@@ -14,7 +14,7 @@ type getOutput struct {
 	list        *spool.List // of -o json in parts
 }
 
-// makeRoom comes before each row.
+// makeRoom must be called before each row is added. It prints the rows so far if they take too much memory.
 func (o *getOutput) makeRoom(valueBytes int) (err error) {
 	const rowBytes = 1 << 10
 	if o.bytes >= heldBytes {

@@ -36,12 +36,14 @@ raftboard work claims/noisy --until-empty -- sh -c 'echo loading >&2'
 raftboard logs claims/noisy -f`,
 		Args: cobra.ExactArgs(1),
 		Run: func(ctx context.Context, args []string) error {
-			switch given := c.Flags().Changed; {
-			case dir != "" && (given("attempt") || given("gen")):
+			given := c.Flags().Changed
+			choosesAttempt := given("attempt") || given("gen")
+			switch {
+			case dir != "" && choosesAttempt:
 				return exitcode.Usagef("leave out --attempt and --gen", "--download fetches the files of the last failed attempt, because the board keeps no others")
 			case given("attempt") && given("gen"):
 				return exitcode.Usagef("leave out one of them", "--attempt and --gen exclude each other")
-			case (given("attempt") || given("gen")) && q.Attempt == 0 && q.Generation == 0:
+			case choosesAttempt && q.Attempt == 0 && q.Generation == 0:
 				return exitcode.Usagef("leave it out for the newest attempt", "attempts and generations begin at 1")
 			}
 			b, err := a.remote.Board(ctx)
@@ -105,7 +107,7 @@ type logPrinter struct {
 	follow  bool
 
 	last    *wirepb.LogsAnswer
-	printed bool  // something of the attempt of last
+	printed bool  // some output of the current attempt has been printed
 	midLine bool  // the output does not end with a line break
 	failed  error // of the first write that failed
 }
@@ -173,7 +175,8 @@ func (p *logPrinter) printText(log *wirepb.LogsAnswer) {
 			p.note(caveat)
 		}
 	}
-	if begins && !p.printed && len(caveats) == 0 && (!p.follow || !log.More) {
+	showedNothing := begins && !p.printed && len(caveats) == 0
+	if moreMayCome := p.follow && log.More; showedNothing && !moreMayCome {
 		p.note(attempttext.Silence(now))
 	}
 	if earlier := attempttext.LastToPrint(log); p.last == nil && !p.printed && earlier != nil {

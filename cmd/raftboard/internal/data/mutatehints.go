@@ -13,6 +13,8 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
+// This file words the hints for a mutate command that has failed. Most are the user's own command line, corrected.
+
 // line returns the command line of this mutation, for a hint.
 func (m *mutation) line() string {
 	words := []string{m.console.Hint("{mutate $key}", m.key)}

@@ -15,8 +15,10 @@ import (
 	"raftboard/internal/system/platform"
 )
 
-// A process has its turn on a key while a file that it has created exists. That works on every system, and leaves nothing behind.
-// Turns only spare conflicts: the version of each write keeps the value right, even if two processes take over an abandoned turn at once.
+// The mutate commands of one user on one machine take turns on a key. A process has its turn while a lock file
+// that it has created exists. That works on every system, and leaves nothing behind. Turns only avoid
+// conflicts: each write checks the key's version, so the value stays right even if two processes take over an
+// abandoned turn at once.
 const (
 	// abandonedAfter is how long a file outlasts the last sign of life of its process.
 	abandonedAfter = 5 * time.Second
@@ -45,7 +47,7 @@ func takeTurn(ctx context.Context, path string, isSlow func()) (leave func(), er
 		}
 		if waited := time.Since(began); waited > longestTurnWait {
 			err = fmt.Errorf("no turn came within %v", longestTurnWait)
-		} else if err == nil { // a long line asks less often
+		} else if err == nil { // the longer a process has waited, the less often it polls
 			err = concurrent.Sleep(ctx, rand.N(min(10*time.Millisecond+waited/20, 200*time.Millisecond)))
 		}
 	}

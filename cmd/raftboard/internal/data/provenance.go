@@ -58,7 +58,7 @@ func (a *app) sayFirstReason(ctx context.Context, ref, reason string) error {
 	return nil // what was asked for is done
 }
 
-// versionRef names a version of a key, or a message, which has one.
+// versionRef returns KEY@VERSION. With version 0, as for a message, it returns the key alone.
 func versionRef(key string, version uint64) string {
 	if version == 0 {
 		return key

@@ -122,7 +122,7 @@ func (a *app) get(ctx context.Context, keys []string, f getFlags) error {
 		}
 		e := answer.GetEntry()
 		if shown == 0 {
-			shown = read.Rev // later keys may show more: a version twice is better than one that is missing
+			shown = read.Rev // --watch starts here: a later key may then show a version twice, but none is missed
 		}
 		if n := answer.GetCount(); n > 1 && !a.console.Out.Machine() {
 			a.console.Suggest("1 of $count items: {history $key}", n, e.GetKey())
@@ -175,7 +175,7 @@ func (a *app) printValue(value []byte, f getFlags, stream bool) error {
 	return a.console.Raw(value, stream)
 }
 
-// mentionMark says what is wrong with a version, where the output has no place for it.
+// mentionMark warns that a version is invalid or doubtful, for output that has no column for that.
 func (a *app) mentionMark(e *boardpb.Entry, word string) {
 	if word != "" {
 		a.console.WarnOfLoss("%s", a.console.Hint("$key@$version: $mark; see {trace $key@$version}", e.GetKey(), e.GetVersion(), word))
@@ -370,7 +370,8 @@ func (a *app) list(ctx context.Context, patterns []string, f listFlags) error {
 	return a.console.Out.Print(view)
 }
 
-// summaryOf is what the writer says of a key in a line, behind what is known to be wrong with it.
+// summaryOf returns the writer's one-line summary of a key. If the value is invalid or doubtful, a label in
+// front says so.
 func summaryOf(it *wirepb.ListItem) string {
 	switch {
 	case it.GetInvalidated():
@@ -409,7 +410,8 @@ func (a *app) listPages(ctx context.Context, b *client.Board, pattern string, f 
 			return nil, 0, cli.Refused(err)
 		}
 		for _, it := range answer.GetItems() {
-			if (f.author == "" || it.GetAuthor() == f.author) && (cursor == nil || by(cursor, it) < 0) {
+			authorMatches := f.author == "" || it.GetAuthor() == f.author
+			if authorMatches && (cursor == nil || by(cursor, it) < 0) {
 				items = append(items, it)
 			}
 		}

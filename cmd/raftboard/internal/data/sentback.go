@@ -10,8 +10,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// getRef reads a key or one of its versions. An item's result is the newest version of its key, and stays that after a retry.
-// The item's own job asks for its input with "get $RAFTBOARD_KEY", so it gets that instead, and anybody else gets a note.
+// getRef reads a key or one of its versions, with a special case for an item whose result was sent back by a
+// retry. The old result is then still the newest version of the item's key. The item's own job runs "get
+// $RAFTBOARD_KEY" to read its input, so it gets the input instead. Anybody else gets the old result with a
+// note.
 func (a *app) getRef(ctx context.Context, b *client.Board, ref string, atRev uint64) (*wirepb.GetAnswer, client.Read, error) {
 	opts := a.remote.ReadingAt(atRev)
 	answer, read, err := jsonform.GetRef(ctx, b, ref, opts)

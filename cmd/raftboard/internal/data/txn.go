@@ -63,7 +63,8 @@ echo '{"guards": [{"version": {"key": "draft", "version": 1}}],
 	return c
 }
 
-// sendTxn applies a txn, in a loop of its own if it needs one and none is named.
+// sendTxn applies a transaction. Leases belong to a loop, which is an agent's session on the board, so a
+// transaction that claims opens a loop unless --loop names one.
 func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 	longest, claims, needsLoop := int64(0), false, false
 	for _, op := range txn.GetOps() {
@@ -73,7 +74,8 @@ func (a *app) sendTxn(ctx context.Context, txn *boardpb.Txn) error {
 		if c := op.GetClaim(); c != nil {
 			claims, longest = true, max(longest, c.GetDurationMs())
 		}
-		needsLoop = needsLoop || op.GetRelease() != nil || op.GetComplete() != nil || op.GetFail() != nil
+		endsLease := op.GetRelease() != nil || op.GetComplete() != nil || op.GetFail() != nil
+		needsLoop = needsLoop || endsLease
 	}
 	for _, g := range txn.GetGuards() {
 		needsLoop = needsLoop || g.GetLease() != nil

@@ -62,7 +62,8 @@ raftboard watch --kinds complete,fail --exec 'jq -r .key'`,
 			shown, lastRev := uint64(0), uint64(0)
 			err := a.watchLoop(ctx, b, f, patterns, func(m client.Message) error {
 				e := m.Event
-				if jsonform.IsReceipt(e) && len(f.kinds) == 0 && f.exec == "" && !a.console.Out.Machine() {
+				hidesReads := len(f.kinds) == 0 && f.exec == "" && !a.console.Out.Machine()
+				if hidesReads && jsonform.IsReceipt(e) {
 					return nil
 				}
 				if f.count > 0 && shown == f.count { // a poll looks one event ahead, to say where to continue

@@ -11,6 +11,8 @@ const startPercent = 300
 
 var _ = delay()
 
+// delay raises the collector's percentage at start-up. It ties restore to a piece of garbage, so that the first
+// collection runs it.
 func delay() runtime.Cleanup {
 	if os.Getenv("GOGC") != "" {
 		return runtime.Cleanup{}

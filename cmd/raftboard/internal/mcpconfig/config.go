@@ -10,7 +10,7 @@ import (
 
 type object = map[string]any
 
-// Config is what one of a host's files needs.
+// Config is the settings that raftboard needs in one configuration file of an agent's host.
 type Config struct {
 	syntax   syntax
 	document object

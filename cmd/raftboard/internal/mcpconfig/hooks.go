@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// HookFile counts from the top of the work tree. Claude Code reads it there even if it starts in a subdirectory or with --worktree.
+	// HookFile is relative to the top of the Git work tree. Claude Code reads it there even if it starts in a
+	// subdirectory or with --worktree.
 	HookFile = ".claude/settings.local.json"
 	// SharedHookFile is read only by a session that starts in its directory. Version 0.3.0 put the hook there.
 	SharedHookFile = ".claude/settings.json"
@@ -16,8 +17,9 @@ const (
 
 const hookTool = "claude_code_hook"
 
-// Hooks returns the settings with which Claude Code asks for news between turns, and before an edit whether the file is
-// locked. It asks s.URL, or else the session's own bridge.
+// Hooks returns the settings with which Claude Code asks the board for news between turns, and before an edit
+// whether the file is locked. The hooks call s.URL. Without one, they call the bridge, the "raftboard mcp"
+// process of the session.
 func Hooks(s Server) Config {
 	// With the default timeout, a node that hangs would stop the agent for ten minutes.
 	news, edit := bridgeHook(10), bridgeHook(10)

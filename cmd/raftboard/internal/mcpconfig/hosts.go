@@ -18,7 +18,9 @@ const (
 	noteVariable  = "RAFTBOARD_NOTE"
 )
 
-// bridgeVariables lists what the global flags read and what a worker sets, for hosts that pass on only named variables.
+// bridgeVariables lists the environment variables that the bridge, "raftboard mcp", needs: those that the
+// global flags read and those that a worker sets. Some hosts pass on only the variables that their
+// configuration names.
 func bridgeVariables() []string {
 	return append([]string{tokenVariable, "RAFTBOARD_TOKEN_FILE", "RAFTBOARD_CACERT", "RAFTBOARD_CERT", "RAFTBOARD_KEY_FILE", "RAFTBOARD_SERVER_NAME",
 		"RAFTBOARD_ENDPOINTS", "RAFTBOARD_URL", "RAFTBOARD_BOARD", "RAFTBOARD_INCARNATION", "RAFTBOARD_AS", "RAFTBOARD_TIMEOUT", "RAFTBOARD_LEADER_WAIT",
@@ -94,10 +96,11 @@ type Server struct {
 	Headers map[string]string
 	Token   bool // the host passes on RAFTBOARD_TOKEN
 
-	WorkTree string // its top, which a hook tells the node at URL
+	WorkTree string // the top of the Git work tree, which a hook sends to the node at URL
 }
 
-// headers takes the host's way to refer to a variable.
+// headers returns the HTTP headers. reference is the host's syntax for an environment variable, with %s for
+// its name.
 func (s Server) headers(reference string) map[string]string {
 	headers := map[string]string{}
 	if maps.Copy(headers, s.Headers); s.Token {

@@ -42,7 +42,8 @@ func Document(phases []*boardpb.Phase) jsonform.Object {
 	return jsonform.Obj("phases", all)
 }
 
-// parser keeps the first error. It walks the nodes itself, because decoding into maps loses their order.
+// parser records only the first error. It walks the YAML nodes itself, because decoding into maps loses their
+// order.
 type parser struct {
 	File
 	err error

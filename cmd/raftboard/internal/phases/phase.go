@@ -112,7 +112,8 @@ func (a *app) phase(ctx context.Context, did string, cmd *boardpb.Command) error
 	return a.console.PrintResult(r, text)
 }
 
-// phaseInLoop is phase for what belongs to a loop.
+// phaseInLoop is phase for the commands about a phase's lock. A lock belongs to a loop, an agent's session, so
+// they need --loop.
 func (a *app) phaseInLoop(ctx context.Context, did string, cmd *boardpb.Command) error {
 	if a.g.Loop == "" {
 		return exitcode.Usagef(a.console.Hint("{loop-open}"), "the lock of a phase belongs to a loop: name it with --loop or RAFTBOARD_LOOP")

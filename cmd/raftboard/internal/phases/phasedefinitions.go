@@ -41,14 +41,14 @@ func (a *app) definePhases(ctx context.Context, path string) error {
 	}
 	var last *boardpb.Result
 	defined := 0
-	for step := range slices.Chunk(specs, state.MaxPhaseList) {
-		if last, err = a.remote.Apply(ctx, defineCommand(step...)); err != nil {
+	for batch := range slices.Chunk(specs, state.MaxPhaseList) {
+		if last, err = a.remote.Apply(ctx, defineCommand(batch...)); err != nil {
 			if defined > 0 {
 				a.console.Warn("warning: %d of %d phases were defined; it is safe to repeat the command", defined, len(specs))
 			}
 			return err
 		}
-		defined += len(step)
+		defined += len(batch)
 	}
 	if file.HasState {
 		a.console.Warn("%s: only the definitions were used; data, owners, locks and conflicts are not imported", userfile.Label(path))

@@ -7,8 +7,9 @@ import (
 	"raftboard/internal/format/jsonform"
 )
 
-// sayDeclared prints the command that the node ran for a first write, and the one that undoes it.
-// Like the commands in the banner, they count on the variables that it tells the user to export.
+// sayDeclared reports a namespace that a node under dev --any-key has declared at a first write. It prints the
+// equivalent command, and the one that undoes it. Like the commands that dev prints at its start, they rely on
+// the variables that dev tells the user to export.
 func (a *app) sayDeclared(board string, ns *boardpb.Namespace, rolesByName bool) {
 	command := "raftboard board settings"
 	if board != state.DefaultBoard {

@@ -30,7 +30,8 @@ the workload gets no figures, and bench exits with 1.`,
 		Args:    cobra.NoArgs,
 		Run: func(ctx context.Context, _ []string) error {
 			// Load must not reach a cluster only because its profile is the current one.
-			if c.Flags().Changed("endpoints") || a.g.Typed("profile") && a.g.Profile != profile.None && a.g.Profile != "" {
+			namesProfile := a.g.Typed("profile") && a.g.Profile != profile.None && a.g.Profile != ""
+			if c.Flags().Changed("endpoints") || namesProfile {
 				if err := a.remote.SignIn(); err != nil {
 					return err
 				}
@@ -114,7 +115,7 @@ func (a *app) bench(ctx context.Context, o bench.Options) error {
 	return nil
 }
 
-// benchView is the rows in every form. One that failed has its errors in place of figures.
+// benchView renders the rows for every output format. A row that failed has its errors in place of figures.
 func benchView(rows []bench.Row) render.View {
 	t := &render.Table{Columns: render.Cols("WORKLOAD", "CALLERS", "OPS/S", "P50 MS", "P90", "P99", "P99.9", "MAX", "NODE CPU US/OP", "CLIENT CPU", "NODE CORES", "ELECTIONS", "ERRORS")}
 	v := render.View{Table: t}

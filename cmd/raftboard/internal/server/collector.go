@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// Most of a node's heap is state, which every collection of garbage walks through. So a busy node collects
-// less often than Go would. Go's memory limit holds all the time.
+// This file tunes Go's garbage collector for a node. Most of a node's heap is state, which every collection
+// walks through. So a busy node collects less often than Go would, and an idle one with a large heap not at
+// all. Go's memory limit applies all the time.
 const (
 	usualPercent = 100 // as in GOGC
 	rarePercent  = 400
-	sharedExtra  = 256 << 20 // the most that this may cost a node that was not told how much memory is its own
+	sharedExtra  = 256 << 20 // the most extra heap for a node that was not told how much memory is its own
 	besideState  = 48 << 20  // what a busy node keeps beside its boards, such as the cache of its log
 
 	busyBytes  = 32 << 20 // a node is busy if it allocates so much within busyWindow
@@ -35,19 +36,20 @@ func extraHeap(memoryFlag uint64) uint64 {
 	return math.MaxUint64
 }
 
-// pace chooses the collector's percentage.
+// pace chooses the collector's percentage (GOGC) by how fast the node allocates.
 type pace struct {
 	extra     uint64
 	busy      bool
-	since     time.Time // the start of the window
-	allocated uint64    // by then
+	since     time.Time // the start of the current busyWindow
+	allocated uint64    // the bytes that had been allocated by then
 }
 
-// percent takes the bytes that the process has allocated so far, those to which Go applies the percentage, and
-// those that the boards count.
+// percent returns the percentage to set. allocated is all that the process has allocated so far, live is the
+// bytes to which Go applies the percentage, and boards is the memory that the boards account for.
 //
-// The live heap alone would mislead: a replaced record stays until a collection has shown that no View needs it. So
-// rarer collections find more of the heap alive, and a fixed percentage would let it grow up to the limit.
+// The goal for the heap follows boards, because live alone would mislead. A replaced record stays until a
+// collection has shown that no View, a reader's snapshot of the state, needs it. So rarer collections find
+// more of the heap alive, and a fixed percentage would let it grow up to the limit.
 func (p *pace) percent(now time.Time, allocated, live, boards uint64) int {
 	if enough := allocated-p.allocated >= busyBytes; enough || now.Sub(p.since) >= busyWindow {
 		p.busy, p.since, p.allocated = enough, now, allocated
@@ -68,7 +70,9 @@ type restWatch struct {
 	lastActive time.Time
 }
 
-// mayRest takes the bytes that the boards count, those that the last collection found alive, and those of the heap now.
+// mayRest tells whether the node has been idle long enough, with a large heap that needs no collection. boards
+// is the memory that the boards account for, live is what the last collection found alive, and heap is the
+// heap's size now.
 func (r *restWatch) mayRest(now time.Time, busy bool, boards, live, heap uint64) bool {
 	if busy || boards != r.boards {
 		r.boards, r.lastActive = boards, now
@@ -87,7 +91,7 @@ func paceCollector(extra uint64) (started func(boards func() uint64), stop func(
 	was := debug.SetGCPercent(rarePercent)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	started = func(boards func() uint64) { running.Go(func() { (&pace{extra: extra}).follow(ctx, boards) }) }
+	started = func(boards func() uint64) { running.Go(func() { (&pace{extra: extra}).run(ctx, boards) }) }
 	return started, func() {
 		cancel()
 		running.Wait()
@@ -95,7 +99,7 @@ func paceCollector(extra uint64) (started func(boards func() uint64), stop func(
 	}
 }
 
-func (p *pace) follow(ctx context.Context, boards func() uint64) {
+func (p *pace) run(ctx context.Context, boards func() uint64) {
 	s := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}}
 	rest := restWatch{lastActive: time.Now()}

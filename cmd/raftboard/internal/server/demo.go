@@ -104,7 +104,7 @@ func keys(r io.Reader) <-chan byte {
 // demoTalk writes events line by line, and the progress as one line that is drawn again, on terminals only.
 type demoTalk struct {
 	a       *app
-	restore func() // out of raw mode, in which a terminal needs its own carriage returns; nil: it is not raw
+	restore func() // ends the terminal's raw mode, in which lines need a carriage return; nil if it is not raw
 }
 
 func (t *demoTalk) say(who, what string) {
@@ -127,7 +127,7 @@ func (t *demoTalk) progress(done, items int, note string) {
 	t.a.console.ShowProgress(fmt.Sprintf("%d of %d items done  %s", done, items, note))
 }
 
-// demoView is the report in every form.
+// demoView renders the report for every output format.
 func demoView(r *demo.Report, interactive bool) render.View {
 	faults := "at least 1"
 	if interactive { // somebody else decided which faults there were
@@ -159,7 +159,8 @@ func demoView(r *demo.Report, interactive bool) render.View {
 
 func round(x float64) float64 { return float64(int64(x*10+0.5)) / 10 }
 
-// demoNodeCommand is serve with a lifeline: a node that deploy/localcluster starts ends when its parent does.
+// demoNodeCommand is the serve that deploy/localcluster starts. It ends when its standard input closes, so
+// that no node outlives its parent.
 func (a *app) demoNodeCommand() *cobra.Command {
 	c := a.nodeCommand()
 	c.Use, c.Hidden, c.Short = "demo-node", true, "A node of a program that runs a cluster; it ends when its standard input closes"

@@ -148,7 +148,7 @@ func (a *app) devHTTPAddr(cfg transport.Config) string {
 	return "127.0.0.1:0"
 }
 
-// devPort says early and in one line that the address is taken.
+// devPort checks that an address is free, so that a taken one gives a short error before the node starts.
 func devPort(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -157,7 +157,7 @@ func devPort(addr string) error {
 	return l.Close()
 }
 
-// AwaitReady waits until the node leads itself; a fresh one needs a moment.
+// AwaitReady waits until a lone node has elected itself and is ready, which takes a fresh one a moment.
 func AwaitReady(ctx context.Context, s *transport.Server) error {
 	for deadline := time.Now().Add(30 * time.Second); ; {
 		err := s.Ready()

@@ -15,7 +15,8 @@ import (
 	"raftboard/node"
 )
 
-// refuseNetwork runs before dev tries any port. The node would refuse too, but in the words of serve.
+// refuseNetwork refuses addresses other than loopback, before dev tries any port. The node would refuse them
+// too, but its hint would be meant for serve.
 func refuseNetwork(flags *pflag.FlagSet) error {
 	for _, name := range []string{"grpc-addr", "http-addr", "admin-addr"} {
 		addr := flags.Lookup(name).Value.String()

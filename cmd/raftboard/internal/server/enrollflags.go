@@ -20,6 +20,9 @@ import (
 	"raftboard/transport/certs"
 )
 
+// Enrollment is how a node gets its place in a cluster, and a certificate, without files from its operator.
+// The first node founds the cluster with --init. The others bring a join string from "raftboard invite --node".
+
 func (f *serveFlags) declareEnrollment(fs *pflag.FlagSet) {
 	e := &f.cfg.Enrollment
 	fs.BoolVar(&e.Init, "init", false, "found a cluster with TLS, tokens, the HTTP port and backups; later starts ignore it")
@@ -34,7 +37,8 @@ func (f *serveFlags) declareEnrollment(fs *pflag.FlagSet) {
 func (f *serveFlags) enroll(console *cli.Console) error {
 	cfg := &f.cfg
 	if cfg.Enrollment.Init && f.joinFile != "" && f.joinFile != "-" {
-		// Where the flags cannot change, as in a compose file, the file keeps a wiped founder from founding a second cluster.
+		// Where the flags cannot change, as in a compose file, the first node always has --init. Once the join file
+		// exists, that node joins instead, so that it does not found a second cluster after losing its data.
 		if _, err := os.Lstat(f.joinFile); errors.Is(err, fs.ErrNotExist) {
 			f.joinFile = ""
 		} else {
@@ -88,7 +92,7 @@ func (f *serveFlags) warnOfLongCertificate() {
 	}
 }
 
-// sayNextStep tells who has just founded a cluster how to get into it.
+// sayNextStep tells the operator who has just founded a cluster how to invite nodes and people.
 func (f *serveFlags) sayNextStep(*transport.Server) {
 	flag := ""
 	if f.cfg.DataDir != cli.DefaultDataDir {
@@ -116,10 +120,15 @@ func (f *serveFlags) readJoinString(console *cli.Console) (text string, given bo
 	case isString:
 		args, cfg.Join = cfg.Join, nil
 	case source == "": // an empty --join is what a failed $(raftboard invite --node) leaves
-		return "", f.given("join") && len(cfg.Join) == 0 && cfg.Auth == transport.AuthToken && cfg.TLS == (certs.Paths{}) && !cfg.Enrollment.Init, nil
+		joinIsEmpty := f.given("join") && len(cfg.Join) == 0
+		needsString := cfg.Auth == transport.AuthToken && cfg.TLS == (certs.Paths{}) && !cfg.Enrollment.Init
+		return "", joinIsEmpty && needsString, nil
 	}
 	typed := source == "-" && console.StdinTerminal
-	if _, err := os.Stat(source); joined && args == nil && (typed || source != "-" && errors.Is(err, fs.ErrNotExist)) {
+	_, statErr := os.Stat(source)
+	fileIsGone := source != "-" && errors.Is(statErr, fs.ErrNotExist)
+	notAtHand := args == nil && (typed || fileIsGone)
+	if joined && notAtHand {
 		return "", false, nil
 	}
 	text, err = console.ReadInvitation(invite.Join, args, source, "join-file")
@@ -131,5 +140,7 @@ func mayBeJoinString(text string) bool {
 	if strings.Contains(text, "rbjoin_") || strings.Contains(text, "rblogin_") || strings.HasPrefix(text, "rbt_") {
 		return true
 	}
-	return !strings.Contains(text, ":") && (len(text) > 63 && !strings.Contains(text, ".") || text != strings.ToLower(text))
+	tooLongForHost := len(text) > 63 && !strings.Contains(text, ".")
+	hasCapitals := text != strings.ToLower(text)
+	return !strings.Contains(text, ":") && (tooLongForHost || hasCapitals)
 }

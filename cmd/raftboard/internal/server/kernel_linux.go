@@ -11,25 +11,25 @@ import (
 	"unsafe"
 )
 
-// What a node asks of the kernel. Nothing depends on getting it.
+// A node asks Linux for coarser timers and for huge pages. Both only save time, so it runs on if it gets
+// neither.
 
 const (
 	timersLate  = 500 * time.Microsecond
-	AskedToWait = "RAFTBOARD_TIMERS_LATE" // set for the program that asked already
+	AskedToWait = "RAFTBOARD_TIMERS_LATE" // set for the process after LateTimers has executed it again
 
 	setTimerSlack, getTimerSlack = 29, 30 // of prctl
 	populateWrite                = 23     // of madvise
 )
 
-// LateTimers lets the kernel be late by half a millisecond when it wakes a thread of a node, so that it
-// wakes several at once. Go has a thread that looks every 20 µs, for as long as anything happens, whether
-// a call of the kernel takes long; under load that thread and its like took from a tenth to a third of a
-// node's processor time (raftboard bench --callers 1,64). A thread has the setting from the one that made
-// it, and that one was there before main, so the program begins anew in the same process. Under systemd
-// TimerSlackNSec= does it.
+// LateTimers sets a node's timer slack to half a millisecond, so that the kernel can wake several threads at
+// once. Go's monitor thread wakes every 20 µs while the program is active, to look for slow system calls.
+// Under load, that thread and others like it took from a tenth to a third of a node's CPU time (raftboard
+// bench --callers 1,64). A thread inherits the slack from its creator, and the monitor thread exists before
+// main, so the program must execute itself again. Under systemd, TimerSlackNSec= has the same effect.
 //
-// It is for the first line of main. A signal that is handled already would be lost with the handler; and
-// only the first thread keeps what a parent had the kernel promise for its own end.
+// Call it first in main, for two reasons. A signal that a handler has already caught would be lost in the
+// exec. And only the first thread has the parent-death signal that the parent may have set.
 func LateTimers() {
 	node := slices.ContainsFunc(os.Args[1:], func(arg string) bool { return arg == "serve" || arg == "demo-node" })
 	again := os.Getenv(AskedToWait) != ""
@@ -49,31 +49,33 @@ func LateTimers() {
 	}
 }
 
-// heapAhead is how much of the heap is in large pages. It is addresses, and no memory yet.
+// heapAhead is how much of the heap gets large pages. At first it takes only address space, and no memory.
 const heapAhead = 1 << 30
 
-// largePages asks the kernel for pages of 2 MiB where the heap of this process will grow. What a node
-// applies is new memory most of the time, and the first touch of each 4 KiB is a fault, which in a
-// virtual machine takes longer than the command. The runtime of Go knows no setting for it, so a piece
-// of the heap is taken, advised and given back: the heap grows into it. It returns the piece's address, or 0.
+// largePages asks the kernel for pages of 2 MiB where the heap of this process will grow. Applying a command
+// mostly touches new memory, and the first touch of each 4 KiB is a page fault, which in a virtual machine
+// takes longer than the command. Go's runtime has no setting for this. So largePages allocates a piece of the
+// heap, marks it with madvise and frees it, and the heap later grows into it. It returns the piece's address,
+// or 0.
 func largePages() (heap uintptr) {
 	trial, err := syscall.Mmap(-1, 0, 2*heapAhead, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil || syscall.Munmap(trial) != nil {
-		return 0 // a small machine, or a limit: Go would end the process over it
+		return 0 // on a small machine or under a limit, Go would crash on the allocation below
 	}
 	// A Builder does not clear its memory. make clears all of it if its first page was used before, which takes seconds.
 	var reserved strings.Builder
 	reserved.Grow(heapAhead)
 	reserved.WriteByte(0) // an empty string has no address
 	ahead := unsafe.Slice(unsafe.StringData(reserved.String()), heapAhead)
-	_ = syscall.Madvise(ahead, syscall.MADV_HUGEPAGE) // or the pages are small ones
+	_ = syscall.Madvise(ahead, syscall.MADV_HUGEPAGE) // if it fails, the pages stay small
 	heap = uintptr(unsafe.Pointer(&ahead[0]))
 	debug.FreeOSMemory()
 	return heap
 }
 
-// prefault has the kernel provide the pages of that piece shortly before the heap reaches them, while starting is true.
-// A replay runs on one core, and would wait for each page to be cleared. No byte of the heap changes.
+// prefault makes the kernel provide the pages of the piece from largePages shortly before the heap reaches
+// them, while starting is true. The replay of the Raft log runs on one core, and would otherwise wait for each
+// page to be cleared. No byte of the heap changes.
 func prefault(heap uintptr, starting func() bool) {
 	const page, lead = 2 << 20, 32 << 20
 	s := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}}

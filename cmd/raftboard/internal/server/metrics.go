@@ -7,10 +7,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 )
 
-// processMetrics makes the registry of a node with what exists once in a process: the Go runtime, and
-// the numbers of the Raft library and its stores, which go to a global sink. It comes before the node
-// is started, and both packages have to be those of compat: any other is not what the library uses, and
-// exports nothing of it.
+// processMetrics returns a Prometheus registry with the metrics that exist once in a process: those of the Go
+// runtime, and those that the Raft library and its stores send to a global sink. Call it before the node
+// starts. The packages metrics and sink must both come from go-metrics/compat, as in the Raft library. With
+// any other, none of Raft's metrics would be exported.
 func processMetrics() (*prometheus.Registry, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))

@@ -181,7 +181,8 @@ func declareMaxFeatureLevel(fs *pflag.FlagSet, cfg *transport.Config) {
 		"hold the cluster at this feature level, so that it can return to an older release (default: no hold)")
 }
 
-// finish checks what transport does not know and derives what was left out.
+// finish checks the flags that package transport does not validate, and derives the settings that were left
+// out.
 func (f *serveFlags) finish() error {
 	if !slices.Contains([]string{"", node.BoltLog, node.WALLog}, f.cfg.LogStore) {
 		return exitcode.Usagef("--log-store "+node.BoltLog, "--log-store %q is neither %s nor %s", f.cfg.LogStore, node.BoltLog, node.WALLog)
@@ -210,8 +211,8 @@ func (f *serveFlags) finish() error {
 	return f.scheduleBackups(f.managed)
 }
 
-// openTrace makes the node write down what it applies, if that is asked for. What cannot be
-// written ends the process on the spot: a trace with a hole would prove what it does not show.
+// openTrace makes the node record what it applies, if --trace-file asks for that. A failed write ends the
+// process at once, because a fault test would draw wrong conclusions from a trace with a gap.
 func (f *serveFlags) openTrace() (end func() error, err error) {
 	if f.traceFile == "" {
 		return func() error { return nil }, nil
@@ -228,7 +229,8 @@ func (f *serveFlags) openTrace() (end func() error, err error) {
 	return w.Close, nil
 }
 
-// openHooks starts the programs that are the rules of this node, as they are called in its directory of hooks.
+// openHooks starts the programs before-write and after-read from the directory of --hooks. One of them may be
+// absent.
 func (f *serveFlags) openHooks() (end func(), err error) {
 	var open []*hook.Program
 	end = func() {
@@ -255,7 +257,7 @@ func (f *serveFlags) openHooks() (end func(), err error) {
 		if err == nil {
 			p, err = hook.Open(path)
 		}
-		if err != nil { // also if what its first line names is not there
+		if err != nil { // also if the interpreter in its #! line is missing
 			end()
 			return nil, exitcode.Usagef("chmod +x "+path, "--hooks: %v", err)
 		}
@@ -280,14 +282,18 @@ func (a *app) logger(level, format string) (hclog.Logger, error) {
 		JSONFormat: format == "json" || format == "auto" && !a.console.StderrTerminal}), nil
 }
 
-// serve runs a node until a signal or until the node stops by itself. Once it is up, up is told.
+// serve runs a node until a signal arrives or the node stops by itself. It calls up, if set, once the node
+// listens.
 func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transport.Server)) error {
 	loaded, stopPacing := paceCollector(extraHeap(cfg.Memory))
 	defer stopPacing()
 	var server atomic.Pointer[transport.Server]
 	starting := func() bool {
 		s := server.Load()
-		return ctx.Err() == nil && (s == nil || s.Node() != nil && s.Node().Unapplied() > 0)
+		if ctx.Err() != nil {
+			return false
+		}
+		return s == nil || s.Node() != nil && s.Node().Unapplied() > 0
 	}
 	if err := fitToMemory(&cfg, starting); err != nil {
 		return err
@@ -345,7 +351,8 @@ func (a *app) serve(ctx context.Context, cfg transport.Config, up func(*transpor
 	}
 }
 
-// startError gives what a caller can mend the status of a usage error.
+// startError gives an error of the node's start its exit status and hint. What the user can correct is a usage
+// error.
 func startError(err error) error {
 	var config *transport.ConfigError
 	var dir *node.DirError
@@ -362,7 +369,7 @@ func startError(err error) error {
 	return err
 }
 
-// endError is why a node that ran has ended by itself, with the way back.
+// endError adds the hint for recovery to the error with which a running node has stopped by itself.
 func endError(err error) error {
 	var dir *node.DirError
 	if errors.As(err, &dir) {

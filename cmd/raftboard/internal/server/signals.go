@@ -18,9 +18,9 @@ import (
 	"raftboard/transport"
 )
 
-// signalWatch answers the signals of a node besides the first SIGTERM or SIGINT, which ends the
-// context of the command: a second one ends the process at once, SIGHUP reads the certificates
-// again, SIGUSR1 writes goroutines and the state of Raft to the log.
+// signalWatch handles a node's signals, except the first SIGTERM or SIGINT, which cancels the command's
+// context. A second one ends the process at once. SIGHUP reloads the certificates, and SIGUSR1 logs the
+// goroutines and the state of Raft.
 type signalWatch struct {
 	ch     chan os.Signal
 	done   chan struct{}
@@ -45,7 +45,7 @@ func (w *signalWatch) stop() {
 }
 
 func (w *signalWatch) run(logger hclog.Logger) {
-	var first time.Time // that a signal asked for the end
+	var first time.Time // when the first SIGTERM or SIGINT came
 	for {
 		select {
 		case <-w.done:

@@ -10,7 +10,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// unfinishedChildren lists those of a single item. It only feeds a note, so it ignores an error.
+// This file has the notes that retry and edit print about a job that has posted children or waited for items.
+// Such a job can start afresh: it then forgets its stored steps and its children.
+
+// unfinishedChildren lists the children of a single item that may still run. It only feeds a note, so it ignores an error.
 func (a *app) unfinishedChildren(ctx context.Context, b *client.Board, s selection) (keys []string) {
 	if !s.isKey() || s.DryRun {
 		return nil
@@ -39,7 +42,8 @@ func (a *app) noteEarlierChildren(ctx context.Context, b *client.Board, s select
 		countOfChildren(n), firstOf(before, n), before[0])
 }
 
-// keptFailures says what a single parked job would keep of its failed waits. It only feeds a note, so it ignores an error.
+// keptFailures returns the rows of why about a parked job's failed waits, which the job would remember after a
+// retry. It only feeds a note, so it ignores an error.
 func keptFailures(ctx context.Context, b *client.Board, items client.Selection) []*wirepb.WhyRow {
 	if items.Pattern == "" || strings.Contains(items.Pattern, "*") {
 		return nil

@@ -54,14 +54,15 @@ func stoppedItems(s selection, total client.Steered) string {
 }
 
 // maxCounted bounds the items that noteStuck may make the board walk through. A dry run with dependents is a single
-// step, and other writes wait for it.
+// command of the state machine, and other writes wait for it.
 const maxCounted = 10_000
 
 // noteStuck tells of the items that a cancel leaves waiting in vain. A dry run with dependents counts them.
 func (a *app) noteStuck(ctx context.Context, b *client.Board, s selection, total client.Steered) {
 	all, _, err := b.Queue(ctx, "**", client.ReadOptions{}) // a token with a key scope gets no answer, and goes on without one
 	counts := all.GetCounts()
-	if err == nil && (counts.GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0) {
+	nothingIsStuck := counts.GetBlocked() == 0 || !s.DryRun && all.GetStuck() == 0
+	if err == nil && nothingIsStuck {
 		return
 	}
 	stuck := "the dependents of those items, if they have any,"

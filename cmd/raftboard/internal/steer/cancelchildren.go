@@ -34,7 +34,8 @@ func (a *app) noteChildren(ctx context.Context, b *client.Board, s selection, to
 	}
 }
 
-// noteMarkedChildren tells the items that --children would cancel from the others. It returns false if it cannot read them.
+// noteMarkedChildren prints two notes: one for the job's children, which --children would cancel, and one for
+// the other items that it waited for. It returns false if it cannot read them.
 func (a *app) noteMarkedChildren(ctx context.Context, b *client.Board, s selection) bool {
 	left, err := a.remote.AllWaits(ctx, b, &wirepb.WaitsQuery{List: wirepb.WaitsQuery_LIST_LEFT, Key: s.Pattern, WithoutValues: true})
 	if err != nil {

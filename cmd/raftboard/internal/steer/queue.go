@@ -109,13 +109,15 @@ func (a *app) setRule(ctx context.Context, op *boardpb.QueueSet, v ruleVerb) err
 		a.noteFirstWave(change.after.GetRule(), after)
 	}
 	// A rule may come before its items, but a typing error looks the same.
-	if own := change.after; own != nil && !own.GetRule().GetOpen() && change.before == nil && describeCounts(own.GetCounts()) == "" {
+	isNewRule := change.before == nil && change.after != nil
+	if isNewRule && !change.after.GetRule().GetOpen() && describeCounts(change.after.GetCounts()) == "" {
 		a.console.Suggest("note: no item matches {word $pattern} yet; the rule also applies to items that are posted later", op.Pattern)
 	}
 	return nil
 }
 
-// noteFirstWave tells of the budgets that cannot hold back the jobs that start first.
+// noteFirstWave warns of budgets that do not know yet what a job costs. Such a budget cannot hold back the
+// first wave, the jobs that start before any has reported its spending.
 func (a *app) noteFirstWave(rule *boardpb.QueueRule, overlapping []*wirepb.RuleRow) {
 	if rule == nil {
 		return
@@ -315,5 +317,8 @@ raftboard queue finish 'claims/*'`},
 
 // onlyFair tells that a rule orders its items and limits none.
 func onlyFair(r *boardpb.QueueRule) bool {
-	return r.GetFair() && r.MaxRunning == 0 && r.Rate == nil && len(r.Budgets) == 0
+	if !r.GetFair() {
+		return false
+	}
+	return r.MaxRunning == 0 && r.Rate == nil && len(r.Budgets) == 0
 }

@@ -121,7 +121,8 @@ func withWaits(ctx context.Context, b *client.Board, keys []string) []string {
 	})
 }
 
-// retryOneByOne is for those whom a hint has led to retry, although their cluster only has unpark and reopen.
+// retryOneByOne returns the commands that replace retry on a cluster below feature level 3, which has only
+// unpark and reopen. It returns "" if there are none.
 func (a *app) retryOneByOne(s selection) string {
 	isParked, isDone := len(s.Statuses) == 0 || slices.Equal(s.Statuses, statuses{parked}), slices.Equal(s.Statuses, statuses{done})
 	switch {

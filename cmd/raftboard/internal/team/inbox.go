@@ -111,7 +111,8 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 		return a.console.Out.Print(view)
 	}
 	last, next := numberOf(rows[len(rows)-1]), "repeat the command"
-	if f.peek || f.Questions || f.Name != "" || f.After != nil || a.console.Out.Form == render.FormName {
+	readsOwnUnread := !f.Questions && f.Name == "" && f.After == nil
+	if f.peek || !readsOwnUnread || a.console.Out.Form == render.FormName {
 		next, err = fmt.Sprintf("continue with --after %d", last), a.console.Out.Print(view)
 	} else {
 		err = a.deliver(view, func() error {
@@ -146,8 +147,9 @@ func readInbox(ctx context.Context, b *client.Board, opts client.InboxOptions) (
 		}
 		all.Rows, all.More, all.ReadThrough = append(all.Rows, page.GetRows()...), page.GetMore(), page.GetReadThrough()
 		all.Job, all.Held = page.GetJob(), page.GetHeld()
-		// Held items have positions of their own, which one number cannot continue.
-		if all.More == 0 || len(all.Held) > 0 || len(page.GetRows()) == 0 || uint32(len(all.Rows)) >= limit {
+		isComplete := all.More == 0 || len(page.GetRows()) == 0 || uint32(len(all.Rows)) >= limit
+		// The inbox of each held item has a read position of its own, so one number cannot continue such a page.
+		if isComplete || len(all.Held) > 0 {
 			return all, read.Rev, nil
 		}
 		opts.After, opts.Wait = new(numberOf(all.Rows[len(all.Rows)-1])), 0

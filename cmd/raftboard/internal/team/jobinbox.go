@@ -9,7 +9,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// ownInbox is that of the job in which the command runs, or else that of its name and of the items in its loop.
+// ownInbox selects the caller's inbox. Inside a job, it is the job's. Otherwise it has the messages to the
+// caller's name, and to the items that the session of --loop holds.
 func (a *app) ownInbox() client.InboxOptions {
 	opts := client.InboxOptions{Job: cli.InheritedJob()}
 	if cli.Getenv("RAFTBOARD_KEY") == "" {
@@ -18,7 +19,8 @@ func (a *app) ownInbox() client.InboxOptions {
 	return opts
 }
 
-// quoteQuestions shows what the replies to an item answer, because an earlier attempt may have asked.
+// quoteQuestions appends the question to each reply that is addressed to an item. The job may not know the
+// question, because an earlier attempt may have asked it.
 func quoteQuestions(ctx context.Context, b *client.Board, rows []*wirepb.ProjectRow) error {
 	for _, row := range rows {
 		if m := row.Message; m.Parent > 0 && len(m.ToItems) > 0 {

@@ -116,11 +116,14 @@ func (a *app) lock(ctx context.Context, paths []string, f lockFlags) error {
 	return a.console.PrintResult(r, strings.Join(lines, "\n"))
 }
 
-// lockOptions makes the lock one for the item of run or work, unless the caller has turned to another board or loop.
+// lockOptions ties the lock to the item of the surrounding run or work, so that it ends with the item's lease.
+// Outside a job, or if the caller has turned to another board or loop, the lock gets a duration instead.
 func (a *app) lockOptions(f lockFlags, defaultTTL time.Duration) client.LockOptions {
 	key := cli.Getenv("RAFTBOARD_KEY")
 	generation, _ := strconv.ParseUint(cli.Getenv("RAFTBOARD_GENERATION"), 10, 64)
-	if key == "" || generation == 0 || a.g.Loop == "" || a.g.Loop != cli.Getenv("RAFTBOARD_LOOP") {
+	inJob := key != "" && generation != 0
+	inJobsLoop := a.g.Loop != "" && a.g.Loop == cli.Getenv("RAFTBOARD_LOOP")
+	if !inJob || !inJobsLoop {
 		return client.LockOptions{Duration: cmp.Or(f.ttl, defaultTTL), Wait: f.wait}
 	}
 	if f.ttl != 0 { // the worker renews all that its loop holds, so the lock would never run out
@@ -142,7 +145,8 @@ func (a *app) newTaker(ctx context.Context, opts client.LockOptions) (*cli.Taker
 
 // take asks for the paths. It first asks without waiting, so that it can say what it waits for.
 func (a *app) take(ctx context.Context, taker *cli.Taker, paths []string, opts client.LockOptions) (*boardpb.Result, error) {
-	// Ending this context only makes the client forget the grant. It would otherwise report an expiry that others have put off.
+	// Ending this context does not unlock anything. It only stops the client from tracking the lock, whose expiry
+	// it would report even after another process has renewed it.
 	asking, forget := context.WithCancel(ctx)
 	defer forget()
 	waiting := cli.Waiting(opts.Wait)

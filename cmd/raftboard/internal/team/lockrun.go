@@ -95,7 +95,8 @@ func (a *app) notHeld(err error, command string) error {
 	return &exitcode.Error{Status: exitcode.State, Msg: err.Error() + command, Hint: a.console.Hint("{locks} shows who holds what now")}
 }
 
-// giveBack ends what a grant added to a loop that lives on. It works also after an interruption.
+// giveBack unlocks the paths that this command has added to the caller's own --loop, which outlives the
+// command. It works also after an interruption.
 func (a *app) giveBack(ctx context.Context, loop *client.Loop, grant *boardpb.Result) {
 	var paths []string
 	for _, l := range grant.GetLocks() {
@@ -122,8 +123,9 @@ const (
 	fastestCheck = 50 * time.Millisecond
 )
 
-// holding is the locks that a command runs under. The client cannot look after them: the loop may belong to another
-// process, which is then the one that hears of a loss. So a holding reads the locks themselves.
+// holding is the locks that a command runs under. They belong to a loop, which is a session on the board. That
+// loop may be another process's, and only that process would hear of a loss. So a holding does not rely on the
+// client library, and polls the locks itself.
 type holding struct {
 	loop        *client.Loop
 	paths       []string

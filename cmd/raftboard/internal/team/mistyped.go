@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/worker/workpath"
 )
 
-// A path need not exist, so a mistake cannot be refused. It gets a note if it names nothing, while another reading of it does.
+// noteMistyped warns of a path to lock that is probably a mistake. A locked path need not exist, so it cannot
+// be refused. It gets a note if it names no file, while another reading of it does.
 
 func (a *app) noteMistyped(arg string) {
 	if exists(arg) {
@@ -34,6 +35,7 @@ func (a *app) noteMistyped(arg string) {
 	}
 }
 
+// noteMissingDashes warns if one of the paths of lock seems to be a command that lacks the -- before it.
 func (a *app) noteMissingDashes(args []string, literal bool) {
 	if literal {
 		return

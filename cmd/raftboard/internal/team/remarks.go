@@ -26,12 +26,15 @@ func absent(ctx context.Context, b *client.Board, names []string) []string {
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		i := slices.IndexFunc(answer.GetRows(), func(row *wirepb.WhoRow) bool { return row.GetName() == name })
-		return i >= 0 && answer.Rows[i].GetStatus() != "gone" || i < 0 && answer.GetTotal() > mostNames
+		if i < 0 {
+			return answer.GetTotal() > mostNames // the list was cut, so the name may be there all the same
+		}
+		return answer.Rows[i].GetStatus() != "gone"
 	})
 }
 
-// prepareRemarks returns a function to call once a letter has been sent from a loop. It reads the board now, because a reply
-// may close its question, and an asker may leave as soon as it has the answer.
+// prepareRemarks returns a function that prints the remarks, to call once the message has been sent. It reads
+// the board now, because a reply may close its question, and an asker may leave as soon as it has the answer.
 func (a *app) prepareRemarks(ctx context.Context, b *client.Board, letter client.Letter, loop string) func() {
 	if a.g.Quiet {
 		return func() {}

@@ -19,7 +19,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// stagedPaths follows no links, because a commit that changes a link leaves its target alone.
+// stagedPaths returns the files of the next Git commit as lock paths, for locks --staged. It follows no links,
+// because a commit that changes a link leaves its target alone.
 func stagedPaths(ctx context.Context) ([]string, error) {
 	top, files, err := gitrepo.Staged(ctx)
 	if err != nil {
@@ -32,8 +33,8 @@ func stagedPaths(ctx context.Context) ([]string, error) {
 	return workpath.Composed(files), nil
 }
 
-// checkStillHolder refuses a caller who has outlived what it was started under. That nobody holds its files now
-// proves nothing, because somebody may have changed and unlocked them since.
+// checkStillHolder refuses a caller whose lease, loop or lock has ended. It is not enough that nobody holds
+// the caller's files now, because somebody may have changed and unlocked them since.
 func (a *app) checkStillHolder(ctx context.Context) error {
 	handle := cli.Getenv("RAFTBOARD_LEASE")
 	if handle == "" && a.g.Loop == "" {

@@ -71,8 +71,11 @@ func (a *app) printWho(answer *wirepb.WhoAnswer, rev uint64) error {
 		defer a.console.Warn("these are the %d of %d names that were seen last", shown, answer.GetTotal())
 	}
 	out, processes := a.console.Out, processTable(answer.GetRows())
-	if err := out.Print(view); err != nil || out.Machine() || out.NoHeaders || len(processes.Rows) == 0 {
+	if err := out.Print(view); err != nil {
 		return err
+	}
+	if out.Machine() || out.NoHeaders || len(processes.Rows) == 0 {
+		return nil
 	}
 	return out.Print(render.View{Table: processes})
 }

@@ -71,16 +71,16 @@ func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQ
 		return a.console.Out.Print(render.View{Object: render.Obj("messages", count, "freed_bytes", freed),
 			Text: "no digested messages are left to archive; raftboard transcript digest shows what to summarize next"})
 	}
-	var steps []*boardpb.ArchiveMessages
+	var removals []*boardpb.ArchiveMessages
 	err = userfile.Create(path, keep, userfile.Content{Write: func(w io.Writer) (err error) {
-		steps, count, err = a.saveMessages(ctx, b, q, w)
+		removals, count, err = a.saveMessages(ctx, b, q, w)
 		return err
 	}})
 	if err != nil {
 		return err
 	}
-	for _, step := range steps {
-		r, err := cli.Settled(b.ArchiveMessages(ctx, step))
+	for _, removal := range removals {
+		r, err := cli.Settled(b.ArchiveMessages(ctx, removal))
 		if err != nil {
 			a.console.Warn("keep %s: some of its messages may have left the board; to free the rest, archive again to a new file", path)
 			return err
@@ -91,10 +91,10 @@ func (a *app) archiveTo(ctx context.Context, b *client.Board, q *wirepb.ArchiveQ
 		Text: fmt.Sprintf("archived %d messages to %s and freed %s", count, path, render.Bytes(freed))})
 }
 
-// saveMessages writes one line for each message of a plan, and returns the steps that free them.
-// It warns of those that somebody has yet to read or answer.
+// saveMessages writes one line for each message that is to be archived, and returns the commands that remove
+// those messages from the board. It warns of messages that somebody has yet to read or answer.
 func (a *app) saveMessages(ctx context.Context, b *client.Board, q *wirepb.ArchiveQuery, w io.Writer) (
-	steps []*boardpb.ArchiveMessages, count uint64, _ error) {
+	removals []*boardpb.ArchiveMessages, count uint64, _ error) {
 	planned := newPlannedMail()
 	for {
 		page, _, err := b.PlanArchive(ctx, q, client.ReadOptions{})
@@ -102,7 +102,7 @@ func (a *app) saveMessages(ctx context.Context, b *client.Board, q *wirepb.Archi
 			return nil, 0, cli.Refused(err)
 		}
 		if page.GetStep() == nil {
-			return steps, count, a.warnOfUnread(ctx, b, planned)
+			return removals, count, a.warnOfUnread(ctx, b, planned)
 		}
 		for _, row := range page.Rows {
 			o := jsonform.ArchivedMessage(row, page.Step.Digest)
@@ -112,6 +112,6 @@ func (a *app) saveMessages(ctx context.Context, b *client.Board, q *wirepb.Archi
 			planned.add(row)
 			count++
 		}
-		steps, q.After = append(steps, page.Step), page.Step
+		removals, q.After = append(removals, page.Step), page.Step
 	}
 }

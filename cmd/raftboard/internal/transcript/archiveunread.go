@@ -15,12 +15,13 @@ import (
 // inboxPage is the most messages that one read of an inbox gives.
 const inboxPage = 200
 
-// plannedMail is what a plan of archiving says about the inboxes that its messages may stand in.
+// plannedMail describes the messages that transcript archive plans to remove. It shows whose inboxes may have
+// them, so that the command can warn of those that are unread.
 type plannedMail struct {
-	authors   map[uint64]string // of the planned messages
-	last      uint64
+	authors   map[uint64]string // by the number of each planned message
+	last      uint64            // the highest such number
 	mentioned map[string]bool
-	parents   map[uint64]bool
+	parents   map[uint64]bool // the messages that they reply to
 }
 
 func newPlannedMail() *plannedMail {

@@ -18,12 +18,16 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// accept commits what was shown. It belongs to a loop: without --loop to one of this call.
+// A delta is the messages that a reader has not yet accepted. It comes with a token, and accepting the token moves
+// the reader's position behind those messages.
+
+// accept accepts a token. The board needs a loop (a session) for that, so without --loop one is opened for this call.
 func (a *app) accept(ctx context.Context, token string) (*boardpb.Result, error) {
 	return a.remote.ApplyInLoop(ctx, &boardpb.Command{Op: &boardpb.Command_CommitDelta{CommitDelta: &boardpb.CommitDelta{Token: token}}})
 }
 
-// acceptShown does that behind what was printed, where --accept was given, and else says how.
+// acceptShown follows the printing of a delta. With --accept it accepts the token, and otherwise it says how
+// to.
 func (a *app) acceptShown(ctx context.Context, token string, now bool) error {
 	switch {
 	case token == "":

@@ -17,7 +17,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// optional is a number that is only sent if it was given: 0 is not the same as none.
+// This file has the commands that evaluate a discussion: standings counts the support for each topic, directory shows
+// who knows about it, and bids suggests the next speaker.
+
+// optional is a numeric flag that stays nil unless it is given, because the board tells 0 from no value.
 type optional struct{ to **uint64 }
 
 func (o optional) String() string {

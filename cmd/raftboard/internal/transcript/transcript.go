@@ -27,7 +27,7 @@ func Commands(g *cli.Globals, console *cli.Console, remote *cli.Remote) []*cobra
 	return []*cobra.Command{a.transcriptCommand()}
 }
 
-// transcriptCommand groups the verbs of what is said on a board.
+// transcriptCommand groups the commands about a board's messages.
 func (a *app) transcriptCommand() *cobra.Command {
 	return cli.Noun(cli.Verb{Use: "transcript", Short: "Exchange messages between agents, and reach decisions",
 		Long: `Messages are numbered, and belong to a desk, which is a named channel. A message and its replies
