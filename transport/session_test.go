@@ -8,6 +8,7 @@ import (
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/fsm/state"
 	"raftboard/transport"
 	"raftboard/transport/clustertest"
 	wirepb "raftboard/transport/pb"
@@ -220,6 +221,19 @@ func TestSeveralCallsTravelInOneMessageForAClientThatSaysSo(t *testing.T) {
 			if messages > 4 || leaderless > 0 {
 				t.Errorf("%d calls were answered in %d messages, %d of them without a leader", calls, messages, leaderless)
 			}
+		}
+	})
+}
+
+func TestASessionCreatesABoardWhoseNamespaceOverlapsADefault(t *testing.T) {
+	t.Parallel()
+	bubble(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{})
+		settings := state.NewBoardSettings(state.Level3)
+		settings.Namespaces = append(settings.Namespaces, &boardpb.Namespace{Pattern: "claims/run1/*", Mode: boardpb.Mode_MODE_LEASED})
+		create := &boardpb.Command{Board: "other", Op: &boardpb.Command_BoardCreate{BoardCreate: &boardpb.BoardCreate{Settings: settings}}}
+		if r := openSession(t, as(t, c, "operator", c.Leader())).apply(1, create); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+			t.Errorf("the board was not created: %v", r)
 		}
 	})
 }

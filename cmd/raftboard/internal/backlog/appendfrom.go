@@ -82,6 +82,9 @@ func (a *app) appendFrom(ctx context.Context, key string, f fromFlags, common *b
 		return err
 	}
 	defer file.Close()
+	if isNote := !f.isFolder && strings.EqualFold(filepath.Ext(f.path), ".md"); isNote && file.Len() > 1 {
+		a.console.Warn("note: each line becomes a value of its own; to store the whole file as one value, give --from its folder, or use --file and --text instead")
+	}
 	skipped := a.noteSkipped(file.Skipped)
 	l := &load{app: a, file: file, flags: f, common: common, folder: folder, rowsOfKey: 256, progress: a.console.NewProgressLine()}
 	if err = l.prepare(ctx); err == nil && !f.post.DryRun {

@@ -152,8 +152,18 @@ func statusTitle(s *wirepb.StatusResponse) string {
 	if len(s.GetNodes()) < int(s.GetVoters()) { // with --local
 		voters = fmt.Sprintf("%d voters, others not asked", s.GetVoters())
 	}
-	return fmt.Sprintf("CLUSTER %s   %s   %s   term %d   up %s", render.Or(name), s.GetHealth(), voters,
+	return fmt.Sprintf("CLUSTER %s   %s   %s   term %d   up %s", render.Or(name), healthText(s), voters,
 		term, render.Duration(up))
+}
+
+// healthText adds to the health of the nodes whether the boards have used up their room, because such a cluster refuses new work.
+func healthText(s *wirepb.StatusResponse) string {
+	isFull := func(used, budget uint64) bool { return budget > 0 && used >= budget }
+	memory, disk := s.GetMemory(), s.GetDisk()
+	if isFull(memory.GetUsedBytes(), memory.GetBudgetBytes()) || isFull(disk.GetUsedBytes(), disk.GetBudgetBytes()) {
+		return s.GetHealth() + " but full"
+	}
+	return s.GetHealth()
 }
 
 // statusRest prints what follows the table of nodes: the cluster's state, its boards, expired leases and

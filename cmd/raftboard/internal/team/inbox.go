@@ -89,6 +89,11 @@ func (a *app) inbox(ctx context.Context, f inboxFlags) error {
 	if err != nil {
 		return cli.Refused(err)
 	}
+	if f.Questions && !a.console.Out.Machine() { // a job asks with an item, which no inbox holds
+		if asked := a.console.AskedText(ctx, b, "**"); asked != "" {
+			defer a.console.Warn("%s", asked)
+		}
+	}
 	empty := "no new messages"
 	switch {
 	case f.Questions:
