@@ -231,8 +231,8 @@ func TestASessionCreatesABoardWhoseNamespaceOverlapsADefault(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		settings := state.NewBoardSettings(state.Level3)
 		settings.Namespaces = append(settings.Namespaces, &boardpb.Namespace{Pattern: "claims/run1/*", Mode: boardpb.Mode_MODE_LEASED})
-		create := &boardpb.Command{Board: "other", Op: &boardpb.Command_BoardCreate{BoardCreate: &boardpb.BoardCreate{Settings: settings}}}
-		if r := openSession(t, as(t, c, "operator", c.Leader())).apply(1, create); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
+		create := &boardpb.Command{Op: &boardpb.Command_BoardCreate{BoardCreate: &boardpb.BoardCreate{Name: "other", Settings: settings}}}
+		if r := openSession(t, as(t, c, "op", c.Leader())).apply(1, create); r.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
 			t.Errorf("the board was not created: %v", r)
 		}
 	})
