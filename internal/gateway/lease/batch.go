@@ -49,7 +49,8 @@ func (e Ending) step() *boardpb.WorkStep {
 	return step
 }
 
-// steps asks for count items of r.Next for a loop, or for the command's loop if that is "".
+// steps asks for count items of r.Next for a loop, or for the command's loop if that is "". A
+// WorkStep is one operation of a batch, and has nothing to do with the saved steps of a job.
 func (r Request) steps(loop string, count int) []*boardpb.WorkStep {
 	op := &boardpb.ClaimNext{Pattern: r.Next, DurationMs: r.TTLMs, MaxAttempts: r.MaxAttempts, TimeLimitMs: r.TimeLimitMs}
 	step := &boardpb.WorkStep_ClaimNext{ClaimNext: op}
@@ -89,12 +90,17 @@ func (ls *Loops) ClaimBatch(ctx context.Context, who Caller, req Request, count 
 		}
 		return err == nil && len(got.Grants) == 0, err
 	})
-	if err != nil || len(got.Grants) > 0 || req.WaitMs == 0 || got.Missing.PassedOver() {
+	if err != nil || len(got.Grants) > 0 {
 		return got, err
+	}
+	if mayWait := req.WaitMs != 0 && !got.Missing.PassedOver(); !mayWait {
+		return got, nil
 	}
 	return ls.awaitBatch(ctx, who, req, count)
 }
 
+// awaitBatch waits for the first item, and then claims the rest without waiting. These are two
+// commands, so each gets its own idempotency key, which is derived from the caller's.
 func (ls *Loops) awaitBatch(ctx context.Context, who Caller, req Request, count int) (Batch, error) {
 	waiter, rest := who, who
 	waiter.Key, rest.Key = subkey.Branch(who.Key, "wait"), subkey.Branch(who.Key, "rest")
@@ -170,8 +176,8 @@ func refusedAsAWhole(results []*boardpb.Result) error {
 	return &client.Error{Result: results[0]}
 }
 
-// runBatch sends endings and then claims. If it fails, it gives back what was granted, unless the caller has a key with
-// which to ask again.
+// runBatch sends endings and then claims. If it fails, it gives back what was granted, unless the
+// caller has an idempotency key with which to ask again.
 func (ls *Loops) runBatch(ctx context.Context, who Caller, loop string, endings []Ending, claims []*boardpb.WorkStep) (Batch, error) {
 	steps := make([]*boardpb.WorkStep, 0, len(endings)+len(claims))
 	for _, e := range endings {
@@ -222,7 +228,7 @@ func mayHaveRun(res *boardpb.Result) bool {
 	return res.Outcome == boardpb.Outcome_OUTCOME_OK || inDoubt(res)
 }
 
-// acceptBatch turns the answers to endings and to the claims behind them into a Batch.
+// acceptBatch turns the answers to the endings, and to the claims that follow them, into a Batch.
 func (c *claim) acceptBatch(ctx context.Context, endings []Ending, results []*boardpb.Result) (Batch, error) {
 	for _, res := range results {
 		if err := (&client.Error{Result: res}); transient(err) || res.Code == boardpb.Code_CODE_INTERNAL {
@@ -277,7 +283,7 @@ func sideBySide(n int, call func(i int) error) error {
 	return calls.Wait()
 }
 
-// final reports a refusal that asking again would not change.
+// final reports whether err is a refusal that asking again would not change.
 func final(err error) bool { return refusalOf(err) != nil && !transient(err) }
 
 func leaseLost(err error) bool {

@@ -60,8 +60,8 @@ func checkWait(ms int64) error {
 // done, not_ready or timeout. The retry of a claim whose lease has ended since is refused as a
 // heartbeat would be.
 //
-// If ctx ends first, the claim leaves the line. What it was granted is given back, unless the caller
-// has a key with which to ask again.
+// If ctx ends first, the claim stops waiting. What it was granted is given back, unless the caller
+// has an idempotency key with which to ask again.
 func (ls *Loops) Claim(ctx context.Context, who Caller, req Request) (grants []Grant, res *boardpb.Result, err error) {
 	if err := req.check(); err != nil {
 		return nil, nil, err
@@ -80,7 +80,8 @@ func (ls *Loops) acquire(ctx context.Context, who Caller, req Request, lock *boa
 	return grants, res, err
 }
 
-// withClaimant is With for a caller that has a loop, and withPrivate for any other.
+// withClaimant calls use with the loop that is to hold the claim: the caller's own, or a private
+// one if the caller has none. opened and empty are as in withPrivate.
 func (ls *Loops) withClaimant(ctx context.Context, who Caller, use func(loop string, private, opened bool) (empty bool, err error)) error {
 	if who.Loop == "" && who.Agent == "" {
 		return ls.withPrivate(ctx, who, func(loop string, opened bool) (bool, error) { return use(loop, true, opened) })
@@ -91,7 +92,7 @@ func (ls *Loops) withClaimant(ctx context.Context, who Caller, use func(loop str
 	})
 }
 
-// claim is one Request under one loop.
+// claim is one Request in progress, made in one loop. It may take several commands to the board.
 type claim struct {
 	Request
 	loops   *Loops
@@ -106,13 +107,14 @@ type claim struct {
 	completion *boardpb.Complete // carries the claim in place of Request, if it is set
 	completed  *boardpb.Result   // its answer, once it was accepted
 
-	key       string // of the current command
-	after     uint64
-	confirmMs int64
-	admitted  bool // the request has passed the rate limit once
-	unsettled bool // the board may have a wait or a grant of which the caller knows nothing
+	key       string // the idempotency key of the current command
+	after     uint64 // where the search of a long queue continues
+	confirmMs int64  // the time to confirm a provisional grant; 0: no grant is provisional
+	admitted  bool   // the request has passed the rate limit once
+	unsettled bool   // the board may have a wait or a grant of which the caller knows nothing
 }
 
+// run sends the claim and accepts its grants. After a failure it cleans up what the board may hold.
 func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, err error) {
 	releaseKey := func() {}
 	if c.key = c.who.Key; c.key == "" || planted.Bug("M43") { // the bug: a retry is a new claim
@@ -140,7 +142,7 @@ func (c *claim) run(ctx context.Context) (grants []Grant, res *boardpb.Result, e
 		defer releaseKey()
 		c.abandon(ctx, granted)
 	})
-	if !final(err) { // the last step's "nothing was done" is not true of the claim
+	if !final(err) { // the last command may say "nothing was done", which is not true of the whole claim
 		err = interruption(c.verb())
 	}
 	return nil, nil, err
@@ -182,7 +184,7 @@ func (c *claim) decide(ctx context.Context) (*boardpb.Result, error) {
 			c.confirmMs = 0 // the cluster is at feature level 1, or was when the first try arrived
 		case err != nil:
 			return nil, err
-		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try left the line
+		case res.Outcome == boardpb.Outcome_OUTCOME_CANCELLED && !interrupted(ctx): // an earlier try cancelled the wait
 			c.key = subkey.Next(c.key)
 		case res.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && res.Next > c.after: // level 1 searches a long queue in parts
 			c.key, c.after = subkey.Next(c.key), res.Next
@@ -208,6 +210,7 @@ func (c *claim) await(ctx context.Context) (*boardpb.Result, error) {
 		switch {
 		case res.GetOutcome() == boardpb.Outcome_OUTCOME_PENDING:
 			answered = time.Now()
+			// Give up on a final answer, after a long outage, or if the rate limit refuses the first try.
 		case !transient(err), time.Since(answered) > patience, !c.admitted && errors.Is(err, client.ErrLimitRequests):
 			return res, err
 		}
@@ -264,8 +267,9 @@ func (c *claim) send(ctx context.Context, loop, key string, cmd *boardpb.Command
 	return res, err
 }
 
-// leaveLine cancels the wait, or returns its outcome. That is pending if the wait belongs to the
-// private loop of an earlier try, with which it will end.
+// leaveLine takes the claim out of the line of waiting claims, or returns its outcome if it has
+// one. The outcome is pending if the wait belongs to the private loop of an earlier try. Such a
+// wait ends with that loop.
 func (c *claim) leaveLine(ctx context.Context) (*boardpb.Result, error) {
 	return c.send(ctx, c.loop, "", &boardpb.Command{Op: &boardpb.Command_WaitCancel{WaitCancel: &boardpb.WaitCancel{IdempotencyKey: c.key}}})
 }

@@ -6,8 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// decideOnce settles a race for a lease between the clean-up of the claim that was granted it, which gives it back, and a
-// later claim of the same loop, which keeps it. The first to call decides, and both learn whether the lease is kept.
+// decideOnce settles a race between two claims of one loop. The first claim was granted the lease
+// but lost its caller, so its clean-up wants to give the lease back. The second claim was granted
+// the same lease again, and wants to keep it. Whichever calls first decides, and both learn whether
+// the lease is kept.
+//
 // The board cannot tell the two apart, so this works only if both claims come to this node.
 func (ls *Loops) decideOnce(h Handle, keep bool) (kept bool) {
 	ls.mu.Lock()
@@ -22,8 +25,9 @@ func (ls *Loops) decideOnce(h Handle, keep bool) (kept bool) {
 	return keep
 }
 
-// keepRenewed protects the leases that the loop already had from the clean-up of the claim that got them. If it comes
-// too late for one, it makes sure that the lease has ended, and reports false.
+// keepRenewed looks at the leases of res that the loop already held, and stops the clean-up of an
+// earlier claim from giving them back. If a clean-up has already decided to give one back,
+// keepRenewed makes sure that this lease has ended, and reports false.
 func (c *claim) keepRenewed(ctx context.Context, res *boardpb.Result) (all bool) {
 	all = true
 	if c.lock != nil {

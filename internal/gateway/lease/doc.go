@@ -1,9 +1,10 @@
 // Package lease lets callers that keep no connection claim and finish work. All that they need to
-// remember is a Handle, which every node and every face accepts.
+// remember is a Handle, which every node accepts, over HTTP and over MCP.
 //
-// A lease belongs to a loop, and a loop that claims its own key again is granted it again. A caller
-// that names neither a loop nor an agent therefore gets a private loop for each claim. Nobody closes
-// that loop: the board keeps it for as long as it holds a lease, and ends it a few seconds later.
+// A lease belongs to a loop, which is the board's session of one worker or agent. A loop that
+// claims its own key again is granted it again. A caller that names neither a loop nor an agent
+// therefore gets a private loop for each claim. Nobody closes that loop: the board keeps it for as
+// long as it holds a lease, and ends it a few seconds later.
 //
 // The board remembers the answer to an idempotency key by principal, whichever loop asks. A retry
 // can therefore use any loop at any node, and then looks up the loop that holds the lease.

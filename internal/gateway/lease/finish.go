@@ -10,7 +10,8 @@ import (
 )
 
 // Heartbeat renews a lease by extendMs, or by its own duration if that is nil. It ignores the
-// caller's key, because a replayed answer would vouch for a lease that may have ended since.
+// caller's idempotency key, because a replayed answer would vouch for a lease that may have ended
+// since.
 func (ls *Loops) Heartbeat(ctx context.Context, who Caller, h Handle, extendMs *int64) (*boardpb.Result, error) {
 	who.Key = ""
 	return ls.Do(ctx, who, h, heartbeat(h.Key, h.Generation, extendMs))

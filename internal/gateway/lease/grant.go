@@ -101,8 +101,8 @@ func (c *claim) renew(ctx context.Context, loop string, res *boardpb.Result) err
 	return nil
 }
 
-// cover claims confirmed keys again, because only then do the loop's keepalives renew them. A
-// transaction could confirm and cover at once, but hooks would take it for a write of the caller.
+// cover claims confirmed keys again, because only then do the loop's keepalives renew them. One
+// transaction could confirm and claim at once, but hooks would take it for a write of the caller.
 func (c *claim) cover(ctx context.Context, loop string, res *boardpb.Result) error {
 	leases, op := perKey(res), &boardpb.Claim{}
 	for _, one := range leases {

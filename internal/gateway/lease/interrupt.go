@@ -13,8 +13,9 @@ import (
 
 type interruptKey struct{}
 
-// WithInterrupt lets a claim that waits under the returned context leave the line once signal is closed. It then has
-// the outcome cancelled. Unlike the end of the context, this keeps a grant that came first, and the caller gets it.
+// WithInterrupt makes a claim that waits under the returned context stop waiting once signal is
+// closed. The claim then has the outcome cancelled. Unlike the end of the context, the signal does
+// not undo a grant that came first: the caller gets that grant.
 func WithInterrupt(ctx context.Context, signal <-chan struct{}) context.Context {
 	return context.WithValue(ctx, interruptKey{}, signal)
 }

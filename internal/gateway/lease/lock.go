@@ -52,7 +52,7 @@ func (ls *Loops) Lock(ctx context.Context, who Caller, req LockRequest) (*LockHa
 	h := &LockHandle{Incarnation: who.board().Incarnation(), Loop: res.Locks[0].Loop, Generation: res.Generation, Count: len(res.Locks)}
 	if who.Loop != "" || who.Agent != "" {
 		for _, lock := range res.Locks {
-			h.marks = append(h.marks, markOf(boardpb.LockKey(lock.Path), lock.Generation)...)
+			h.pathHashes = append(h.pathHashes, pathHash(boardpb.LockKey(lock.Path), lock.Generation)...)
 		}
 	}
 	return h, res, nil
@@ -90,7 +90,8 @@ func (c *claim) giveBackLocks(ctx context.Context, granted *boardpb.Result) {
 	}
 }
 
-// RenewLock renews every path of a grant, or none if one of them is lost. Like Heartbeat, it ignores the caller's key.
+// RenewLock renews every path of a grant, or none if one of them is lost. Like Heartbeat, it
+// ignores the caller's idempotency key.
 func (ls *Loops) RenewLock(ctx context.Context, who Caller, h LockHandle) (*boardpb.Result, error) {
 	b := who.boardOf(h.inLoop())
 	locks, err := heldLocks(ctx, b, h)
@@ -104,8 +105,8 @@ func (ls *Loops) RenewLock(ctx context.Context, who Caller, h LockHandle) (*boar
 	return &boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_OK, Generation: h.Generation, Rev: b.Rev(), Locks: locks, Ended: ended}, err
 }
 
-// ReleaseLock ends what is left of a grant, or only some of its paths. Without paths it ignores the caller's key,
-// because a retry would find other paths left, and so be another command.
+// ReleaseLock ends what is left of a grant, or only some of its paths. Without paths it ignores the
+// caller's idempotency key, because a retry would find other paths left, and so be another command.
 func (ls *Loops) ReleaseLock(ctx context.Context, who Caller, h LockHandle, paths []string) (*boardpb.Result, error) {
 	if len(paths) == 0 {
 		b := who.boardOf(h.inLoop())

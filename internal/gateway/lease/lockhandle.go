@@ -13,8 +13,9 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// markBytes is the length of the hash that stands for a path in a handle. It only has to tell apart the locks of one loop.
-const markBytes = 5
+// pathHashBytes is the length of the hash that stands for a path in a handle. It only has to tell
+// apart the locks of one loop.
+const pathHashBytes = 5
 
 // LockHandle names one grant of paths. The paths may be far too long for a URL, so they are looked up in the loop.
 // Like a Handle, it is no credential.
@@ -24,21 +25,22 @@ type LockHandle struct {
 	Generation  uint64
 	Count       int // of the paths
 
-	// marks has a hash of each lock, because a loop that locks a path again keeps its older generation. A private
-	// loop holds nothing older, so its handle has no marks, and stands for the locks of exactly this generation.
-	marks []byte
+	// pathHashes has a hash of the path and generation of each lock, because a loop that locks a path
+	// again keeps its older generation. A private loop holds nothing older, so its handle has no
+	// hashes, and stands for the locks of exactly this generation.
+	pathHashes []byte
 }
 
-// lockHandleSyntax is a constant: the generation, the count, and the two ids and the marks with a checksum. The colon keeps
-// it apart from the handle of a claim.
+// lockHandleSyntax is a constant: the generation, the count, and the two ids and the path hashes
+// with a checksum. The colon keeps it apart from the handle of a claim.
 var lockHandleSyntax = lazyregexp.New(`^lock:([1-9]\d{0,19})\.([1-9]\d{0,2})\.([a-z2-7]{29,})$`)
 
 // IsLockHandle tells the text of a LockHandle from that of a Handle.
 func IsLockHandle(text string) bool { return strings.HasPrefix(text, boardpb.LockPrefix) }
 
-func markOf(key string, generation uint64) []byte {
+func pathHash(key string, generation uint64) []byte {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", key, generation))
-	return sum[:markBytes]
+	return sum[:pathHashBytes]
 }
 
 // Names reports whether a lease of the handle's loop belongs to the grant.
@@ -46,20 +48,20 @@ func (h LockHandle) Names(key string, generation uint64) bool {
 	if !strings.HasPrefix(key, boardpb.LockPrefix) || generation > h.Generation {
 		return false
 	}
-	mark := markOf(key, generation)
-	for one := range slices.Chunk(h.marks, markBytes) {
-		if bytes.Equal(one, mark) {
+	wanted := pathHash(key, generation)
+	for one := range slices.Chunk(h.pathHashes, pathHashBytes) {
+		if bytes.Equal(one, wanted) {
 			return true
 		}
 	}
-	return len(h.marks) == 0 && generation == h.Generation
+	return len(h.pathHashes) == 0 && generation == h.Generation
 }
 
 // String returns text that needs no escaping in a URL, in JSON or in a shell.
 func (h LockHandle) String() string {
 	name := fmt.Sprintf("%s%d.%d.", boardpb.LockPrefix, h.Generation, h.Count)
 	ids, _ := hex.DecodeString(strings.TrimPrefix(h.Incarnation, "b-") + strings.TrimPrefix(h.Loop, "l-"))
-	return sealed(name, append(ids, h.marks...))
+	return sealed(name, append(ids, h.pathHashes...))
 }
 
 // ParseLock reads what String wrote. Its error is a *client.Error with the code bad_request.
@@ -67,9 +69,10 @@ func ParseLock(text string) (LockHandle, error) {
 	if m := lockHandleSyntax.FindStringSubmatch(text); m != nil {
 		generation, _ := strconv.ParseUint(m[1], 10, 64) // an overflow fails the comparison below
 		count, _ := strconv.Atoi(m[2])
-		if data, _ := idEncoding.DecodeString(m[3]); len(data) == 18 || len(data) == 18+count*markBytes {
+		// The two ids take 8 bytes each, and the checksum takes 2.
+		if data, _ := idEncoding.DecodeString(m[3]); len(data) == 18 || len(data) == 18+count*pathHashBytes {
 			h := LockHandle{Incarnation: fmt.Sprintf("b-%x", data[:8]), Loop: fmt.Sprintf("l-%x", data[8:16]),
-				Generation: generation, Count: count, marks: data[16 : len(data)-2]}
+				Generation: generation, Count: count, pathHashes: data[16 : len(data)-2]}
 			if h.String() == text {
 				return h, nil
 			}

@@ -56,8 +56,9 @@ func (c Caller) boardOf(h Handle) *client.Board {
 	return c.Client.BoardOf(c.Board, h.Incarnation)
 }
 
-// Loops finds the loops of callers. It only saves commits, so any number of them may serve one
-// cluster. The zero value is ready for use.
+// Loops finds the loop of each caller. A loop is a session on the board, and holds the caller's
+// leases. Loops is only a cache that saves commits, so any number of them may serve one cluster.
+// The zero value is ready for use.
 type Loops struct {
 	mu    sync.Mutex
 	cache map[cacheKey]*cached
@@ -109,8 +110,10 @@ func (ls *Loops) update(who Caller, change func(*cached)) {
 // OpenLoop opens a loop under the request's idempotency key. Below feature level 4 it does so without the process.
 func OpenLoop(ctx context.Context, b *client.Board, op *boardpb.LoopOpen) (*boardpb.Result, error) {
 	res, err := b.Do(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
-	// A key seems reused if its first try arrived before the level rose.
-	if op.Process != nil && op.Process.Policy == nil && (errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)) {
+	// An older cluster refuses the process. If the feature level has risen since the first try, that
+	// try went without the process, and so its idempotency key now seems reused.
+	tooOld := errors.Is(err, client.ErrNotActive) || errors.Is(err, client.ErrRequestIDReused)
+	if tooOld && op.Process != nil && op.Process.Policy == nil {
 		plain := proto.CloneOf(op)
 		plain.Process = nil
 		return OpenLoop(ctx, b, plain)
@@ -191,8 +194,9 @@ func (ls *Loops) renew(ctx context.Context, who Caller, id string) {
 	}
 }
 
-// withPrivate calls use with a loop that holds nothing and that nobody else uses. use reports
-// whether it is certain that the loop still holds nothing.
+// withPrivate calls use with a loop that holds nothing and that nobody else uses. opened says that
+// the loop is new, and no spare. use reports whether it is certain that the loop still holds
+// nothing.
 func (ls *Loops) withPrivate(ctx context.Context, who Caller, use func(loop string, opened bool) (empty bool, err error)) error {
 	var id string
 	ls.update(who, func(c *cached) {

@@ -12,7 +12,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Report is news of an attempt. Its Log goes behind the standard error that the board has, so that a script need not count bytes.
+// Report tells the board how an attempt is going. Its Log is appended to the standard error that
+// the board already has, so that a script need not work out offsets.
 type Report struct {
 	News *boardpb.AttemptReport
 	Log  string
@@ -39,24 +40,25 @@ func SendReports(ctx context.Context, b *client.Board, reports []Report) (result
 	return results, res.Field == boardpb.FieldLogsOff, nil
 }
 
-// LastReports prepares reports for caller.WithReport. It sends ahead those that one command cannot carry.
+// LastReports prepares the reports that travel with the command that ends their leases (see
+// caller.WithReport). If one command cannot carry them all, it sends the first ones ahead.
 func LastReports(ctx context.Context, b *client.Board, reports []Report) (*boardpb.Report, error) {
 	attempts, err := placeLogs(ctx, b, reports, true)
 	if err != nil {
 		return nil, err
 	}
-	rider, size := &boardpb.Report{}, 0
+	last, size := &boardpb.Report{}, 0
 	for _, a := range attempts {
 		more := outputBytes(a)
 		if size > 0 && size+more > boardpb.MaxReportBytes {
-			if _, err := b.Report(inprocess.Patient(ctx), rider.Attempts...); err != nil && !final(err) {
+			if _, err := b.Report(inprocess.Patient(ctx), last.Attempts...); err != nil && !final(err) {
 				return nil, err
 			}
-			rider, size = &boardpb.Report{}, 0
+			last, size = &boardpb.Report{}, 0
 		}
-		rider.Attempts, size = append(rider.Attempts, a), size+more
+		last.Attempts, size = append(last.Attempts, a), size+more
 	}
-	return rider, nil
+	return last, nil
 }
 
 func outputBytes(a *boardpb.AttemptReport) (n int) {
@@ -66,7 +68,9 @@ func outputBytes(a *boardpb.AttemptReport) (n int) {
 	return n
 }
 
-// placeLogs turns each Log into a piece, and cuts pieces to what the board keeps, so that a script may send a whole file.
+// placeLogs turns each Log into a piece of output, and cuts pieces to the tail that the board
+// stores, so that a script may send a whole file. ending says that the reports travel with the end
+// of their leases.
 func placeLogs(ctx context.Context, b *client.Board, reports []Report, ending bool) ([]*boardpb.AttemptReport, error) {
 	attempts, seen := make([]*boardpb.AttemptReport, len(reports)), map[Handle]bool{}
 	for i, r := range reports {
@@ -81,7 +85,8 @@ func placeLogs(ctx context.Context, b *client.Board, reports []Report, ending bo
 		for j, piece := range attempts[i].Output {
 			attempts[i].Output[j] = logtail.From(piece, max(logtail.End(piece), boardpb.LogTailBytes)-boardpb.LogTailBytes)
 		}
-		// A report never keeps a lease from ending, and the board refuses that of a removed item by itself.
+		// A refused report must not stop a lease from ending. The board itself refuses the report of a
+		// removed item.
 		if ending && final(err) || errors.Is(err, client.ErrNotFound) {
 			return nil
 		}
@@ -89,6 +94,8 @@ func placeLogs(ctx context.Context, b *client.Board, reports []Report, ending bo
 	})
 }
 
+// placeLog puts r.Log at the end of the attempt's standard error. If the holder has ended the lease
+// already, this call is a retry, and must not append the log a second time.
 func (r Report) placeLog(ctx context.Context, b *client.Board, ending bool) error {
 	if r.Log == "" {
 		return nil

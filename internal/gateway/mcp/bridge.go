@@ -44,7 +44,8 @@ type Bridge struct {
 	Outputs func(context.Context, *client.Board, *boardpb.Complete) ([]*boardpb.Attachment, error)
 }
 
-// mask hides what a worker would. A token that cannot be read is no reason to lose the text.
+// mask hides the secrets that a worker would hide: those in the environment, and the token. If the
+// token cannot be read, it still hides the others.
 func (b Bridge) mask(text string) string {
 	token := b.Client.Token
 	if b.Client.TokenFile != "" {

@@ -40,11 +40,13 @@ type clientMessage struct {
 	}
 }
 
-// follow acts on a request before the SDK does. The caller calls finish when the request has been answered.
-func (o *openWaits) follow(w http.ResponseWriter, r *http.Request, s *session) (finish func()) {
+// register looks at a request before the SDK does. It records a call that can be cancelled, or
+// cancels the call that a notification names. Call finish once the request has been answered.
+func (o *openWaits) register(w http.ResponseWriter, r *http.Request, s *session) (finish func()) {
 	m := peekMessage(r)
 	who := caller.From(r.Context())
 	id := callID{s.agent.Principal, who.Actor.GetCredential(), who.Agent, s.agent.Board, r.Header.Get(headerSessionID), m.ID}
+	isToolCall := m.Method == "tools/call" && isRequestID(m.ID)
 	switch {
 	case m.Method == "initialize":
 		// All clients number their calls alike. The ID only tells theirs apart, and no node remembers it.
@@ -52,11 +54,11 @@ func (o *openWaits) follow(w http.ResponseWriter, r *http.Request, s *session) (
 	case m.Method == "notifications/cancelled" && isRequestID(m.Params.RequestID):
 		id.request = m.Params.RequestID
 		o.cancel(id)
-	case m.Method == "tools/call" && isRequestID(m.ID) && toolset.Waits(m.Params.Name, m.Params.Arguments):
+	case isToolCall && toolset.Waits(m.Params.Name, m.Params.Arguments):
 		var cancel context.CancelFunc
 		s.endWaits, cancel = context.WithCancel(s.endCalls)
 		return o.add(id, cancel)
-	case m.Method == "tools/call" && isRequestID(m.ID) && (m.Params.Name == "bb_search" || m.Params.Name == "bb_view"):
+	case isToolCall && (m.Params.Name == "bb_search" || m.Params.Name == "bb_view"):
 		var cancel context.CancelFunc
 		s.endCalls, cancel = context.WithCancel(s.endCalls)
 		return o.add(id, cancel)
@@ -70,7 +72,9 @@ func isRequestID(v any) bool {
 	return text || number
 }
 
-// peekMessage leaves the body for the SDK, which also reports its faults. Most calls need no second decoding.
+// peekMessage decodes the body, and leaves it for the SDK, which also reports its faults. Most
+// calls neither wait, search nor cancel, so a scan for a few words spares them this second
+// decoding.
 func peekMessage(r *http.Request) (m clientMessage) {
 	body, _ := io.ReadAll(r.Body) // the gateway has it in memory
 	r.Body = io.NopCloser(bytes.NewReader(body))

@@ -14,8 +14,9 @@ import (
 // credentials, loop and news. No list shows it, so no model can call it.
 const hookTool = "claude_code_hook"
 
-// noticeWithin ends before Claude Code gives up on the hook, which would lose a notice. A cluster that does not
-// answer at all is left sooner.
+// noticeWithin limits a hook call that fetches the notice of changed files. It ends before Claude
+// Code gives up on the hook, which would lose the notice. The call ends sooner if the cluster does
+// not answer at all.
 const noticeWithin = 9 * time.Second
 
 func serveHook(answer func(context.Context, toolset.HookEvent) jsonform.Object) sdk.Middleware {

@@ -13,6 +13,9 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
+// The guide is a text that tells a model how to work on its board. This file adds it to the first
+// answer of each session.
+
 // maxGuided bounds the callers that a node remembers. One that it forgets only gets the guide again.
 const maxGuided = 4096
 

@@ -22,6 +22,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// handler is the /mcp endpoint of a node.
 type handler struct {
 	version string
 	catalog func() *toolset.Catalog
@@ -46,7 +47,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.guided, s.guideID = &h.guided, guideID{s.agent.Principal, clipID(s.agent.Agent), s.agent.Board, clipID(r.Header.Get(headerSessionID))}
-	defer h.waits.follow(w, r, s)()
+	defer h.waits.register(w, r, s)()
 	// If the node drains, the session ends the call and the model is told. The SDK would send an empty answer.
 	h.server(set).ServeHTTP(&answerWriter{ResponseWriter: w}, r.WithContext(s.in(context.WithoutCancel(r.Context()))))
 }

@@ -21,19 +21,22 @@ import (
 const (
 	// loopTTL is how long a bridge that was killed still counts as being at work.
 	loopTTL = time.Minute
-	// shortestPause is between two keepalives, and shortestTry is the least time that one gets.
+	// shortestPause is the least time between two keepalives, and shortestTry is the shortest timeout
+	// of one.
 	shortestPause = 100 * time.Millisecond
 	shortestTry   = 2 * time.Second
 )
 
-// keeper renews the loop of a bridge's agent, notices what the agent has lost, and gives the rest back.
+// keeper keeps the leases of a bridge's agent alive, by sending keepalives for the agent's loop
+// (its session on the board). It also notices which leases the agent has lost, and gives the others
+// back when the bridge stops.
 type keeper struct {
 	agent  *toolset.Agent
 	shared bool // other processes may use the loop too
 	wake   chan struct{}
 
 	mu     sync.Mutex
-	loops  map[string]bool // one, and for a moment the one that ended before it
+	loops  map[string]bool // the IDs of the agent's loop and, for a moment, of the one that ended before it
 	held   map[string]grant
 	due    time.Time // of the next keepalive
 	active bool      // the loop is shared, and the agent has called a tool
@@ -81,12 +84,15 @@ func (k *keeper) Finished(key string, generation uint64) {
 	}
 }
 
-// called gives an agent without a live loop one, so that others see it, and so that a shared loop's leases from before
-// this process are renewed. It waits for a call because hosts also start bridges that no agent uses.
+// called notes that the agent has called a tool. If the agent has no live loop, the next keepalive
+// finds or opens one, so that others see the agent, and so that the leases which a shared loop had
+// before this process are renewed. This waits for a call because hosts also start bridges that no
+// agent uses.
 func (k *keeper) called() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.agent.Item == nil && (len(k.loops) == 0 || k.shared && !k.active) {
+	firstSharedCall := k.shared && !k.active
+	if k.agent.Item == nil && (len(k.loops) == 0 || firstSharedCall) {
 		k.active, k.joins = k.shared, true
 		k.renewWithin(0)
 	}
@@ -265,7 +271,7 @@ func (k *keeper) emptyLoop(ctx context.Context, loop *client.Loop, held map[stri
 	var releases errgroup.Group
 	releases.SetLimit(256) // so that a far bridge empties a full loop within giveBackWithin
 	for _, l := range status.Leases {
-		if k.shared && held[l.Key].Generation != l.Generation || l.LockFor != "" { // such a lock ends with its item
+		if k.shared && held[l.Key].Generation != l.Generation || l.LockFor != "" { // another process's lease, or a lock that ends with its item
 			continue
 		}
 		releases.Go(func() (err error) {

@@ -43,7 +43,7 @@ func (s *session) in(ctx context.Context) context.Context {
 
 func sessionOf(ctx context.Context) *session { return ctx.Value(sessionKey{}).(*session) }
 
-// answer is call for a model, which also hears the news.
+// answer runs a tool for a model, and adds the news to the answer.
 func (s *session) answer(ctx context.Context, catalog *toolset.Catalog, name string, input []byte) *client.Observation {
 	ctx, cancel := s.during(ctx, name, input)
 	defer cancel()
@@ -118,7 +118,8 @@ func newServer(version string, catalog *toolset.Catalog, set toolset.Set) *sdk.S
 			}
 			seen := s.answer(ctx, catalog, t.Name, req.Params.Arguments)
 			s.addGuide(ctx, seen, set)
-			// Some hosts show structured content in place of the text, which would drop the fence.
+			// Some hosts show structured content in place of the text, which would drop the tags that quote
+			// other agents.
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: seen.Text}}, IsError: toolset.Failed(t.Name, seen)}, nil
 		})
 	}
