@@ -12,8 +12,9 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// Agent is who calls a tool. If it names neither a loop nor an agent, each claim gets a loop of its
-// own, and calls that depend on earlier views of a file are refused.
+// Agent is who calls a tool. Its leases belong to a loop, which is a session on the board. If it
+// names neither a loop nor an agent, each claim gets a loop of its own, and calls that depend on
+// earlier views of a file are refused.
 type Agent struct {
 	lease.Caller
 	Loops     *lease.Loops
@@ -115,6 +116,7 @@ func (a *Agent) write(ctx context.Context, send func(context.Context, writer) er
 			opened = true
 			return send(keyed, loop)
 		})
+		// Go on without a loop only if the board is closed, or if the caller may not open one.
 		if !errors.Is(err, client.ErrStopping) && (opened || !errors.Is(err, client.ErrForbidden)) {
 			return err
 		}
@@ -143,7 +145,8 @@ func (a *Agent) granted(h lease.Handle, r *boardpb.Result) string {
 
 const keptAlive = "renewed for you while this session lasts"
 
-// keeps reports whether the keeper renews the leases of a loop, so that a countdown would mislead the model.
+// keeps reports whether the keeper renews the leases of a loop. A countdown would then mislead the
+// model.
 func (a *Agent) keeps(ctx context.Context, loop string) (kept bool) {
 	return a.Keeper != nil && a.inLoop(ctx, func(own *client.Loop) error {
 		kept = own.ID() == loop

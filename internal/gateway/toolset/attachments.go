@@ -58,7 +58,7 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 	}
 	row := found.Rows[0]
 	i := slices.IndexFunc(row.Attachments, func(f *boardpb.Attachment) bool { return f.Name == in.File })
-	if i < 0 { // the model has seen the name only with the escapes of a fence
+	if i < 0 { // the model has seen only the escaped name
 		i = slices.IndexFunc(row.Attachments, func(f *boardpb.Attachment) bool { return fence.Line(f.Name) == in.File })
 	}
 	switch {
@@ -74,7 +74,7 @@ func readFile(ctx context.Context, b *client.Board, in readInput) (*client.Obser
 	seen, err := readText(ctx, b, row, row.Attachments[i], in)
 	if refused, is := errors.AsType[*client.Error](err); is && refused.Result.Code == boardpb.Code_CODE_ATTACHMENT_LOST {
 		r := refused.Result
-		r.Message, r.Reason = "the store has lost this file", r.Message // it quotes the name, and a reason is fenced
+		r.Message, r.Reason = "the store has lost this file", r.Message // the message has the file's name, and only a reason is quoted
 	}
 	return seen, err
 }
@@ -133,7 +133,7 @@ func listFiles(row *wirepb.AttachmentsRow, fromLine int64) string {
 	return text
 }
 
-// fileRows names as many files as fit into so many bytes of a fence.
+// fileRows names as many files as fit into room bytes once they are escaped.
 func fileRows(files []*boardpb.Attachment, room int) (rows lines) {
 	for _, f := range files {
 		row := fmt.Sprintf("file: %s (%d bytes)", f.Name, f.Size)
@@ -145,7 +145,7 @@ func fileRows(files []*boardpb.Attachment, room int) (rows lines) {
 	return rows
 }
 
-// fileLines go below an item in a fence, and are "" without files.
+// fileLines lists the files below an item, for the caller to quote. It returns "" if there are none.
 func fileLines(ref string, files []*boardpb.Attachment, room int) string {
 	if len(files) == 0 {
 		return ""
@@ -157,8 +157,8 @@ func fileLines(ref string, files []*boardpb.Attachment, room int) string {
 	return fmt.Sprintf("\n%s has %s:\n%s", ref, counted(uint64(len(files)), "file"), indent(rows.String()))
 }
 
-// itemFiles goes below a grant, and lists the files of its input and of its prerequisites' results. It returns no error,
-// because the model holds the item by now and must learn its lease.
+// itemFiles returns the text that follows a grant: the files of its input and of its prerequisites'
+// results. It returns no error, because the model holds the item by now and must learn its lease.
 func itemFiles(ctx context.Context, b *client.Board, key string, room int) string {
 	page, _, err := b.Attachments(inprocess.Patient(ctx), &wirepb.AttachmentsQuery{Item: key}, client.ReadOptions{})
 	if err != nil && !errors.Is(err, client.ErrNotActive) { // an older cluster has no files

@@ -17,7 +17,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// What an answer shows of a log, of the line about an attempt, and of sums.
+// These are the most bytes that an answer shows of a log, of the line about one attempt, and of the
+// counts summed over all attempts.
 const logBytes, attemptBytes, sumsBytes = 8 << 10, 1200, 500
 
 // showLog is bb_claims with log. It lists the attempts at an item, and shows the end of what one of them printed.
@@ -82,7 +83,7 @@ func logText(log *wirepb.LogsAnswer) string {
 	return strings.Trim(text.String(), "\n")
 }
 
-// endWithin returns an end of text that takes at most room bytes in a fence.
+// endWithin returns an end of text that takes at most room bytes once it is escaped.
 func endWithin(text string, room int) string {
 	for size := room; ; size = size * 3 / 4 {
 		if text = text[runeStart(text, max(0, len(text)-size)):]; len(fence.Lines(text)) <= room {
@@ -91,7 +92,8 @@ func endWithin(text string, room int) string {
 	}
 }
 
-// startWithin is endWithin for the start, and marks the cut.
+// startWithin returns a start of text that takes at most room bytes once it is escaped, and marks
+// the cut.
 func startWithin(text string, room int) string {
 	for size := room; ; size = size * 3 / 4 {
 		if start := startOf(text, size); len(fence.Lines(start)) <= room {
@@ -100,12 +102,13 @@ func startWithin(text string, room int) string {
 	}
 }
 
-// describeAttempt is one line, which the caller fences.
+// describeAttempt is one line, which the caller quotes.
 func describeAttempt(attempt *wirepb.AttemptRow) string {
 	return startWithin(attempttext.Join(attempttext.Course(attempt), attempttext.Latest(attempt)), attemptBytes)
 }
 
-// describeSums is a line for a fence, because jobs choose the names of their counts.
+// describeSums words the counts that jobs have reported. The caller quotes the line, because jobs
+// choose the names of their counts.
 func describeSums(queue *wirepb.QueueAnswer) (out lines) {
 	if len(queue.GetSums()) > 0 {
 		out.add("all attempts together: %s", startOf(attempttext.Counts(queue.Sums), sumsBytes))

@@ -22,7 +22,7 @@ const MaxWait = 45 * time.Second
 // Call runs a tool of any set. As with client.Board.UseTool, a refusal that the model can act on is
 // an Observation, and the error is for the host.
 func (c *Catalog) Call(ctx context.Context, a *Agent, name string, input []byte) (*client.Observation, error) {
-	// Only the one write of a call may carry the caller's key.
+	// Only the one write of a call may carry the caller's idempotency key.
 	ctx = modeltext.WithFace(client.WithIdempotencyKey(partway.Track(ctx), ""), modeltext.Tools)
 	if len(input) == 0 || string(input) == "null" {
 		input = []byte("{}")
@@ -59,10 +59,12 @@ func forHost(r *boardpb.Result) bool {
 		boardpb.Code_CODE_EXPIRED_REQUEST, boardpb.Code_CODE_REQUEST_ID_REUSED:
 		return true
 	}
-	return r.Field == "loop" || r.Loop != "" && r.Code != boardpb.Code_CODE_UNSPECIFIED && r.Key == ""
+	refusesLoop := r.Loop != "" && r.Code != boardpb.Code_CODE_UNSPECIFIED && r.Key == ""
+	return r.Field == "loop" || refusesLoop
 }
 
-// Explain words an error of Call for the model, on a face where no host would handle it.
+// Explain words an error of Call for the model. It is for interfaces such as MCP, where no program
+// of the user's would handle the error.
 func Explain(name string, err error) *client.Observation {
 	r := &boardpb.Result{Code: boardpb.Code_CODE_UNAVAILABLE, Proposed: boardpb.Proposed_PROPOSED_UNKNOWN, Message: "the call was interrupted"}
 	if refused, is := errors.AsType[*client.Error](err); is {
@@ -79,7 +81,8 @@ func Explain(name string, err error) *client.Observation {
 // Failed reports whether a call was refused. An empty queue, a wait that ends and a phase that is still at work
 // are ordinary answers, because some hosts tell a model to correct every call that fails.
 func Failed(name string, seen *client.Observation) bool {
-	return seen.Outcome != "ok" && seen.Outcome != "timeout" && (seen.Outcome != "not_ready" || name != "phase_read")
+	phaseAtWork := name == "phase_read" && seen.Outcome == "not_ready"
+	return seen.Outcome != "ok" && seen.Outcome != "timeout" && !phaseAtWork
 }
 
 // Waits reports whether a call asks to wait for others.

@@ -108,7 +108,9 @@ func (s Set) OfferedBy(settings *boardpb.BoardSettings) []Tool {
 	return slices.DeleteFunc(tools, func(t Tool) bool {
 		// A board without keys offers no bb_ tool for messages either, and leaves those to the toolset transcript.
 		needsKeys := t.surface == boardpb.Surface_SURFACE_TRANSCRIPT && t.toolset == 0
-		return slices.Contains(settings.GetWithout(), t.surface) || needsKeys && slices.Contains(settings.GetWithout(), boardpb.Surface_SURFACE_KV) ||
-			t.toolset&s.chosen != t.toolset
+		without := settings.GetWithout()
+		turnedOff := slices.Contains(without, t.surface) || needsKeys && slices.Contains(without, boardpb.Surface_SURFACE_KV)
+		chosen := t.toolset&s.chosen == t.toolset
+		return turnedOff || !chosen
 	})
 }

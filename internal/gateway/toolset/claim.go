@@ -63,7 +63,8 @@ func claim(ctx context.Context, a *Agent, in claimInput) (*client.Observation, e
 	return describeGrants(ctx, a, grants)
 }
 
-// take lets a bridge ask without a wait first, because a grant to a waiting claim takes two more commits to confirm.
+// take claims for the agent. An agent with a keeper first asks without waiting, because a grant to
+// a waiting claim takes two more commits to confirm.
 func (a *Agent) take(ctx context.Context, req lease.Request) ([]lease.Grant, *boardpb.Result, error) {
 	if a.Keeper != nil && req.Next != "" && req.WaitMs > 0 {
 		now := req

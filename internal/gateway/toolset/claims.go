@@ -101,7 +101,10 @@ func listClaims(ctx context.Context, a *Agent, in claimsInput) (*client.Observat
 // limitedToKeys recognizes the one refusal that a narrower pattern avoids. A credential for other boards has the same code and field.
 func limitedToKeys(err error) bool {
 	e, is := errors.AsType[*client.Error](err)
-	return is && e.Result.Code == boardpb.Code_CODE_FORBIDDEN && e.Result.Field == "scope" && !nextstep.RefusesBoard(e.Result)
+	if !is || e.Result.Code != boardpb.Code_CODE_FORBIDDEN {
+		return false
+	}
+	return e.Result.Field == "scope" && !nextstep.RefusesBoard(e.Result)
 }
 
 func describeCounts(queue *wirepb.QueueAnswer) string {
@@ -196,7 +199,8 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 		rows, _, err = itemsOf(ctx, b, in, me)
 	}
 	loop := a.Loop
-	if len(rows) > 0 && err == nil && loop == "" && a.Agent != "" {
+	onlyNamed := a.Loop == "" && a.Agent != "" // the loop must be looked up by the agent's name
+	if len(rows) > 0 && err == nil && onlyNamed {
 		// A remembered loop may have ended, and only a write would show that.
 		err = a.inLoop(ctx, func(l *client.Loop) error {
 			loop = l.ID()
@@ -220,7 +224,8 @@ func (a *Agent) ownLeases(ctx context.Context, b *client.Board, in claimsInput, 
 	return out, err
 }
 
-// blockedBy is "" for an item whose job waits, if the board does not say for what.
+// blockedBy names the keys that block an item. It returns "" if there are none, as when the item's
+// job waits and the board does not say for what.
 func blockedBy(keys []string) string {
 	if len(keys) == 0 {
 		return ""
@@ -228,14 +233,15 @@ func blockedBy(keys []string) string {
 	return " by " + strings.Join(keys, ", ")
 }
 
-// describeItem shows no countdown for a lease that is kept alive for the reader.
-func describeItem(row *wirepb.LeaseRow, kept bool) string {
+// describeItem words one item. renewed says that the lease is renewed for the reader, who then sees
+// no countdown.
+func describeItem(row *wirepb.LeaseRow, renewed bool) string {
 	l := row.Lease
 	line := "- " + l.Key + " " + word(row.Status, "ITEM_STATUS_")
 	switch row.Status {
 	case boardpb.ItemStatus_ITEM_STATUS_HELD:
 		lasts := span(max(row.ExpiresInMs, row.FreeInMs)) + " left unless it is renewed"
-		if kept {
+		if renewed {
 			lasts = keptAlive
 		}
 		line += " by " + l.Owner + ", " + lasts
@@ -267,7 +273,7 @@ func describeItem(row *wirepb.LeaseRow, kept bool) string {
 		line += ", sent back by " + l.Retried.By
 	}
 	line += landingLines(row.Landing, previewBytes)
-	if row.Running != nil && !kept {
+	if row.Running != nil && !renewed {
 		line += "\n" + indent(describeAttempt(row.Running))
 	}
 	if l.Reason != "" {

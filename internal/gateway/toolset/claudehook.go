@@ -70,7 +70,7 @@ func (a *Agent) Hook(ctx context.Context, e HookEvent) (jsonform.Object, error) 
 	}
 	early, stopEarly := a.startNews(ctx, false)
 	defer stopEarly()
-	limited, next, stop := stepByStep(ctx)
+	limited, next, stop := timeoutPerCall(ctx)
 	defer stop()
 	if a.Listener == nil { // a node ends its own calls in time, and a notice that commits during an election must not be lost
 		limited = ctx
@@ -158,7 +158,8 @@ func (a *Agent) pathToWaitFor(e HookEvent, locked string) string {
 	return a.fileOf(e)
 }
 
-// pathFromTop is for a node, which cannot see the agent's files. Outside the configured tree, it takes the working
+// pathFromTop returns the file's path from the top of the work tree without looking at the disk,
+// because a node cannot see the agent's files. Outside the configured tree, it takes the working
 // directory for the top.
 func (e HookEvent) pathFromTop() string {
 	clean := func(name string) string { return path.Clean(strings.ReplaceAll(name, `\`, "/")) }

@@ -12,10 +12,14 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
-// A circle of triggers ends only if each write inherits the depth of the item that its writer works on. The board infers
-// that item from the writer's loop. Two kinds of writes must name it: posts and steering, which run outside the loop, and
-// those of a worker's agent, which may come after bb_finish. An item of depth 0 is named only as the job of a call, because a
-// cluster below feature level 4 would refuse more.
+// The depth of an item counts the triggers that led to it. A cycle of triggers ends only if each
+// write inherits the depth of the item that its writer works on. The board usually finds that item
+// among the leases of the writer's loop. Two kinds of writes must name the item themselves: posts
+// and steering, which run outside the loop, and the writes of a worker's agent, which may come
+// after bb_finish.
+//
+// An item of depth 0 is named only with client.InJob, because a cluster below feature level 4 would
+// refuse client.UnderItem.
 
 // depthSample is how many items of a loop are looked at, as on the board.
 const depthSample = 16
@@ -36,7 +40,8 @@ func (d *Depths) note(depth uint32) {
 	}
 }
 
-// underItem returns the context for the writes of a tool.
+// underItem returns the context for the writes of a tool, which names the agent's item where the
+// board needs that.
 func (a *Agent) underItem(ctx context.Context, tool string, input json.RawMessage) (_ context.Context, err error) {
 	if a.Item != nil {
 		ctx = client.InJob(ctx, a.Item.Key)
@@ -106,7 +111,8 @@ func (a *Agent) heldItems(ctx context.Context) ([]*boardpb.Lease, error) {
 	return slices.DeleteFunc(slices.Clone(status.GetLeases()), func(l *boardpb.Lease) bool { return !l.Posted }), unlessUnreadable(err)
 }
 
-// shallowestIfDeep chooses among the loop's items as the board does.
+// shallowestIfDeep returns the key of the item with the least depth, which is the one that the
+// board would choose. It returns "" if that depth is 0.
 func (a *Agent) shallowestIfDeep(ctx context.Context, items []*boardpb.Lease) (string, error) {
 	depths := make([]uint32, min(len(items), depthSample))
 	if err := concurrent.Each(len(depths), a.atOnce(), func(i int) (err error) {

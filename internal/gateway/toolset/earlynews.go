@@ -10,8 +10,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// A bridge may be far from the nodes, so it reads the news while the call is under way. That read sees all that
-// happened before the call began. It moves no position, so it can be dropped and made again after the call.
+// Each answer of a tool ends with the news for its agent. A bridge (the MCP server that runs beside
+// the agent) may be far from the nodes, so it saves a round trip by reading the news while the call
+// is under way. That early read sees all that happened before the call began. It marks nothing as
+// read, so it can be dropped and made again after the call.
 
 // earlyNewsSlack covers the time that a write takes longer than a read.
 const earlyNewsSlack = 100 * time.Millisecond
@@ -39,9 +41,11 @@ type earlyNews func(context.Context) *newsRead
 
 func noEarlyNews(context.Context) *newsRead { return nil }
 
-// startNewsFor leaves out the tools that can end the agent's own leases, and those that nearly always wait.
+// startNewsFor begins the early read for a call, unless the tool can end the agent's own leases or
+// nearly always waits.
 func (a *Agent) startNewsFor(ctx context.Context, name string, input []byte) (_ earlyNews, stop func()) {
-	if name == "bb_steer" || name == "phase_settle" || name != "bb_claim" && Waits(name, input) {
+	mayEndLeases := name == "bb_steer" || name == "phase_settle"
+	if mayEndLeases || name != "bb_claim" && Waits(name, input) {
 		return noEarlyNews, func() {}
 	}
 	// These can take an item that was sent back, or write over a change of the plan.
@@ -58,11 +62,13 @@ func (a *Agent) startNews(ctx context.Context, mayOutdate bool) (_ earlyNews, st
 	wait := concurrent.Start(func() *newsRead {
 		began := time.Now()
 		read := a.readNews(ctx, a.newsOptions(ctx))
-		expires = time.Now().Add(2*time.Since(began) + earlyNewsSlack) // enough for a call of three steps
+		expires = time.Now().Add(2*time.Since(began) + earlyNewsSlack) // enough for a call of three round trips
 		return read
 	})
 	return func(ctx context.Context) *newsRead {
 		defer context.AfterFunc(ctx, cancel)()
+		// The read is dropped if it failed or may be out of date, or if the inbox or the loop has changed
+		// since.
 		switch read := wait(); {
 		case read == nil, time.Now().After(expires), mayOutdate && read.answer.Fresh:
 		case read.opts.AfterMessage != a.Listener.positions().AfterMessage: // each read of the inbox replaces the pointer

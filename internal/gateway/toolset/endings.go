@@ -19,14 +19,16 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// endingsCursor says which endings a model has seen. The model carries it, so any node can serve the next call.
-// The events do not reach back for ever. So the items that had ended at the first call are listed by key,
-// and only later endings come from the events.
+// endingsCursor says which endings a model has seen. An ending is the completion, parking or
+// cancellation of an item. The model carries the cursor, so any node can serve the next call.
+//
+// The board drops old events. So the items that had ended at the first call are listed by key, and
+// only later endings come from the events.
 type endingsCursor struct {
-	board   string // the end of its incarnation
+	board   string // the last characters of the board's incarnation
 	rev     uint64
 	sub     uint32 // the last event of rev that was seen, or wholeRev
-	listing bool
+	listing bool   // the items that had ended at the first call are still being listed
 	key     string // the last one that was listed
 }
 
@@ -69,8 +71,8 @@ func parseCursor(text, incarnation string, rev uint64) (endingsCursor, error) {
 // endings is a page of ended items.
 type endings struct {
 	items   []*wirepb.ItemResult
-	cursors []endingsCursor // behind each item
-	next    endingsCursor   // behind the page
+	cursors []endingsCursor // for each item, the position just after it
+	next    endingsCursor   // the position after the page
 	more    bool            // further items may have ended
 	running bool            // an item could still end before the page was read
 }
@@ -175,7 +177,7 @@ func (r endingsReader) summary(ctx context.Context) (string, error) {
 	return summary, err
 }
 
-// read returns the next page, which is empty only if nothing has ended behind the cursor.
+// read returns the next page, which is empty only if nothing has ended after the cursor.
 func (r endingsReader) read(ctx context.Context, from endingsCursor) (page endings, err error) {
 	for page = (endings{next: from, more: true}); err == nil && page.more && len(page.items) < pageRows; {
 		if page.next.listing {
@@ -232,7 +234,9 @@ func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 	found, err := itemsByKey(ctx, r.b, keys)
 	for _, e := range events {
 		item, status := found[e.Key], endingStatuses[e.Kind]
-		if item.GetStatus() != status || item.Generation != e.Generation || e.Kind == boardpb.Kind_KIND_COMPLETE && item.DoneWallMs != e.WallMs {
+		sameAttempt := item.GetStatus() == status && item.Generation == e.Generation
+		completedAgain := sameAttempt && e.Kind == boardpb.Kind_KIND_COMPLETE && item.DoneWallMs != e.WallMs
+		if !sameAttempt || completedAgain {
 			item = &wirepb.ItemResult{Key: e.Key, Status: status, Worker: cmp.Or(e.Holder, e.Author), ResultGone: true,
 				Reason: "It has been retried or removed since."}
 		}
@@ -241,7 +245,7 @@ func (r endingsReader) addLater(ctx context.Context, page *endings) error {
 	return err
 }
 
-// events reads up to limit endings, and moves the cursor behind them. It takes them from a watch,
+// events reads up to limit endings, and moves the cursor past them. It takes them from a watch,
 // because a token that reaches only some keys may watch those, but may not read the feed.
 func (r endingsReader) events(ctx context.Context, at *endingsCursor, limit int) (events []*boardpb.Event, more bool, err error) {
 	opts := client.WatchOptions{Patterns: []string{r.in.Pattern}, Kinds: r.kinds, FromRev: at.rev, NoFollow: true}

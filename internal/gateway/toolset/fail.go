@@ -80,7 +80,9 @@ func (a *Agent) applyAttemptLimit(ctx context.Context, l *boardpb.Lease, op *boa
 	return nil
 }
 
-// retriesForATime spares an agent without a worker the read. At an item's first failure, both rules do the same.
+// retriesForATime reports whether the item's holder retries for a set time, rather than for a
+// number of attempts. An agent without a worker skips the read at an item's first failure, where
+// both rules do the same.
 func (a *Agent) retriesForATime(ctx context.Context, l *boardpb.Lease) (bool, error) {
 	if a.Item == nil && l.Retries == nil {
 		return false, nil
@@ -92,7 +94,8 @@ func (a *Agent) retriesForATime(ctx context.Context, l *boardpb.Lease) (bool, er
 	return holder.GetLoop().GetProcess().GetPolicy().GetRetryForMs() > 0, err
 }
 
-// attemptOf counts from when an item was posted or retried.
+// attemptOf returns the number of an item's current attempt, counted from when it was posted or
+// last retried.
 func attemptOf(l *boardpb.Lease) uint32 {
 	if l.EarlierAttempts > 0 && l.EarlierAttempts < l.Attempts {
 		return l.Attempts - l.EarlierAttempts

@@ -11,14 +11,17 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// feederWait is what one call of bb_claims knows of the items that triggers will add to its pattern.
+// feederWait is what one call of bb_claims knows of the feeders of its pattern. A feeder is an
+// unfinished item whose completion will make a trigger post items of the pattern, so a wait must
+// outlast the feeders too.
 type feederWait struct {
 	last    *wirepb.QueueAnswer
 	own     string // the agent's item, for which it must not wait
 	ownRead bool
 }
 
-// count reads the queue of the call's pattern, or of one of its keys.
+// count reads the queue of the call's pattern, or of one of its keys. The first time that it finds
+// feeders, it counts again without the item that the agent itself holds.
 func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, awaited string) (*wirepb.QueueAnswer, error) {
 	if !isPattern(awaited) {
 		queue, _, err := b.Queue(ctx, awaited, client.ReadOptions{})
@@ -47,7 +50,8 @@ func (w *feederWait) count(ctx context.Context, a *Agent, b *client.Board, await
 
 func (w *feederWait) expectsMore() bool { return w.last.GetOwed()+w.last.GetFeeders().GetAwaited() > 0 }
 
-// recount says when to count without an event. A pause ends no item, and the agent may not be allowed to watch the feeders.
+// recount returns a timer for the next count while more items are expected. Events are not enough
+// then: a pause ends no item, and the agent may not be allowed to watch the feeders.
 func (w *feederWait) recount() <-chan time.Time {
 	if !w.expectsMore() {
 		return nil

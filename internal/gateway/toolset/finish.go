@@ -39,20 +39,28 @@ type finishInput struct {
 // check refuses text that the action would drop.
 func (in finishInput) check() error {
 	stores, about := in.Action == "complete" || in.Action == "save", in.ResultsKey != "" || len(in.Cites) > 0
+	needsContent := about || in.Action == "save" || in.contentIsRemark()
 	switch {
 	case about && !stores:
 		return badInput("results_key and cites go only with the actions complete and save")
-	case in.Content == "" && (about || in.Action == "save" || in.tells()):
+	case in.Content == "" && needsContent:
 		return badInput("content is missing")
-	case in.Content != "" && !stores && !in.tells():
+	case in.Content != "" && !stores && !in.contentIsRemark():
 		return badInput("the action %s takes no content; the action save stores it", in.Action)
 	}
 	return nil
 }
 
-// tells is true if the content is about the work, and not a part of it.
-func (in finishInput) tells() bool {
-	return in.Action == "fail" || in.Action == "park" || in.Action == "progress" || in.Action == "release" && in.RetryAfter.millis() > 0 && in.Content != ""
+// contentIsRemark is true if the content is a reason or a line of progress, rather than a result or
+// partial work.
+func (in finishInput) contentIsRemark() bool {
+	switch in.Action {
+	case "fail", "park", "progress":
+		return true
+	case "release":
+		return in.RetryAfter.millis() > 0 && in.Content != ""
+	}
+	return false
 }
 
 func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation, error) {
@@ -65,7 +73,7 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 	}
 	var res *boardpb.Result
 	var text string
-	if a.Mask != nil && in.tells() {
+	if a.Mask != nil && in.contentIsRemark() {
 		in.Content = a.Mask(in.Content)
 	}
 	switch in.Action {
@@ -113,7 +121,8 @@ func finish(ctx context.Context, a *Agent, in finishInput) (*client.Observation,
 // ErrLeftToWorker is wrapped by an error of Agent.Outputs if the worker has the result, and will try to store the files.
 var ErrLeftToWorker = errors.New("the worker takes over")
 
-// outputsRefused fences the cause, because it quotes the names of files.
+// outputsRefused tells the model that its files could not be attached. It quotes the cause, which
+// has the names of files.
 func outputsRefused(err error) *client.Observation {
 	outcome, cause, next := "bad_request", err.Error(), "Correct the files in $RAFTBOARD_OUT, and call bb_finish again; or call it with the action fail"
 	if refused, is := errors.AsType[*client.Error](err); is {
@@ -138,7 +147,8 @@ func release(ctx context.Context, a *Agent, h lease.Handle, retryAfterMs int64, 
 		}
 		text += " without a delay, which this cluster supports only with the action fail"
 	}
-	// A worker starts the next agent at once, and without a count it would do so for ever.
+	// The attempt of a worker's agent counts. The worker starts the next agent at once, and would
+	// otherwise do so for ever.
 	res, err = a.Loops.Release(ctx, a.Caller, h, a.Item == nil)
 	return res, text, err
 }

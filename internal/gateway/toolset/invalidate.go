@@ -15,7 +15,8 @@ import (
 
 const (
 	aboutInvalidate = "invalidate marks findings (key@version) as wrong for good, and flags what cites them."
-	// One call invalidates so many records, and names so many of those that each one flags.
+	// One call invalidates at most mostInvalidated records. For each, the answer names at most
+	// namedFlagged of the records that cite it.
 	mostInvalidated, namedFlagged = 10, 8
 )
 
@@ -29,8 +30,9 @@ func invalidateTool() Tool {
 }
 
 func (in steerInput) checkInvalidation() error {
+	hasInexactKey := slices.Contains(in.Keys, "") || slices.ContainsFunc(in.Keys, isPattern)
 	switch {
-	case len(in.Keys) == 0 || len(in.Keys) > mostInvalidated || slices.Contains(in.Keys, "") || slices.ContainsFunc(in.Keys, isPattern):
+	case len(in.Keys) == 0 || len(in.Keys) > mostInvalidated || hasInexactKey:
 		return badInput("invalidate takes 1 to %d refs in keys, such as findings/a@3, and no pattern", mostInvalidated)
 	case strings.TrimSpace(in.Note) == "":
 		return badInput("invalidate needs a note that tells others what is wrong")
@@ -79,7 +81,7 @@ func (a *Agent) exactRef(ctx context.Context, key string) (string, error) {
 	return fmt.Sprint(key, "@", newest), err
 }
 
-// describeFlagged holds only refs, so it needs no fence.
+// describeFlagged names the records that cite ref. The text holds only refs, so it needs no quoting.
 func (a *Agent) describeFlagged(ctx context.Context, ref string) string {
 	trace, _, err := a.board().Trace(ctx, ref, 0, 0, client.ReadOptions{})
 	if err != nil { // as for a token that reaches only some keys

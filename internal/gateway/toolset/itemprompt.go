@@ -26,19 +26,20 @@ func ItemPrompt(ctx context.Context, b *client.Board, g lease.Grant, instruction
 	if instruction != "" {
 		out.add("Your user's instruction for each item of this queue:\n%s\n", instruction)
 	}
-	return slices.Concat(out, lines{fencedGrant(g, max(len(g.Input), pageBytes))}, neededResults(ctx, b, g.Result.Needs),
+	return slices.Concat(out, lines{quotedGrant(g, max(len(g.Input), pageBytes))}, neededResults(ctx, b, g.Result.Needs),
 		lines{modeltext.ShareRules, modeltext.ItemRules,
 			"bb_finish is a tool of the MCP server raftboard. If you have no such tool, say so and stop.\n"}).String()
 }
 
-func fencedGrant(g lease.Grant, room int) string {
+func quotedGrant(g lease.Grant, room int) string {
 	if details := describeGrant(g, room); len(details) > 0 {
 		return modeltext.FenceItem(g.Input, details.String()) + inputWarnings(g, pageBytes)
 	}
 	return "The item has no input."
 }
 
-// inputWarnings follows the fence of an item, because the board says this and no agent. It has about room bytes of details.
+// inputWarnings words the board's warnings about an item's inputs, in about room bytes. They stand
+// outside the quoted item, because they come from the board and not from an agent.
 func inputWarnings(g lease.Grant, room int) string {
 	text := strings.Join(marktext.InputWarnings(g.Result.InputNotes), "; ")
 	switch {
@@ -54,8 +55,9 @@ func inputWarnings(g lease.Grant, room int) string {
 	return text
 }
 
-// neededResults reads each result by itself, all at once. So only their starts travel, in one round trip, and a result
-// beyond the token's keys costs no other.
+// neededResults shows the start of each prerequisite's result. It makes one read for each, all at
+// once. So only the starts travel, in one round trip, and a result that the token may not read does
+// not hide the others.
 func neededResults(ctx context.Context, b *client.Board, needs []*boardpb.Need) (out lines) {
 	needs = slices.DeleteFunc(slices.Clone(needs), func(need *boardpb.Need) bool { return need.ResultRef == "" })
 	if len(needs) == 0 {

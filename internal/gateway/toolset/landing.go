@@ -12,7 +12,12 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// landingLines go below an item or an attempt in a fence, and are "" for nil. More room names more files.
+// A landing puts the changes of an attempt on the target branch in Git. An agent offers its
+// changes when it completes its item, and its worker lands them. This file words landings for a
+// model.
+
+// landingLines returns the lines that go below an item or an attempt, or "" for nil. The caller
+// quotes them. More room names more files.
 func landingLines(l *wirepb.Landing, room int) string {
 	if l == nil {
 		return ""
@@ -41,8 +46,9 @@ func describeLandings(why *wirepb.WhyAnswer) (out lines) {
 	return out
 }
 
-// heldUpRemark goes behind counts, or a lead would wait for ever for items that only look delayed.
-// It is "" if the node cannot tell, as an older one cannot.
+// heldUpRemark returns a remark on items whose changes cannot land now, to go after the counts.
+// Such items only look delayed, so a lead agent would wait for them for ever. The remark is "" if
+// the node cannot tell, as an older one cannot.
 func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 	found, _, _ := b.Search(ctx, &wirepb.SearchQuery{Pattern: pattern, Status: landnote.HeldUp, Count: true, Limit: 1}, client.ReadOptions{})
 	if len(found.GetRows()) == 0 {
@@ -53,7 +59,8 @@ func heldUpRemark(ctx context.Context, b *client.Board, pattern string) string {
 
 func offeredText(key string) string { return "offered " + key + "; " + attempttext.AfterOffer + "." }
 
-// hasOffered tells whether a held item only waits for its agent to stop. A node that shows a landing knows the query.
+// hasOffered tells whether a held item has offered its changes, and only waits for its agent to
+// stop. A node that reports a landing is new enough to answer the query.
 func (a *Agent) hasOffered(ctx context.Context, row *wirepb.LeaseRow) (bool, error) {
 	if row.Landing == nil {
 		return false, nil

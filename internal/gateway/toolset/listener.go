@@ -10,7 +10,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// maxToldLosses bounds the losses that a Listener remembers. Both reports of a loss come within seconds.
+// maxToldLosses bounds the lost leases that a Listener remembers having told. It needs them only
+// for seconds, until both the keeper and the board have reported the loss.
 const maxToldLosses = 4096
 
 // Listener remembers what one live session has been told. The board stores one pair of read positions for each name,
@@ -21,7 +22,7 @@ type Listener struct {
 	incarnation string   // of the board to which the positions belong
 	rev         *uint64  // of the news; nil: not known yet
 	message     *uint64  // of the inbox; likewise
-	ahead       []uint64 // the messages behind that position that were read; it is replaced and never changed
+	ahead       []uint64 // the messages after that position that were read; the slice is replaced and never changed
 	untold      map[leaseID]string
 	told        map[leaseID]bool
 }
@@ -65,7 +66,8 @@ func (l *Listener) regained(key string, generation uint64) {
 	delete(l.told, leaseID{key, generation}) // a board that was made anew counts generations from 1 again
 }
 
-// positions is empty if the board's stored ones apply.
+// positions returns how far the session has read its news and its inbox. It is empty if the board's
+// stored positions apply.
 func (l *Listener) positions() client.NewsOptions {
 	if l == nil {
 		return client.NewsOptions{}
@@ -75,8 +77,9 @@ func (l *Listener) positions() client.NewsOptions {
 	return client.NewsOptions{AfterRev: l.rev, AfterMessage: l.message, ReadAhead: new(l.ahead)}
 }
 
-// advance moves behind an answer that was read from the position from. It reports false if the answer must be read
-// again, because a concurrent call has told some of it, or the board was made anew.
+// advance moves the positions past an answer that was read from the position from. It reports false
+// if the answer must be read again, because a concurrent call has told some of it, or the board was
+// made anew.
 func (l *Listener) advance(from *uint64, answer *wirepb.NewsAnswer, at client.Read, incarnation string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -116,7 +119,8 @@ func (l *Listener) read(through uint64, ahead []uint64, stored bool) {
 	l.ahead = ahead[max(0, len(ahead)-mostReadAhead):]
 }
 
-// takeLosses returns those of the board's losses and its own that the model has not heard of, by key.
+// takeLosses merges the losses that the board has reported with those from Lost. It returns the
+// ones that the model has not heard of, sorted by key, and counts them as told.
 func (l *Listener) takeLosses(reported []loss) (losses []loss) {
 	if l == nil {
 		return reported

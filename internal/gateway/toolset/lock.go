@@ -58,7 +58,7 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 	}
 	grant, res, err := a.Loops.Lock(ctx, a.Caller, req)
 	if err == nil && grant == nil && len(res.Locks) > 0 {
-		res.Reason = describeLocks(res.Locks).String() // the refusal fences it
+		res.Reason = describeLocks(res.Locks).String() // the refusal quotes it
 	}
 	if _, err := accepted(res, err); err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func lockPaths(ctx context.Context, a *Agent, in lockInput) (*client.Observation
 		out.add("You already held %d of them.", len(again))
 	}
 	if !slices.Equal(paths, in.Paths) { // a model in a subdirectory may have meant a path from the top
-		out.add("From the repository's top, they are:\n%s", fencedRows(describeLocks(res.Locks), false))
+		out.add("From the repository's top, they are:\n%s", quotedRows(describeLocks(res.Locks), false))
 	}
 	if a.Dir == "" && slices.ContainsFunc(paths, func(path string) bool { return strings.HasPrefix(path, "/") }) {
 		out.add("This server takes paths as they are, and other agents name them relative to the repository's top. To keep those off, call bb_lock that way.")

@@ -99,7 +99,8 @@ func (a *Agent) absent(ctx context.Context, names []string) []string {
 	})
 }
 
-// awaitAnswers cannot fail, because the message was sent, and a model would send it again after a refusal.
+// awaitAnswers waits for the answers to a message. It returns no error, because the message was
+// sent, and a model would send it again after a refusal.
 func (a *Agent) awaitAnswers(ctx context.Context, message uint64, wait time.Duration) lines {
 	loop := a.loopID(ctx)
 	answers, err := a.awaitInbox(ctx, client.InboxOptions{AnswersTo: message, Wait: wait, Limit: inboxRows, Loop: loop})
@@ -121,7 +122,8 @@ func (a *Agent) unread(ctx context.Context) client.InboxOptions {
 
 const notMarked = "The board did not mark these as read, so they will come again."
 
-// markShown marks the agent's own messages among some that it was shown outside the order of its inbox.
+// markShown marks messages as read that the agent was shown outside the order of its inbox, if they
+// are for this agent.
 func (a *Agent) markShown(ctx context.Context, rows []*wirepb.ProjectRow) lines {
 	marks, err := readmarks.Mark(ctx, a.board(), a.unread(ctx), rows)
 	if err != nil {
@@ -201,7 +203,8 @@ func (in inboxInput) from(row *wirepb.ProjectRow) int {
 	return int(min(max(in.FromByte, 0), float64(len(row.Message.Content))))
 }
 
-// strayOffset tells a from_byte that is left over from another message. It must not hide text which is then marked as read.
+// strayOffset reports whether from_byte is left over from another message. Such an offset must not
+// hide text which is then marked as read.
 func (in inboxInput) strayOffset(row *wirepb.ProjectRow) bool {
 	_, whole := describeInbox([]*wirepb.ProjectRow{row}, 0)
 	return in.from(row) > 0 && (whole > 0 || in.from(row) == len(row.Message.Content))
@@ -254,7 +257,7 @@ func readExchange(ctx context.Context, a *Agent, message uint64, in inboxInput) 
 const (
 	// messageBytes bounds the messages of one answer, as the model gets them.
 	messageBytes = 24 << 10
-	// escapedSize is the most bytes that one byte of a message takes in a fence.
+	// escapedSize is the most bytes that one byte of a message takes once it is escaped.
 	escapedSize = 6
 )
 

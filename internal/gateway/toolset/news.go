@@ -15,19 +15,25 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// stepWithin is the longest that one call for news or a notice delays an answer. What it misses comes with the next one.
-const stepWithin = 3 * time.Second
+// News is what an agent should hear of without asking: lost leases, unread messages, invalidated
+// sources, results that were sent back, and changes of the plan. This file adds one line of news to
+// the answer of each tool, and ends a wait early when news comes.
 
-// stepByStep returns a context that ends once stepWithin has passed without a call of next. A limit on all
-// steps together would cut off a cluster that is only far away.
-func stepByStep(ctx context.Context) (_ context.Context, next, stop func()) {
+// newsCallTimeout is the longest that one call for news or a notice delays an answer. What it
+// misses comes with the next answer.
+const newsCallTimeout = 3 * time.Second
+
+// timeoutPerCall returns a context that ends once newsCallTimeout has passed without a call of
+// next. A limit on all calls together would cut off a cluster that is only far away.
+func timeoutPerCall(ctx context.Context) (_ context.Context, next, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	timer := time.AfterFunc(stepWithin, cancel)
-	return ctx, func() { timer.Reset(stepWithin) }, func() { timer.Stop(); cancel() }
+	timer := time.AfterFunc(newsCallTimeout, cancel)
+	return ctx, func() { timer.Reset(newsCallTimeout) }, func() { timer.Stop(); cancel() }
 }
 
-// WithNews runs a model's call of a tool, and ends the answer with the line of news. If the call waits, fresh news
-// ends the wait. Every face that hands answers to a model wraps its calls in this.
+// WithNews runs a model's call of a tool, and ends the answer with the line of news. If the call
+// waits, fresh news ends the wait. Every interface that hands answers to a model wraps its calls in
+// this.
 func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	call func(context.Context) (*client.Observation, error)) (*client.Observation, error) {
 	callCtx, stop := ctx, func() {}
@@ -57,7 +63,8 @@ func (a *Agent) WithNews(ctx context.Context, name string, input []byte,
 	return seen, nil
 }
 
-// endsOnNews leaves out bb_lock, whose agent would lose its place in the line. The board ends that wait if the item is lost.
+// endsOnNews reports whether news should end the wait of a call. It leaves out bb_lock, whose agent
+// would lose its place among the waiters. The board itself ends that wait if the item is lost.
 func endsOnNews(name string, input []byte) bool {
 	switch name {
 	case "bb_claim", "bb_claims", "bb_inbox", "bb_send", "mem_wait", "swarm_wait", "shared_memory":
@@ -67,10 +74,10 @@ func endsOnNews(name string, input []byte) bool {
 }
 
 // news returns one line that tells the agent what it should hear of, or "". Apart from unread messages, it tells each
-// piece once. The line holds counts, keys and names, and no text of another agent, so it needs no fence.
+// piece once. The line holds counts, keys and names, and no text of another agent, so it needs no quoting.
 // If the board cannot be read, the news waits for the next call.
 func (a *Agent) news(ctx context.Context, early earlyNews) string {
-	ctx, next, stop := stepByStep(client.WithIdempotencyKey(ctx, ""))
+	ctx, next, stop := timeoutPerCall(client.WithIdempotencyKey(ctx, ""))
 	defer stop()
 	answer := a.takeNews(ctx, early(ctx), next)
 	next()
@@ -81,17 +88,18 @@ func (a *Agent) news(ctx context.Context, early earlyNews) string {
 	return newsLine(answer, a.Listener.takeLosses(a.stillLost(ctx, answer.GetLost())))
 }
 
-// takeNews reads the news unless it is given a read, and moves the positions behind it. It returns nil if the read fails.
-func (a *Agent) takeNews(ctx context.Context, read *newsRead, nextStep func()) *wirepb.NewsAnswer {
+// takeNews reads the news unless it is given a read, and marks that news as told. It returns nil if
+// the read fails.
+func (a *Agent) takeNews(ctx context.Context, read *newsRead, restartTimeout func()) *wirepb.NewsAnswer {
 	for ; ; read = nil {
 		if read == nil {
 			opts := a.newsOptions(ctx)
-			nextStep()
+			restartTimeout()
 			if read = a.readNews(ctx, opts); read == nil {
 				return nil
 			}
 		}
-		nextStep()
+		restartTimeout()
 		answer := read.answer
 		if a.Listener != nil && !a.Listener.advance(read.opts.AfterRev, answer, read.at, read.board.Incarnation()) {
 			continue
@@ -103,7 +111,7 @@ func (a *Agent) takeNews(ctx context.Context, read *newsRead, nextStep func()) *
 			return answer
 		}
 		switch _, err := read.board.MarkRead(ctx, 0, read.at.Rev); {
-		case a.Listener != nil: // it has moved all the same
+		case a.Listener != nil: // the Listener has moved its own position, whatever the board answered
 		case errors.Is(err, client.ErrNotActive):
 			return nil
 		case keepsNoPosition(err): // every answer would repeat these for ever
@@ -180,7 +188,7 @@ func (a *Agent) interruptOnNews(ctx context.Context) (_ context.Context, stop fu
 func (a *Agent) awaitNews(ctx context.Context, opts client.NewsOptions) bool {
 	b := a.board()
 	answer, _, err := b.News(ctx, opts)
-	for ; passes(err); answer, _, err = b.News(ctx, opts) {
+	for ; isTransient(err); answer, _, err = b.News(ctx, opts) {
 		if concurrent.Sleep(ctx, time.Second) != nil {
 			return false
 		}
@@ -192,8 +200,8 @@ func (a *Agent) awaitNews(ctx context.Context, opts client.NewsOptions) bool {
 	return answer.GetFresh() && err == nil
 }
 
-// passes reports a failure after which a wait should ask again.
-func passes(err error) bool {
+// isTransient reports a failure after which a wait should ask again.
+func isTransient(err error) bool {
 	return errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrReadTimeout) || errors.Is(err, client.ErrLimitRequests)
 }
 

@@ -89,7 +89,8 @@ func (in claimsInput) awaited() []string {
 	return []string{in.Pattern}
 }
 
-// watch opens a watch, for the awaited items alone if it must.
+// watch opens a watch. If the token may not watch the patterns of opts, it watches only the awaited
+// items.
 func (in claimsInput) watch(ctx context.Context, b *client.Board, opts client.WatchOptions) (*client.Watch, error) {
 	watch, err := b.Watch(ctx, opts)
 	if errors.Is(err, client.ErrForbidden) { // the token reaches only some keys
@@ -150,9 +151,10 @@ func watchItems(ctx context.Context, b *client.Board, in claimsInput, isOver fun
 	}
 }
 
-// stillRunning returns the keys or patterns from the first one on that has an item which can still end by itself.
-// It disregards that a queue is open, because the agent that waits is usually the one that would post more.
-// With the status held it returns none as soon as an item is held.
+// stillRunning finds the first awaited key or pattern with an item that can still end by itself,
+// and returns awaited from there on. It disregards that a queue is open, because the agent that
+// waits is usually the one that would post more. With the status held it returns none as soon as an
+// item is held.
 func (a *Agent) stillRunning(ctx context.Context, b *client.Board, in claimsInput, awaited []string) (running []string, _ error) {
 	orHeld := in.Status == "held"
 	queues, failures := make([]*wirepb.QueueAnswer, len(awaited)), make([]error, len(awaited))
@@ -211,7 +213,8 @@ func patternOutcomes(ctx context.Context, b *client.Board, in claimsInput) (summ
 			break
 		}
 	}
-	if len(items) == 0 && in.After == "" && in.Status == "" && !in.feeders.expectsMore() {
+	unfiltered := in.After == "" && in.Status == ""
+	if len(items) == 0 && unfiltered && !in.feeders.expectsMore() {
 		summary += "; no item matches, so there is nothing to wait for"
 	}
 	return summary, items, nil

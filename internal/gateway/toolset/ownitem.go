@@ -21,7 +21,8 @@ func (a *Agent) nextStep() string {
 	return "For more work, call bb_claim."
 }
 
-// ownItem answers bb_claim for an agent with an Item. It only reads, because a claim could be granted anew after the lease has ended.
+// ownItem answers bb_claim for an agent that a worker started for one item. It only reads, because
+// a real claim could be granted anew after the worker's lease has ended.
 func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation, error) {
 	h := *a.Item
 	principal := a.startPrincipal(ctx)
@@ -60,7 +61,7 @@ func ownItem(ctx context.Context, a *Agent, in claimInput) (*client.Observation,
 		omitted = fmt.Sprintf("It needed %d more items; bb_claims with status done lists their results.\n", n)
 	}
 	return ok("claimed %s (generation %d, attempt %d, renewed for you; it is your only item)\nlease: %s\n%s\n%s%s",
-		h.Key, h.Generation, g.Attempt, h, fencedGrant(g, pageBytes)+files(), omitted, modeltext.ItemRules)
+		h.Key, h.Generation, g.Attempt, h, quotedGrant(g, pageBytes)+files(), omitted, modeltext.ItemRules)
 }
 
 // grantOf reads what the claim of a held item answered. It lists at most a page of the prerequisites.

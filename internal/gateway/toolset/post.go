@@ -22,7 +22,8 @@ import (
 const (
 	// namedItems is how many keys one sentence of an answer lists.
 	namedItems = 20
-	// One commit takes so many items. A list of at most surelyOneCommit bytes is also within its limits of size and of needs.
+	// One commit takes at most itemsPerCommit items. A list of at most surelyOneCommit bytes is also
+	// within a commit's limits on size and on needs.
 	itemsPerCommit, surelyOneCommit = 256, 16 << 10
 	lastPriority                    = 9
 )
@@ -158,7 +159,9 @@ func (a *Agent) checkItems(ctx context.Context, items []*boardpb.Item) (existing
 	return existing, err
 }
 
-// tryItems asks the board what it would refuse of a list that may take several commits, because it checks each commit alone.
+// tryItems finds out, before anything is posted, whether the board would refuse an item of a long
+// list. Such a list takes several commits and the board checks each alone, so it could be left half
+// posted.
 func (a *Agent) tryItems(ctx context.Context, items []*boardpb.Item) error {
 	if len(items) <= itemsPerCommit && proto.Size(&boardpb.Enqueue{Items: items}) <= surelyOneCommit {
 		return nil

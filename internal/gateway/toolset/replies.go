@@ -22,7 +22,8 @@ func (a *Agent) job() *boardpb.AttemptRef {
 	return &boardpb.AttemptRef{Key: a.Item.Key, Generation: a.Item.Generation}
 }
 
-// withItem names the agent's item in a question, because its name may not tell a person who asks.
+// withItem adds the agent's item to a question, because the agent's name alone may not tell a
+// person who is asking.
 func (a *Agent) withItem(text string) string {
 	if a.Item == nil {
 		return text

@@ -10,8 +10,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// nameOnlyClaimable moves the items that the agent cannot claim now from the named ones to the counted ones. answer may be nil.
-func (a *Agent) nameOnlyClaimable(ctx context.Context, answer *wirepb.NewsAnswer, nextStep func()) {
+// nameOnlyClaimable edits the news of results that were sent back to be redone. The news then names
+// only the items that the agent can claim now, and merely counts the others. answer may be nil.
+func (a *Agent) nameOnlyClaimable(ctx context.Context, answer *wirepb.NewsAnswer, restartTimeout func()) {
 	items := answer.GetSentBack()
 	if len(items) == 0 {
 		return
@@ -20,7 +21,7 @@ func (a *Agent) nameOnlyClaimable(ctx context.Context, answer *wirepb.NewsAnswer
 		if !a.canClaim(ctx, items[i].Key) {
 			items[i] = nil
 		}
-		nextStep()
+		restartTimeout()
 		return nil
 	})
 	answer.SentBack = slices.DeleteFunc(items, func(item *wirepb.SentBack) bool { return item == nil })

@@ -59,8 +59,15 @@ func (in steerInput) check() error {
 	return nil
 }
 
+// edits reports whether a field of the action edit has a value that is not empty.
 func (in steerInput) edits() bool {
-	return in.Text != "" || filled(in.Needs) || filled(in.After) || in.Priority != nil && *in.Priority != 0 || in.For != nil && *in.For != ""
+	setsPriority := in.Priority != nil && *in.Priority != 0
+	setsPrerequisites := filled(in.Needs) || filled(in.After)
+	return in.Text != "" || setsPrerequisites || setsPriority || in.assigns()
+}
+
+func (in steerInput) assigns() bool {
+	return in.For != nil && *in.For != ""
 }
 
 func (in steerInput) withDependents() bool { return in.Dependents != nil && *in.Dependents }
@@ -71,7 +78,8 @@ func (in steerInput) ofQueue() bool {
 
 func isPattern(key string) bool { return strings.Contains(key, "*") }
 
-// selection takes a done item for a retry only if the model names it or its status, so that a pattern does not redo all finished work.
+// selection returns the items that the call is about. A retry takes a done item only if the model
+// names its key or its status, so that a pattern does not redo all finished work.
 func (in steerInput) selection() (client.Selection, error) {
 	s := client.Selection{Keys: in.Keys}
 	if len(in.Keys) == 1 {
@@ -138,11 +146,14 @@ func steer(ctx context.Context, a *Agent, in steerInput) (*client.Observation, e
 	return ok("%s", out)
 }
 
-// changes also names the fields, because an empty value clears one.
+// changes returns the changes of an edit. It also lists their fields for the answer, because an
+// empty value clears a field.
 func (in steerInput) changes() (c client.Changes, fields []string, err error) {
-	// Some hosts make a model fill every field, and its empty values then mean nothing.
-	// Lists that were filled with [""] do not arrive here, but then dependents gives it away, which no edit needs.
-	if in.Priority != nil && in.For != nil && (in.Needs != nil && in.After != nil || in.Dependents != nil) {
+	// Some hosts make a model fill every field, and its empty values then mean nothing. Lists that were
+	// filled with [""] arrive here as absent. The sign is then that dependents is set, which no edit
+	// needs.
+	restFilled := in.Needs != nil && in.After != nil || in.Dependents != nil
+	if in.Priority != nil && in.For != nil && restFilled {
 		in.Needs, in.After = unless(!filled(in.Needs), in.Needs), unless(!filled(in.After), in.After)
 		in.Priority, in.For = unless(*in.Priority == 0, in.Priority), unless(*in.For == "", in.For)
 	}
@@ -213,9 +224,10 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 	if n.Skipped > 0 {
 		out.add("It skipped %s that lost the input or a prerequisite, or would be in a cycle or exceed max_rounds. To learn which, call bb_steer for each key alone.", counted(n.Skipped, "item"))
 	}
+	retriesOnlyParked := in.Action == "retry" && in.Status == "" && isPattern(in.Keys[0])
 	switch reached := n.Changed + passed; {
 	case reached == 0 && n.Dependents+n.Withdrawn > 0: // the selected items were cancelled or sent back already
-	case reached == 0 && in.Action == "retry" && in.Status == "" && isPattern(in.Keys[0]):
+	case reached == 0 && retriesOnlyParked:
 		out.add("No parked item matched. For done or cancelled ones, call bb_steer with that status, or with their keys.")
 	case reached == 0:
 		out.add("Nothing matched that has a status for %s. To see the items, call bb_claims with keys or a pattern.", in.Action)
@@ -229,7 +241,7 @@ func (a *Agent) describeSteering(ctx context.Context, in steerInput, n client.St
 				"To see them, call bb_claims with status blocked.", counted(queue.Stuck, "blocked item"))
 		}
 	}
-	if in.Action == "edit" && n.Changed > 0 && in.For != nil && *in.For != "" {
+	if in.Action == "edit" && n.Changed > 0 && in.assigns() {
 		out = append(out, a.warnOfAbsentAssignees(ctx, []string{*in.For})...)
 	}
 	return out
@@ -264,7 +276,9 @@ func steerQueue(ctx context.Context, a *Agent, in steerInput) (*client.Observati
 		var others []string
 		for _, row := range rules.GetRules() {
 			out = append(out, warnOfBudget(row.Rule)...)
-			if in.Action == "finish" && row.Rule.Open || in.Action == "resume" && row.Rule.Paused {
+			stillOpen := in.Action == "finish" && row.Rule.Open
+			stillPaused := in.Action == "resume" && row.Rule.Paused
+			if stillOpen || stillPaused {
 				others = append(others, row.Rule.Pattern)
 			}
 		}

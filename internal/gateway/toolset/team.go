@@ -59,16 +59,17 @@ func (a *Agent) describeTeam(ctx context.Context, principal func() (string, erro
 		}
 	}
 	if agents := slices.Concat(failing, here, gone); len(agents) > 0 {
-		out.add("You are %s. Who else is here:\n%s", me, fencedRows(agents, who.Total > uint64(len(who.Rows))))
+		out.add("You are %s. Who else is here:\n%s", me, quotedRows(agents, who.Total > uint64(len(who.Rows))))
 	}
 	out = append(out, describeWaits(who.GetRetryWaits())...)
 	if rows := describeLocks(slices.Concat(locks.GetLocks(), locks.GetWaiting())); len(rows) > 0 {
-		out.add("Locked paths:\n%s", fencedRows(rows, locks.Next != ""))
+		out.add("Locked paths:\n%s", quotedRows(rows, locks.Next != ""))
 	}
 	return out, nil
 }
 
-// describeWaits says which failed items wait. The advice stands outside the fence, because the rows have the words of jobs.
+// describeWaits says which failed items wait for a retry. The rows are quoted because they have the
+// words of jobs, and the advice stands outside them.
 func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 	var rows lines
 	var pauses, ridesOut bool
@@ -77,7 +78,7 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 		pauses, ridesOut = pauses || w.Pausing > 0, ridesOut || w.RidesOut
 	}
 	if len(rows) > 0 {
-		out.add("Failed items that wait:\n%s", fencedRows(rows, waits.Unlisted > 0))
+		out.add("Failed items that wait:\n%s", quotedRows(rows, waits.Unlisted > 0))
 	}
 	if pauses {
 		out.add("The pauses end by themselves. To end them now, call bb_steer with the action retry, the items' keys and the status delayed.")
@@ -88,7 +89,8 @@ func describeWaits(waits *wirepb.RetryWaits) (out lines) {
 	return out
 }
 
-// describePausingSlots follows a retry that has succeeded, so a failed read costs only the note.
+// describePausingSlots notes the workers that still pause after a failure. It follows a retry that
+// has succeeded, so a failed read costs only the note.
 func (a *Agent) describePausingSlots(ctx context.Context, pattern string) (out lines) {
 	workers, _, _ := a.board().Workers(ctx, &wirepb.WorkersQuery{Pattern: pattern, WindowMs: 1000, Limit: 1000}, client.ReadOptions{})
 	if text := attempttext.PausingSlots(workers); text != "" {
@@ -97,8 +99,8 @@ func (a *Agent) describePausingSlots(ctx context.Context, pattern string) (out l
 	return out
 }
 
-// fencedRows shows as many rows as fit into teamBytes. more says that the rows are not all.
-func fencedRows(rows lines, more bool) string {
+// quotedRows shows as many rows as fit into teamBytes. more says that the rows are not all.
+func quotedRows(rows lines, more bool) string {
 	shown := 0
 	for room := teamBytes; shown < len(rows) && room > 0; shown++ {
 		room -= len(fence.Lines(rows[shown]))
@@ -145,7 +147,7 @@ func describeAgent(row *wirepb.WhoRow) string {
 	return line
 }
 
-// describeLocks quotes each path, so that it cannot pass for further rows. The caller fences the rows.
+// describeLocks escapes each path, so that it cannot pass for further rows. The caller quotes the rows.
 func describeLocks(locks []*boardpb.PathLock) (rows lines) {
 	for _, l := range locks {
 		how := "held"

@@ -37,7 +37,7 @@ func encodingOf(head []byte) (e textEncoding, problem string) {
 	case begins("\uFEFF"):
 		e.markBytes = 3
 	}
-	// Logs have the later control characters, such as bells and escapes.
+	// Text has no control character below the bell. Logs do have later ones, such as bells and escapes.
 	if text, _, _ := e.decode(head, len(head)); strings.ContainsFunc(text, func(r rune) bool { return r < '\a' }) {
 		return e, "binary, or in UTF-16 without a byte order mark"
 	}

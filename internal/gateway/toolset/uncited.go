@@ -9,7 +9,7 @@ import (
 
 // uncited points out the refs that a write names but does not cite. The write stands, so a failed read costs only the note.
 func (a *Agent) uncited(ctx context.Context, w modeltext.Written) string {
-	ctx, next, stop := stepByStep(ctx)
+	ctx, next, stop := timeoutPerCall(ctx)
 	defer stop()
 	return w.Uncited(func(key string) uint64 {
 		next()
@@ -21,7 +21,8 @@ func (a *Agent) uncited(ctx context.Context, w modeltext.Written) string {
 	})
 }
 
-// uncitedInResult asks for a finding, because the result of a completed item cannot be written again.
+// uncitedInResult is uncited for the result of a completed item. That result cannot be written
+// again, so the note asks the model to append a finding instead.
 func (a *Agent) uncitedInResult(ctx context.Context, item string, in finishInput) string {
 	return a.uncited(ctx, modeltext.Written{Text: in.Content, Cites: in.Cites, Own: item,
 		Mend: "first call bb_append with a line that names the item " + item})

@@ -9,8 +9,8 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
-// fenceTags are the names of the tags between which a server shows what others wrote, on
-// whatever surface.
+// fenceTags are the names of the tags between which a server quotes what others wrote, on any
+// interface.
 func fenceTags() []string {
 	return []string{"board_view", "peer_file", "peer_listing", "peer_message"}
 }
@@ -18,7 +18,7 @@ func fenceTags() []string {
 // JSON renders a JSON document on one line: no white space between tokens, and in
 // its strings no character that steers a terminal, hides or reorders text (each becomes the
 // escape that JSON has for it, so the value is the same), and no text that looks like a
-// fence (its "<" becomes "&lt;"). Stored bytes are not changed.
+// quoting tag (its "<" becomes "&lt;"). Stored bytes are not changed.
 func JSON(value []byte) string { return harmless(value, document) }
 
 // Line does the same to text that is no JSON document.
@@ -40,9 +40,15 @@ const (
 	fileText // with its tabs
 )
 
-// keeps tells the control characters that a form shows as they are.
+// keeps reports whether a form shows the control character r as it is.
 func (f form) keeps(r rune) bool {
-	return r == '\n' && (f == manyLines || f == fileText) || r == '\t' && f == fileText
+	switch r {
+	case '\n':
+		return f == manyLines || f == fileText
+	case '\t':
+		return f == fileText
+	}
+	return false
 }
 
 func harmless(value []byte, as form) string {
@@ -55,7 +61,7 @@ func harmless(value []byte, as form) string {
 	for i := 0; i < len(value); {
 		r, size := utf8.DecodeRune(value[i:])
 		switch {
-		case as == document && !inString && (r == ' ' || r == '\t' || r == '\n' || r == '\r'):
+		case as == document && !inString && isJSONSpace(r): // left out
 		case isLess(r) && out.opensFence(value[i+size:]):
 			out.b.WriteString("&lt;")
 		case invisible(r) && !as.keeps(r):
@@ -91,7 +97,9 @@ func (o *renderer) escape(r rune) {
 	fmt.Fprintf(&o.b, `\u%04x`, r)
 }
 
-// isLess tells the "<" and what a reader may take for one.
+func isJSONSpace(r rune) bool { return r == ' ' || r == '\t' || r == '\n' || r == '\r' }
+
+// isLess reports whether r is "<", or a character that a reader may take for one.
 func isLess(r rune) bool {
 	switch r {
 	case '<', 0xff1c, 0xfe64, 0x2039, 0x2329, 0x3008, 0x27e8, 0x276e, 0x276c, 0x2c2, 0x1438, 0x227a:
@@ -100,16 +108,17 @@ func isLess(r rune) bool {
 	return false
 }
 
-// opensFence tells whether what follows a "<" makes it a tag of a fence, opening or
-// closing, whatever its case, with white space and unseen characters left out of account.
+// opensFence reports whether the text after a "<" makes it one of the quoting tags, opening or
+// closing. It ignores case, white space and invisible characters.
 func (o *renderer) opensFence(rest []byte) bool {
 	var name [16]byte
 	n := 0
 	for i := 0; i < len(rest) && n < len(name); {
 		r, size := utf8.DecodeRune(rest[i:])
 		i += size
+		leadingSlash := n == 0 && (r == '/' || r == '\\')
 		switch {
-		case invisible(r) || unicode.IsSpace(r) || n == 0 && (r == '/' || r == '\\'):
+		case invisible(r) || unicode.IsSpace(r) || leadingSlash:
 			continue
 		case r == '_' || 'a' <= r && r <= 'z':
 			name[n] = byte(r)
@@ -132,10 +141,10 @@ func (o *renderer) isFence(name string) bool {
 	return false
 }
 
-// invisible tells the characters that are not sent as they are: controls, line and
-// paragraph separators, everything of the category "format" (directions, joiners, tags),
-// private and unassigned ones, blanks that pass for letters, and variation selectors but
-// those that emoji use.
+// invisible reports whether a character must be escaped. Those are controls, line and paragraph
+// separators, everything of the category "format" (directions, joiners, tags), private and
+// unassigned characters, blanks that pass for letters, and variation selectors except those that
+// emoji use.
 func invisible(r rune) bool {
 	switch {
 	case r < 0x7f:

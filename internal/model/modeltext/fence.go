@@ -8,7 +8,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// Fence encloses what others wrote in tags that the text cannot close.
+// Fence quotes what others wrote: it encloses the text in tags that the text cannot close.
 func Fence(text string) string { return enclose(byOthers, text) }
 
 // FenceFile is Fence for the text of a file, which keeps its tabs.

@@ -9,8 +9,8 @@ import (
 	"raftboard/internal/model/fence"
 )
 
-// keyTable lists namespaces within so many bytes. It gives up purposes before it gives up namespaces,
-// both from the end, and says so. The text in rest tells where to find what is missing.
+// keyTable lists namespaces within room bytes. To fit, it first leaves out purposes and then whole
+// namespaces, both from the end, and says so. The text in rest tells where to find what is missing.
 func keyTable(namespaces []*boardpb.Namespace, room int, rest string) string {
 	const heading = "Keys (* is one part):\n"
 	lines := make([]string, len(namespaces))

@@ -10,14 +10,14 @@ import (
 )
 
 // MaxAnswer is the most bytes of a tool's own text. Hosts cut an answer of more than 32,000 bytes, even inside
-// a fence. The difference is room for the guide in a first answer, and for warnings and news.
+// a quoted block (see Fence). The difference is room for the guide in a first answer, and for warnings and news.
 const MaxAnswer = 28_000
 
 // noteBytes is room for the line that says how to get the rest of an answer.
 const noteBytes = 500
 
 // Fit calls render with a smaller and smaller size, such as a number of rows, until its text fits in an answer
-// or the size is least. Only the text can tell, because a fence escapes some characters at six times their size.
+// or the size is least. Only the text can tell, because escaping makes some characters six times as long.
 func Fit(size, least int, render func(size int) (string, error)) (string, error) {
 	for {
 		text, err := render(size)
@@ -34,14 +34,14 @@ func Shrink(size, least int, render func(size int) string) string {
 	return text
 }
 
-// FirstRows shortens a text with one fence to the rows that fit in an answer with a note, and at most so many.
+// FirstRows shortens a text with one quoted block to the rows that fit in an answer with a note, and at most so many.
 // Each row begins with start, which begins with a line break. It returns how many rows it kept, and of how many.
 func FirstRows(text, start string, most int) (short string, kept, all int) {
-	fences := bodies(text)
-	if len(fences) == 0 {
+	blocks := bodies(text)
+	if len(blocks) == 0 {
 		return text, 0, 0
 	}
-	from, to := fences[0][0], fences[0][1]
+	from, to := blocks[0][0], blocks[0][1]
 	rows := strings.Split(text[from:to], start)
 	end := from + len(rows[0])
 	for _, row := range rows[1:min(len(rows), most+1)] {
@@ -55,19 +55,19 @@ func FirstRows(text, start string, most int) (short string, kept, all int) {
 
 // SkipRows leaves out the first rows of such a text.
 func SkipRows(text, start string, skip int) string {
-	fences := bodies(text)
-	if len(fences) == 0 {
+	blocks := bodies(text)
+	if len(blocks) == 0 {
 		return text
 	}
-	from, to := fences[0][0], fences[0][1]
+	from, to := blocks[0][0], blocks[0][1]
 	rows := strings.Split(text[from:to], start)
 	return text[:from] + strings.Join(slices.Delete(rows, 1, min(skip+1, len(rows))), start) + text[to:]
 }
 
-// fenceTag is a constant: a line that opens or closes a fence. No text of an agent can look like it.
+// fenceTag is a constant: a line that opens or closes a quoted block. No text of an agent can look like it.
 var fenceTag = lazyregexp.New(`(?m)^<(/?)(?:board_view|peer_file|peer_listing|peer_message)\b.*$`)
 
-// bodies finds the bytes inside each fence, from the line break after its opening tag to that before its closing tag.
+// bodies finds the bytes inside each quoted block, from the line break after its opening tag to that before its closing tag.
 func bodies(text string) (spans [][2]int) {
 	from := -1
 	for _, tag := range fenceTag.FindAllStringSubmatchIndex(text, -1) {
@@ -80,8 +80,8 @@ func bodies(text string) (spans [][2]int) {
 	return spans
 }
 
-// Clip is the last resort for an answer that its tool could not split into pages. It shortens the longest fences
-// first, so that leases and next steps stay, and it leaves every fence closed.
+// Clip is the last resort for an answer that its tool could not split into pages. It shortens the longest quoted blocks
+// first, so that leases and next steps stay, and it leaves every quoted block closed.
 func Clip(tool, text string) string {
 	if len(text) <= MaxAnswer {
 		return text
@@ -102,7 +102,7 @@ func Clip(tool, text string) string {
 			end = line
 		}
 		for _, s := range bodies(short) {
-			if s[0] <= end && end <= s[1] { // leave out all of a fence that would stay open
+			if s[0] <= end && end <= s[1] { // leave out all of a quoted block that would stay open
 				end = max(0, strings.LastIndexByte(short[:s[0]], '\n'))
 			}
 		}

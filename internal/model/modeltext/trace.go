@@ -15,7 +15,8 @@ const namedSources = 4
 // Ref spells a stored ref as the tools show it.
 func Ref(stored string) string { return strings.TrimPrefix(stored, "kv:") }
 
-// Mark is what follows the ref of a record that is or may be wrong, or "". It quotes a reason, so it belongs in a fence.
+// Mark is what follows the ref of a record that is or may be wrong, or "". It holds an agent's
+// reason, so the caller must quote it.
 func Mark(m *boardpb.Mark) string {
 	switch {
 	case m.GetInvalidation() != nil:
@@ -35,7 +36,8 @@ func Mark(m *boardpb.Mark) string {
 	return ""
 }
 
-// Trace words what a record rests on and what rests on it. Earlier pages had the skipped rows.
+// Trace words what a record rests on and what rests on it. skipped is how many rows the earlier
+// pages had.
 func Trace(trace *wirepb.TraceAnswer, skipped int) string {
 	ref := trace.GetEntry().GetKey()
 	if !strings.HasPrefix(ref, "msg:") {
@@ -66,7 +68,8 @@ func Trace(trace *wirepb.TraceAnswer, skipped int) string {
 	})
 }
 
-// describeTraced has only the ref of what is no entry, such as a grant, or is no longer kept.
+// describeTraced words one record. e is nil for what is no entry, such as a grant, and for an entry
+// that is gone.
 func describeTraced(ref string, e *boardpb.Entry, mark *boardpb.Mark) string {
 	if e != nil {
 		ref += " by " + e.Author

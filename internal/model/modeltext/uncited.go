@@ -10,16 +10,19 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// maxLookups bounds the reads that one note costs.
+// maxLookups bounds the reads that one call of Uncited costs.
 const maxLookups = 16
 
-// constant: a word, with all that could make it a URL, an address or the version of a package.
+// longWord is a constant: a word, with all that could make it a URL, an address or the version of a
+// package.
 var longWord = lazyregexp.New(`\w(?:[\w./:@-]*\w)?`)
 
-// constant: a version of a key, which gives both as groups, or of a file or phase, or a message.
+// refShape is a constant: a version of a key, which gives both as groups, or of a file or phase, or
+// a message.
 var refShape = lazyregexp.New(`^(?:([\w./-]{1,256})@([1-9]\d{0,17})|(?:(?:file|phase):[\w.-]{1,256}@|msg:)[1-9]\d{0,17})$`)
 
-// AppendAgain is the call that cites what an appended item does not. The board would take the same content for a duplicate.
+// AppendAgain tells a model how to add citations to an appended item. It must reword the content,
+// or the board would take it for a duplicate.
 const AppendAgain = "call bb_append again with reworded content"
 
 // Written is a text that a model has stored.
@@ -30,8 +33,9 @@ type Written struct {
 	Mend  string // the call that adds citations, up to its argument cites
 }
 
-// Uncited returns a line, after a line break, that names the refs which stand only in the text, or "" if there are none.
-// newest returns a key's version, or 0. It tells findings/api@3 from react@18.
+// Uncited returns a line, after a line break, that names the refs which stand only in the text, or
+// "" if there are none. newest returns a key's version, or 0. That lookup tells a ref such as
+// findings/api@3 from a package such as react@18.
 func (w Written) Uncited(newest func(key string) uint64) string {
 	var missing []string
 	for _, ref := range w.candidates() {

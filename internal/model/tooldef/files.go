@@ -7,7 +7,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// fileTools are the functions of shared files. They need a loop: without one nothing counts as seen.
+// fileTools are the tools for shared files. They need a loop (a session on the board), because the
+// board remembers by loop which files an agent has seen.
 func fileTools(longestWait time.Duration) []Def {
 	const file = boardpb.Surface_SURFACE_FILE
 	const notSeen = " View an existing file first, and again if the answer is not_seen."

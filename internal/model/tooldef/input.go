@@ -79,7 +79,7 @@ func blank(value any) bool {
 	case map[string]any:
 		return len(v) == 0
 	}
-	return value == nil || value == "" || value == "0" || value == 0.0 || value == false
+	return value == nil || slices.Contains([]any{"", "0", 0.0, false}, value)
 }
 
 // convert returns a value in the type of its schema. The name is that of the argument, or "" for the whole input.
@@ -87,7 +87,7 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 	var text string
 	isText := raw[0] == '"' && json.Unmarshal(raw, &text) == nil
 	inner := []byte(strings.TrimSpace(text))
-	if isText && s.Type != "string" && json.Valid(inner) && !jsonscan.HasLoneSurrogate(inner) && kindOf(inner) == s.Type {
+	if isText && s.Type != "string" && isJSONOfKind(inner, s.Type) { // a value that the model has put into quotes
 		raw, isText = inner, false
 	}
 	switch kind := kindOf(raw); {
@@ -99,11 +99,11 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 		return s.convertNumber(name, string(raw))
 	case (s.Type == "integer" || s.Type == "number") && isText:
 		return s.convertNumber(name, string(inner))
-	case s.Type == "boolean" && isText && (bytes.EqualFold(inner, []byte("true")) || bytes.EqualFold(inner, []byte("false"))):
+	case s.Type == "boolean" && isText && isBooleanWord(inner):
 		return bytes.ToLower(inner), nil
 	case s.Type == "array" && kind == "array":
 		return s.convertList(name, raw)
-	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ", \t\n"): // these may or may not part two items
+	case s.Type == "array" && kind == s.Items.Type && !strings.ContainsAny(text, ", \t\n"): // a text with these could mean one item or several
 		return s.convertList(name, slices.Concat([]byte("["), raw, []byte("]")))
 	case s.Type == "object" && kind == "object" && s.Properties != nil:
 		return s.convertObject(name, raw)
@@ -114,6 +114,14 @@ func (s *schema) convert(name string, raw json.RawMessage) (json.RawMessage, err
 			"boolean": "true or false", "array": "an array", "object": "an object"}
 		return nil, fmt.Errorf("%s has a JSON %s in place of %s", cmp.Or(name, "it"), kind, wanted[s.Type])
 	}
+}
+
+func isJSONOfKind(text []byte, kind string) bool {
+	return json.Valid(text) && !jsonscan.HasLoneSurrogate(text) && kindOf(text) == kind
+}
+
+func isBooleanWord(text []byte) bool {
+	return bytes.EqualFold(text, []byte("true")) || bytes.EqualFold(text, []byte("false"))
 }
 
 func kindOf(raw []byte) string {
@@ -175,16 +183,19 @@ func (s *schema) convertList(name string, raw json.RawMessage) (json.RawMessage,
 	return slices.Concat([]byte("["), bytes.Join(exact, []byte(",")), []byte("]")), nil
 }
 
-// isFiller reports a blank that says nothing as the value of this schema. converted is nil if the value does not fit.
+// isFiller reports whether a model has sent this value only because it fills in every argument.
+// converted is nil if the value does not fit the schema.
 func (s *schema) isFiller(value, converted json.RawMessage) bool {
 	switch {
 	case converted == nil && s.Type == "string" && s.Enum == nil: // false or [] may well be a result
 		return string(value) == `""`
 	case converted == nil:
 		return Blank(value)
+	case s.Type != "array" || string(converted) == "[]":
+		return false
 	}
 	// A list of blanks, such as [""], is a filler even if it fits. But "0" may be a key.
-	return s.Type == "array" && string(converted) != "[]" && Blank(converted) && !bytes.Contains(converted, []byte(`"0"`))
+	return Blank(converted) && !bytes.Contains(converted, []byte(`"0"`))
 }
 
 // convertObject joins the members itself, because json.Marshal would respell the data that a model stores.

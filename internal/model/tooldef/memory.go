@@ -68,7 +68,8 @@ func translateCommand(input []byte) (string, []byte, error) {
 	own := parseSchema(meant.Schema).Properties
 	// One schema serves all commands, so a model may fill in the arguments of the others.
 	maps.DeleteFunc(fields, func(field string, value json.RawMessage) bool {
-		return field == "command" || string(value) == "null" || own[strings.ToLower(field)] == nil && Blank(value)
+		ofAnotherCommand := own[strings.ToLower(field)] == nil
+		return field == "command" || string(value) == "null" || ofAnotherCommand && Blank(value)
 	})
 	arguments, err := json.Marshal(fields)
 	return meant.Name, arguments, err
