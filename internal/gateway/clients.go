@@ -12,8 +12,9 @@ import (
 
 const maxIdleClients = 4096
 
-// clientPool keeps one client for each caller. A client reuses its lanes of idempotency keys, whereas
-// a new one for each request would leave a key on the board for each write.
+// clientPool keeps one client for each caller. A client numbers its idempotency keys in a few
+// series, of which the board remembers little. A new client for each request would leave a key on
+// the board for each write.
 type clientPool struct {
 	mu      sync.Mutex
 	clients map[identity]*pooledClient

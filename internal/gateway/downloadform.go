@@ -6,7 +6,8 @@ import (
 )
 
 // downloadFromForm turns a form that is posted to the route of downloads into a GET with the form's token (RFC 6750, 2.2).
-// A browser streams only a navigation to the disk. That has no header for a token, and its URL ends up in logs.
+// A browser streams a file to the disk only when it navigates. A navigation has no header for a
+// token, and its URL ends up in logs.
 // Any other request is returned as it is.
 func downloadFromForm(r *http.Request) *http.Request {
 	if r.Method != http.MethodPost || r.ContentLength <= 0 || r.ContentLength > smallBodyBytes {

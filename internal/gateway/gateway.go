@@ -46,15 +46,17 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if ui.Serve(w, r) {
 		return
 	}
-	if r.Method == http.MethodGet && r.URL.Path == "/openapi.json" && r.ContentLength == 0 {
+	bodiless := r.ContentLength == 0 // the routes that need no credential read no body
+	if r.Method == http.MethodGet && r.URL.Path == "/openapi.json" && bodiless {
 		g.api.ServeHTTP(w, r)
 		return
 	}
-	if r.Method == http.MethodGet && r.URL.Path == "/ca.crt" && r.ContentLength == 0 {
+	if r.Method == http.MethodGet && r.URL.Path == "/ca.crt" && bodiless {
 		g.serveAuthorities(w)
 		return
 	}
-	if isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; isRead && r.URL.Path == httpapi.ClusterIDPath && r.ContentLength == 0 {
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if isRead && r.URL.Path == httpapi.ClusterIDPath && bodiless {
 		g.api.ServeHTTP(w, r.WithContext(caller.With(r.Context(), &caller.Caller{Host: g.node})))
 		return
 	}

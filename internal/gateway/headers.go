@@ -25,9 +25,10 @@ func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
 	site := r.Header.Get("Sec-Fetch-Site")
 	otherPage := site == "cross-site" || site == "same-site"
 	for _, origin := range r.Header["Origin"] {
-		// A proxy may end TLS, so a page of this node can be https while the request is not.
-		same := own && (strings.EqualFold(origin, "https://"+r.Host) || r.TLS == nil && strings.EqualFold(origin, "http://"+r.Host))
-		if !same && (otherPage || anyPageCanPost(r) || !g.isProxyOrigin(origin)) {
+		if own && isSameOrigin(r, origin) {
+			continue
+		}
+		if otherPage || anyPageCanPost(r) || !g.isProxyOrigin(origin) {
 			return &boardpb.Result{Code: boardpb.Code_CODE_FORBIDDEN, Field: "Origin",
 				Message: fmt.Sprintf("web pages of %+.100q may not call this node", origin),
 				Hint: "call the node from a program, without an Origin header; " +
@@ -42,11 +43,19 @@ func (g *gateway) checkOrigin(r *http.Request) *boardpb.Result {
 	return nil
 }
 
+// isSameOrigin reports whether origin is the host that the request names. A proxy may end TLS, so a
+// page of this node can be https while the request is not.
+func isSameOrigin(r *http.Request, origin string) bool {
+	return strings.EqualFold(origin, "https://"+r.Host) || r.TLS == nil && strings.EqualFold(origin, "http://"+r.Host)
+}
+
 // isProxyOrigin accepts any port and both schemes, because the node cannot know how its proxy listens.
 func (g *gateway) isProxyOrigin(origin string) bool {
 	page, err := url.Parse(origin)
-	return err == nil && (page.Scheme == "https" || page.Scheme == "http") &&
-		slices.ContainsFunc(g.node.ProxyHosts(), func(name string) bool { return strings.EqualFold(name, page.Hostname()) })
+	if err != nil || page.Scheme != "https" && page.Scheme != "http" {
+		return false
+	}
+	return slices.ContainsFunc(g.node.ProxyHosts(), func(name string) bool { return strings.EqualFold(name, page.Hostname()) })
 }
 
 // anyPageCanPost tells whether a write may come from a page on another port of a proxy's name. Browsers send no Sec-Fetch-Site

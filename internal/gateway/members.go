@@ -12,8 +12,9 @@ import (
 // maxMembersHeader leaves room in the 4 KiB that nginx allows for all headers of an answer.
 const maxMembersHeader = 2000
 
-// membersWriter adds the list of members to the answer if the caller knows another one. It decides when the answer
-// begins, because the nodes may change while a request waits.
+// membersWriter adds the cluster's members to the answer if the caller knows another version of
+// that list. It looks only when the answer begins, because the members may change while a request
+// waits.
 type membersWriter struct {
 	deadlineWriter
 	node  inprocess.Node

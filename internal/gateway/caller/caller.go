@@ -12,8 +12,8 @@ import (
 
 // Caller is the authenticated sender of one request.
 type Caller struct {
-	// Client serves all requests of this caller. Its loops must be attached or manual, or the node
-	// would keep the leases of a dead caller alive.
+	// Client serves all requests of this caller. Its loops (sessions on a board) must be attached or
+	// manual. Any other kind renews itself, so the node would keep the leases of a dead caller alive.
 	Client *client.Client
 	Actor  *boardpb.Actor
 	Agent  string // the header Raftboard-Agent
@@ -29,7 +29,7 @@ func (c *Caller) FailedRead() *wirepb.ReadResponse { return c.failedRead.Load() 
 // Board returns a handle that remembers nothing of earlier requests.
 func (c *Caller) Board(name string) *client.Board { return c.Client.BoardOf(name, "") }
 
-// Watch is Node.Watch as one of a request's calls.
+// Watch is Node.Watch, paced by the caller's rate limit like the other calls of a request.
 func (c *Caller) Watch(ctx context.Context, request *wirepb.WatchRequest, send func(*wirepb.WatchResponse) error) *boardpb.Result {
 	return inprocess.Pace(ctx, func() *boardpb.Result { return c.Node.Watch(ctx, request, send) })
 }

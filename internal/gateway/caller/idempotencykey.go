@@ -6,7 +6,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// constant: a string as RFC 9651 writes it in a header, but not the empty one.
+// quotedString is a constant: a string as RFC 9651 writes it in a header, but not the empty one.
 var quotedString = lazyregexp.New(`^"((?:[^"\\]|\\["\\])+)"$`)
 
 // IdempotencyKey returns the key in an Idempotency-Key header. The header's draft standard puts it in

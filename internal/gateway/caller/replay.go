@@ -28,10 +28,12 @@ func TrackReplay(ctx context.Context, key string) (context.Context, *Replay) {
 // Happened reports whether the write got the answer of an earlier one. It is false for nil.
 func (r *Replay) Happened() bool { return r != nil && r.replayed.Load() }
 
-// ForgetLane reports whether the board asked for the key's lane to be freed after use. It is false for nil.
+// ForgetLane reports whether the board asked for the key's lane to be freed after use. A lane is a
+// series of numbered idempotency keys. It is false for nil.
 func (r *Replay) ForgetLane() bool { return r != nil && r.forgetLane.Load() }
 
-// Track returns a connection that keeps the Replay and the FailedRead of each call's request up to date, and serves WithReport.
+// Track wraps a connection. Each call through it updates the Replay and the FailedRead of its
+// request, and carries the reports of WithReport.
 func Track(conn inprocess.Conn) inprocess.Conn {
 	transfers, _ := conn.(inprocess.Transfers)
 	return requestConn{conn, transfers}

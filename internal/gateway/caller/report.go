@@ -13,33 +13,36 @@ import (
 
 type reportKey struct{}
 
-// WithReport makes the news of each attempt ride on the command that ends it, into however many commands a request is split.
+// WithReport adds the report of each attempt to the command that ends that attempt. It works
+// through the context, because a request may be split into several commands.
 func WithReport(ctx context.Context, report *boardpb.Report) context.Context {
 	return context.WithValue(ctx, reportKey{}, report)
 }
 
-// applyWithReport leaves the report out below feature level 4, where the lease must still end.
+// applyWithReport sends a command with the reports of the attempts that it ends. The leases must
+// end even if an older cluster refuses the reports. So it tries again without what needs feature
+// level 6, and then, as for a cluster below level 4, without any report.
 func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyRequest) *wirepb.ApplyResponse {
 	report, _ := ctx.Value(reportKey{}).(*boardpb.Report)
-	var riders []*boardpb.AttemptReport
+	var attempts []*boardpb.AttemptReport
 	for _, a := range report.GetAttempts() {
 		if cmd := request.GetCommand(); ends(cmd, a) || slices.ContainsFunc(cmd.GetWorkBatch().GetSteps(), func(s *boardpb.WorkStep) bool { return ends(s, a) }) {
-			riders = append(riders, a)
+			attempts = append(attempts, a)
 		}
 	}
-	if len(riders) == 0 {
+	if len(attempts) == 0 {
 		return c.Conn.Apply(ctx, request)
 	}
-	loaded := func() *wirepb.ApplyRequest { // each try needs a copy, because the server writes into a command
-		loaded := proto.CloneOf(request)
-		loaded.Command.WithReport = &boardpb.Report{Attempts: riders}
-		return loaded
+	withReport := func() *wirepb.ApplyRequest { // each try needs a copy, because the server writes into a command
+		clone := proto.CloneOf(request)
+		clone.Command.WithReport = &boardpb.Report{Attempts: attempts}
+		return clone
 	}
-	response := c.Conn.Apply(ctx, loaded())
+	response := c.Conn.Apply(ctx, withReport())
 	if response.GetResult().GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
 		return response
 	}
-	plain := loaded()
+	plain := withReport()
 	if plain.Command = counts.BelowLevel6(plain.Command); plain.Command != nil {
 		response = c.Conn.Apply(ctx, plain)
 	}
@@ -49,7 +52,7 @@ func (c requestConn) applyWithReport(ctx context.Context, request *wirepb.ApplyR
 	return c.Conn.Apply(ctx, request)
 }
 
-// operation is a command, or a step of a batch.
+// operation is a command, or one operation of a batch.
 type operation interface {
 	GetComplete() *boardpb.Complete
 	GetFail() *boardpb.Fail

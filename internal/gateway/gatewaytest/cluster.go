@@ -23,7 +23,7 @@ type Cluster struct {
 	t      *testing.T
 }
 
-// Run starts a cluster inside a bubble of virtual time and runs the test against it.
+// Run starts a cluster inside a synctest bubble, where time is virtual, and runs the test against it.
 func Run(t *testing.T, o clustertest.Options, test func(*testing.T, *Cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) { test(t, Start(t, o)) })

@@ -69,7 +69,7 @@ func upload(q *request, in *uploadInput) (jsonform.Object, error) {
 	if in.Size != nil {
 		start.Size = *in.Size
 	}
-	onlyAsks := length == 0 && start.Size > 0
+	onlyAsks := length == 0 && start.Size > 0 // the caller only wants to know whether the node would take the file
 	var last *wirepb.UploadResponse
 	refused := q.caller.Node.(inprocess.Transfers).Upload(q.r.Context(), start, in.Body, func(r *wirepb.UploadResponse) error {
 		if !r.Accepted {

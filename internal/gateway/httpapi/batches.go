@@ -70,7 +70,7 @@ func claimBatch(q *request, in *struct {
 	return append(o, q.grantsJSON(got)...), nil
 }
 
-// ending is one item of finishBatch.
+// ending is one item of finishBatch: a lease, and how it ends.
 type ending struct {
 	Lease    string      `json:"lease" required:"true" doc:"The lease of a claim's answer. Give exactly one of complete, fail and release with it."`
 	Complete *completion `json:"complete" doc:"Store a result and mark the item as done."`
@@ -105,7 +105,7 @@ func finishBatch(q *request, in *struct {
 		handles[i], reports[i] = endings[i].Handle, item.report()
 	}
 	if len(endings) <= lease.MaxBatch { // a longer list is refused below, and must not cost a read for each log first
-		if err := q.carry(handles, reports); err != nil {
+		if err := q.attachReports(handles, reports); err != nil {
 			return nil, err
 		}
 	}

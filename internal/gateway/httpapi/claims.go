@@ -77,7 +77,7 @@ func claim(q *request, in *struct {
 	return append(o, jsonform.Obj("loop", grants[0].Handle.Loop, "results", jsonform.Each(grants, q.grantJSON))...), nil
 }
 
-// claimant is who for a claim, which may name its loop in the body too.
+// claimant describes the caller of a claim to package lease. A claim may name its loop in the body too.
 func (q *request) claimant(in inLoop, bodyLoop string, p *process) (lease.Caller, error) {
 	if in.Loop != "" && bodyLoop != "" {
 		return lease.Caller{}, badRequest("loop", "name it once", "both the URL and the body name a loop")
@@ -172,18 +172,21 @@ type onClaim struct {
 	Handle string `path:"lease" doc:"The lease of a claim's answer."`
 }
 
+// write parses the handle, attaches the attempt's last report if there is one, and answers with the
+// result of send.
 func (in onClaim) write(q *request, last *report, send func(lease.Caller, lease.Handle) (*boardpb.Result, error)) (jsonform.Object, error) {
 	h, err := q.parseLease(&in.Handle)
 	if err != nil {
 		return nil, err
 	}
-	if err := q.carry([]lease.Handle{*h}, []*report{last}); err != nil {
+	if err := q.attachReports([]lease.Handle{*h}, []*report{last}); err != nil {
 		return nil, err
 	}
 	return written(send(q.holder(), *h))
 }
 
-// holder is who for a request that names leases, whose handles name the loops.
+// holder describes the caller to package lease, for a request that names leases. It needs no loop,
+// because each handle names its own.
 func (q *request) holder() lease.Caller {
 	return lease.Caller{Client: q.caller.Client, Board: q.board.Name(), Bound: q.board, Key: q.idempotencyKey}
 }
@@ -258,6 +261,7 @@ func (in release) op() (*boardpb.Release, error) {
 }
 
 // delayMs reads a time that is given either as in the header Retry-After, or in milliseconds.
+// forZero stands in for a header that asks for no delay.
 func delayMs(field string, header jsonform.Raw, ms, forZero int64) (int64, error) {
 	text := string(header)
 	if text == "" || text == "null" {
@@ -334,7 +338,8 @@ func releaseClaim(q *request, in *struct {
 		if err != nil {
 			return nil, err
 		}
-		op.IgnoreClaimLimit = in.IgnoreClaimLimit && !in.Refund && op.RetryAfterMs == 0 && op.PauseWorkerMs == 0
+		countsAsAttempt := !in.Refund && op.RetryAfterMs == 0 && op.PauseWorkerMs == 0
+		op.IgnoreClaimLimit = in.IgnoreClaimLimit && countsAsAttempt
 		return q.loops.ReleaseWith(q.ctx, who, h, op)
 	})
 }

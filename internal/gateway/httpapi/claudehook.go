@@ -53,5 +53,6 @@ func claudeCodeHook(q *request, in *hookInput) (jsonform.Object, error) {
 	return agent.Hook(ctx, event)
 }
 
-// hookWithin ends the look for news before Claude Code gives up, or a notice that was already taken would be lost.
+// hookWithin ends the read of news before Claude Code gives up on the hook. The board gives each
+// notice only once, so one that was already fetched would be lost.
 const hookWithin = 5500 * time.Millisecond

@@ -34,7 +34,7 @@ func badETag(header, text string) error {
 	return badRequest(header, "send the ETag of a GET, a version from 1 on, or *; If-None-Match: * creates a key", "%s cannot be `%.80s`", header, text)
 }
 
-// constant: a member of a list of tags. A quoted tag may hold commas.
+// listedTag is a constant: a member of a list of tags. A quoted tag may hold commas.
 var listedTag = lazyregexp.New(`(?:W/)?"[^"]*"|[^,\s]+`)
 
 // parseETags returns the tags of a header that a node can have made, the oldest first. A quoted tag of
@@ -137,14 +137,15 @@ func (c *condition) bind(q *request) error {
 	return q.bind(c.incarnation)
 }
 
-// write calls send with the oldest version that the condition accepts, and again while a conflict shows
-// that the key is at a later one of them. The keys of those commands follow from the caller's, so a
-// retry takes the same steps.
+// write calls send with the oldest version that the condition accepts, and again while a conflict
+// shows that the key is at a later one of them. The idempotency keys of those commands are derived
+// from the caller's, so a retry sends the same commands.
 func (c condition) write(q *request, send func(version uint64) (*boardpb.Result, error)) (*boardpb.Result, error) {
 	for version := c.number; ; {
 		res, err := send(version)
 		listed := slices.ContainsFunc(c.later, func(tag stamp) bool { return tag.number == res.GetVersion() })
-		if res.GetOutcome() != boardpb.Outcome_OUTCOME_CONFLICT || res.Field == "deleted" || res.Version <= version || !listed {
+		atLaterVersion := res.GetOutcome() == boardpb.Outcome_OUTCOME_CONFLICT && res.Field != "deleted" && res.Version > version
+		if !atLaterVersion || !listed {
 			return res, err
 		}
 		version = res.Version

@@ -9,11 +9,15 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
+// Counts are the amounts that a job reports about its attempt, such as tokens or dollars. The
+// budgets of queues are checked against them.
+
 var countName = lazyregexp.New(`^[\w.-]{1,32}$`) // constant: what a board takes
 
 const countsExample = `write it as "counts": {"usd": 0.02}`
 
-// countsByName is the type of every member "counts", by which a malformed one gets countsExample.
+// countsByName is the type of every member "counts". The decoder recognizes it, and adds
+// countsExample to the refusal of a malformed one.
 type countsByName map[string]float64
 
 // risingNames is embedded wherever a request has totals.
@@ -21,7 +25,8 @@ type risingNames struct {
 	Rising []string `json:"rising" doc:"The names in counts whose totals are sums of your additions. The board never lowers those, so requests may overtake each other."`
 }
 
-// parseCounts refuses what the board would refuse, because it leaves bad counts out of a step's commit in silence.
+// parseCounts refuses counts that are not valid. The board would not say so: it silently leaves
+// them out of the commit that stores a job's steps.
 func parseCounts(given countsByName, rising []string) (counts []*boardpb.Count, _ error) {
 	if len(given) > boardpb.MaxCountNames {
 		return nil, badRequest("counts", "use fewer names", "an item has at most %d counts", boardpb.MaxCountNames)

@@ -32,8 +32,8 @@ func parseStamp(text string) (stamp, bool) {
 	return stamp{incarnation, number}, err == nil
 }
 
-// An eventCursor is a place in the feed: behind a whole revision (STAMP), or behind one of its
-// events (STAMP.SUB).
+// An eventCursor is a place in the feed: after a whole revision (STAMP), or after one of its events
+// (STAMP.SUB).
 type eventCursor struct {
 	stamp
 	sub    uint32
@@ -51,10 +51,11 @@ func parseEventCursor(text string) (eventCursor, bool) {
 	text, digits, inside := strings.Cut(text, ".")
 	rev, ok := parseStamp(text)
 	sub, err := strconv.ParseUint(digits, 10, 32)
-	return eventCursor{rev, uint32(sub), inside}, ok && (!inside || err == nil && rev.number > 0)
+	validSub := err == nil && rev.number > 0
+	return eventCursor{rev, uint32(sub), inside}, ok && (!inside || validSub)
 }
 
-// nextRev is the first revision that may hold an event behind the cursor.
+// nextRev is the first revision that may hold an event after the cursor.
 func (c eventCursor) nextRev() uint64 {
 	if c.inside {
 		return c.number
@@ -66,7 +67,7 @@ func (c eventCursor) passed(e *boardpb.Event) bool {
 	return e.Rev < c.nextRev() || e.Rev == c.number && e.Sub <= c.sub
 }
 
-// A pageCursor continues a listing behind a key, at the revision of its first page (STAMP:KEY).
+// A pageCursor continues a listing after a key, at the revision of its first page (STAMP:KEY).
 type pageCursor struct {
 	stamp
 	after string

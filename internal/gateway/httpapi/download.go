@@ -25,7 +25,8 @@ type downloadInput struct {
 	IfNoneMatch string `header:"If-None-Match" doc:"Answer 304 if the file has one of these ETags."`
 }
 
-// download does without http.ServeContent, which sends its status before it knows that the file can be read.
+// download answers with a file, or a range of it. It does without http.ServeContent, which sends
+// its status before it knows that the file can be read.
 func download(q *request, in *downloadInput) (jsonform.Object, error) {
 	ref, file, err := in.find(q)
 	if err != nil {
@@ -97,8 +98,8 @@ func fileHeader(ref, name, tag string) http.Header {
 	}
 }
 
-// parseRange returns the bytes from from to below to. As RFC 9110 allows, it ignores several ranges, a malformed one,
-// and any range of an empty file.
+// parseRange returns the half-open range [from, to) that a Range header asks for. As RFC 9110
+// allows, it ignores several ranges, a malformed one, and any range of an empty file.
 func parseRange(header string, size int64) (from, to int64, partial bool) {
 	span, inBytes := strings.CutPrefix(header, "bytes=")
 	left, right, dash := strings.Cut(span, "-")

@@ -10,7 +10,8 @@ import (
 	"raftboard/internal/gateway/lease"
 )
 
-// listEnded is a read. It uses POST because a URL has no room for many handles.
+// listEnded tells which of the caller's leases and locks were taken from it. It only reads, but
+// uses POST because a URL has no room for many handles.
 func listEnded(q *request, in *struct {
 	Leases []string `json:"leases" required:"true" doc:"Handles of your claims and locks."`
 }) (jsonform.Object, error) {

@@ -143,7 +143,7 @@ func getEvents(q *request, in *getEventsInput) (jsonform.Object, error) {
 		if !errors.Is(err, client.ErrCompacted) || in.hasStart() || resultOf(err).OldestRev <= f.cursor.nextRev() {
 			return answer, err
 		}
-		f.cursor.number = resultOf(err).OldestRev - 1 // the caller asked for whatever is kept
+		f.cursor.number = resultOf(err).OldestRev - 1 // without a start, the caller gets the events that the board still has
 	}
 }
 

@@ -88,7 +88,8 @@ func (f *feed) catchUp(field string) error {
 	return err
 }
 
-// advance moves the cursor through a message, and calls each when it stands behind a new event.
+// advance moves the cursor through a message. It calls each for every new event, with the cursor
+// just after that event.
 func (f *feed) advance(ctx context.Context, m *wirepb.WatchResponse, each func(*wirepb.WatchEvent) error) error {
 	if opened := m.GetOpened(); opened != nil {
 		f.cursor.incarnation, f.unmatched = opened.Incarnation, opened.Unmatched
@@ -126,7 +127,7 @@ func (f *feed) object(e *wirepb.WatchEvent) jsonform.Object {
 	return jsonform.Watched(e.Event, e.Entry, e.Mark, f.filter.IncludeValues, e.ValueGone)
 }
 
-// page reads up to limit events, and waits if there is none yet. It leaves the cursor behind them.
+// page reads up to limit events, and waits if there is none yet. It leaves the cursor after them.
 func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, more bool, err error) {
 	ctx, cancel := context.WithCancel(f.q.ctx)
 	defer cancel()
@@ -146,7 +147,8 @@ func (f *feed) page(limit int, wait time.Duration) (events []jsonform.Object, mo
 			return nil
 		})
 		caughtUp = caughtUp || m.GetBookmark() != nil // the first bookmark follows the events that were already there
-		if err == nil && caughtUp && (wait == 0 || len(events) > 0) {
+		hasAnswer := wait == 0 || len(events) > 0
+		if err == nil && caughtUp && hasAnswer {
 			return errEnough
 		}
 		return err

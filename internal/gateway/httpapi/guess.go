@@ -14,17 +14,22 @@ import (
 	"raftboard/internal/gateway/caller"
 )
 
+// When the node refuses a request, the files guess*.go work out what the caller probably meant, and
+// add that to the refusal as a command to paste. They find the route (guess_route.go), rename the
+// fields (guess_fields.go), ask the board what else is wrong (here), and write the command
+// (guess_curl.go).
+
 // A guess is a refused request that is being corrected. The node never sends it.
 type guess struct {
 	*request
 	target    *endpoint
 	boardName string
-	given     []given // from the path, the query and the body alike
-	value     []byte  // the body, unless it was taken apart
-	agent     string  // a name that belongs in a header
-	namespace jsonform.Object
+	given     []given         // the caller's fields, from the path, the query and the body alike
+	value     []byte          // the body, unless it was taken apart
+	agent     string          // the caller's name, if it came in a field but belongs in a header
+	namespace jsonform.Object // to add before the request can succeed
 	notes     []string
-	changed   bool
+	changed   bool // the corrected request differs from the refused one
 }
 
 // correction returns the members of a problem that give the caller's own request, corrected.
@@ -58,7 +63,8 @@ func (g *guess) note(text string) {
 	}
 }
 
-// subject finds what the request works on. It adds an example if the route needs one.
+// subject finds what the request works on, such as a key or a pattern. It adds an example if the
+// route needs one. An example in capitals is only a placeholder, so it is not returned.
 func (g *guess) subject() (subject, string) {
 	all := subjects[g.target.name()]
 	for _, s := range all {
@@ -77,7 +83,8 @@ func (g *guess) subject() (subject, string) {
 	return all[0], all[0].example
 }
 
-// clearObstacles asks the board, with the caller's rights, what else stands in the way.
+// clearObstacles asks the board, with the caller's rights, what else stands in the way, and
+// corrects that too. It returns false if no corrected request should be shown.
 func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	s, key := g.subject()
 	call := mend.Call{Verb: s.verb, Key: key}
@@ -122,8 +129,9 @@ func (g *guess) clearObstacles(refused *boardpb.Result) bool {
 	return true
 }
 
-// previewIfWidened keeps a pasted line from changing items that the caller did not name.
-// An empty shell variable makes emails/ of emails/$ID, and that must not cancel the whole queue.
+// previewIfWidened makes the corrected request a dry run if it would change items that the caller
+// did not name. An empty shell variable turns emails/$ID into emails/, and that must not cancel the
+// whole queue.
 func (g *guess) previewIfWidened(typed, pattern string) {
 	if strings.Count(pattern, "*") > strings.Count(typed, "*") {
 		g.put("dry_run", "true")
@@ -131,6 +139,7 @@ func (g *guess) previewIfWidened(typed, pattern string) {
 	}
 }
 
+// apply changes the guess as package mend advises.
 func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 	if fix.Version > 0 {
 		g.put("if_version", strconv.FormatUint(fix.Version, 10))
@@ -139,10 +148,10 @@ func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 	switch {
 	case fix.Key == "":
 		g.given, g.value = nil, nil
-		g.lead("GET /keys")
+		g.switchRoute("GET /keys")
 	case namesMany && call.Verb == mend.Queue:
 		*g.find(s.name) = given{name: "pattern", text: fix.Key}
-		g.lead("GET /results")
+		g.switchRoute("GET /results")
 	case namesMany:
 		g.given, g.value = nil, nil
 		g.put("pattern", fix.Key)
@@ -151,12 +160,12 @@ func (g *guess) apply(s subject, call mend.Call, fix mend.Fix) {
 		} else {
 			g.put("values", "")
 		}
-		g.lead("GET /keys")
+		g.switchRoute("GET /keys")
 	case fix.Verb == mend.PostTo && call.Verb == mend.Post:
 		*g.find(s.name), g.changed = given{name: "to", text: fix.Key}, true
 	case fix.Verb != call.Verb:
 		g.put("key", fix.Key)
-		g.lead(map[mend.Verb]string{mend.Set: "PUT /keys/{key}", mend.Append: "POST /append/{key}"}[fix.Verb])
+		g.switchRoute(map[mend.Verb]string{mend.Set: "PUT /keys/{key}", mend.Append: "POST /append/{key}"}[fix.Verb])
 		g.moveValueToBody()
 	case s.name == "prefix": // which takes no pattern
 		if tidy := mend.Key(call.Key); tidy != strings.TrimSuffix(call.Key, "/") {

@@ -14,7 +14,8 @@ import (
 	"raftboard/internal/format/jsonform"
 )
 
-// curl words the corrected request for a shell, or returns "" if the route would not accept it.
+// curl writes the corrected request (see guess) as a command for the caller's shell, or returns ""
+// if the route would not accept it.
 func (g *guess) curl() string {
 	in := g.target.handler.input
 	path := g.target.documentedPath()
@@ -131,6 +132,7 @@ func (c correctedRequest) forCurl() string {
 	return line
 }
 
+// shown returns text, or a placeholder if text is long or may be secret.
 func (g *guess) shown(name, text string) string {
 	if mend.MayShow(name, text) {
 		return text

@@ -19,13 +19,13 @@ import (
 // maxGuessBytes bounds the body and the query that a correction takes apart.
 const maxGuessBytes = 16 << 10
 
-// A given is one thing that the caller named.
+// A given is one field of a refused request, which the correction (see guess) may rename or move.
 type given struct {
 	name, text string
 	raw        []byte // if it was a member of the body
 }
 
-// asJSON returns it in the form that a member takes.
+// asJSON returns the value as JSON, in the form that the member f takes.
 func (v given) asJSON(f *field) []byte {
 	raw := v.raw
 	if raw == nil {
@@ -115,7 +115,8 @@ func membersOf(body []byte) (members []given, isObject bool) {
 	return members, err == nil
 }
 
-// isBareValue tells an item's input from a body that describes the item.
+// isBareValue reports whether the body of a post is the item's input itself, rather than an object
+// that describes the item.
 func (g *guess) isBareValue(body []byte, members []given) bool {
 	wrappers := "value data payload input items key queue"
 	if g.find("key") != nil || g.find("to") != nil {
@@ -126,7 +127,8 @@ func (g *guess) isBareValue(body []byte, members []given) bool {
 	return len(body) > 0 && !slices.ContainsFunc(members, func(v given) bool { return hasWord(wrappers, v.name) })
 }
 
-// isProse is false of broken JSON, which must not be stored as a string.
+// isProse reports whether a body is plain text. Broken JSON is not, because it must not be stored
+// as a string.
 func isProse(body []byte) bool {
 	text := bytes.TrimSpace(body)
 	return len(text) > 0 && utf8.Valid(text) && !bytes.ContainsAny(text[:1], `{["'`)
@@ -158,8 +160,8 @@ func (g *guess) moveValueToBody() {
 	}
 }
 
-// take keeps something under the first name that the route accepts it by. If there is none, it keeps its own, and
-// there will be no corrected request.
+// take adds a field to the guess, under the first name that the route accepts for it. If there is
+// none, the field keeps its own name, and there will be no corrected request.
 func (g *guess) take(v given) {
 	for _, name := range g.namesFor(v.name) {
 		if name != v.name && g.find(name) != nil { // the path has given that one
@@ -194,7 +196,8 @@ func (g *guess) take(v given) {
 	g.given = append(g.given, v)
 }
 
-// namesCaller is false where the word more likely asks for a filter, as in a read or for a pattern of items.
+// namesCaller reports whether a field with this name probably holds the caller's own name. It is
+// false where the word more likely asks for a filter, as in a read or for a pattern of items.
 func (g *guess) namesCaller(word string) bool {
 	switch {
 	case g.target.id == "readInbox", g.target.name() == "POST /locks":
@@ -205,6 +208,8 @@ func (g *guess) namesCaller(word string) bool {
 	return word == "as"
 }
 
+// namesFor lists the names that the caller may have meant by typed: itself, its synonyms, and near
+// misses.
 func (g *guess) namesFor(typed string) []string {
 	in, lower := g.target.handler.input, strings.ToLower(typed)
 	known := slices.Concat(in.query, in.members)

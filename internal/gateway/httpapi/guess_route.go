@@ -8,6 +8,9 @@ import (
 	"raftboard/internal/errors/mend"
 )
 
+// This file finds the route that a refused request meant (see guess), with the tables of
+// guess_words.go.
+
 // name is how the tables of guesses refer to a route.
 func (e *endpoint) name() string {
 	return e.method + " " + strings.TrimPrefix(e.documentedPath(), onBoard)
@@ -15,8 +18,8 @@ func (e *endpoint) name() string {
 
 func hasWord(list, word string) bool { return slices.Contains(strings.Fields(list), word) }
 
-// lead makes the guess one for another route.
-func (g *guess) lead(name string) bool {
+// switchRoute points the guess at the route of that name, and reports whether there is one.
+func (g *guess) switchRoute(name string) bool {
 	i := slices.IndexFunc(g.api.endpoints, func(e *endpoint) bool { return e.name() == name })
 	if i >= 0 {
 		g.target, g.changed = g.api.endpoints[i], true
@@ -34,7 +37,7 @@ func (g *guess) findRoute() bool {
 	if g.takeRoute(g.r.Method, words) {
 		if g.target.name() == "GET /search" && (g.r.URL.Query().Has("q") || g.r.URL.Query().Has("query")) {
 			g.note("/find searches what the board knows, and /search filters the items of a queue")
-			g.lead("GET /find")
+			g.switchRoute("GET /find")
 		}
 		return !g.target.handler.input.streams()
 	}
@@ -50,7 +53,7 @@ func (g *guess) findRoute() bool {
 		if verb == "broadcast" {
 			g.put("to", "all")
 		}
-		return g.leadWith(row.route, rest)
+		return g.switchRouteWith(row.route, rest)
 	}
 	if g.takeRoute(http.MethodGet, words) { // a method that writes is never a safe guess
 		return true
@@ -108,12 +111,12 @@ func (g *guess) cutVerb(words []string) (verb string, rest []string) {
 	return strings.ToLower(words[0]), words[1:]
 }
 
-// askAbout leads to the state of an item or of a queue.
+// askAbout points the guess at the route that tells the state of an item or of a queue.
 func (g *guess) askAbout(subject []string) bool {
 	if len(subject) > 1 && !strings.Contains(subject[len(subject)-1], "*") {
-		return g.leadWith("GET /why/{key}", subject)
+		return g.switchRouteWith("GET /why/{key}", subject)
 	}
-	return g.leadWith("GET /queue", subject)
+	return g.switchRouteWith("GET /queue", subject)
 }
 
 func (g *guess) rowFor(word string) *pathWord {
@@ -125,11 +128,12 @@ func (g *guess) rowFor(word string) *pathWord {
 	return nil
 }
 
-func (g *guess) leadWith(route string, subject []string) bool {
+// switchRouteWith is switchRoute, and takes the rest of the path as the route's subject.
+func (g *guess) switchRouteWith(route string, subject []string) bool {
 	if len(subject) > 0 && len(subjects[route]) > 0 {
 		g.put(subjects[route][0].name, strings.Join(subject, "/"))
 	}
-	return g.lead(route)
+	return g.switchRoute(route)
 }
 
 // takeAsKey reads the whole path as a key, unless it begins with the name of a route, perhaps misspelled.
@@ -147,5 +151,5 @@ func (g *guess) takeAsKey(words []string) bool {
 		return false
 	}
 	g.note("no route is called " + g.shown("", words[0]) + ", so this takes the whole path as a key")
-	return g.leadWith(g.rowFor("keys").route, words)
+	return g.switchRouteWith(g.rowFor("keys").route, words)
 }

@@ -2,7 +2,10 @@ package httpapi
 
 import "raftboard/internal/errors/mend"
 
-// A pathWord leads from the first word of a guessed path to a route.
+// These tables map the words that people try in paths and fields, often from other stores and
+// queues, to ours. The correction of a refused request (see guess) uses them.
+
+// A pathWord maps the first word of a wrong path to a route.
 type pathWord struct {
 	methods string // "" is any
 	words   string

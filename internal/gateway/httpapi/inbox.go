@@ -68,8 +68,8 @@ func sendMessage(q *request, in *struct {
 	return o, nil
 }
 
-// absent lists the recipients that have left, or that the board does not know, as after a typing mistake. The message
-// is sent by now, so a read that fails costs only this warning.
+// absent lists the recipients that have left, or that the board does not know, as after a typing
+// mistake. The message has been sent by now, so a read that fails costs only this warning.
 func (q *request) absent(recipients []string) (absent []string) {
 	names := recipient.Parse(recipients).Names
 	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return name == client.Human })

@@ -33,9 +33,11 @@ func createInvitation(q *request, in *invitationInput) (jsonform.Object, error) 
 	return q.showOnce(jsonform.Invitation(made.ID, made.Text, "login", in.Principal, made.Endpoints, in.TTLMs.duration()), err)
 }
 
-// inviteNode refuses a scope, because whoever sends one expects the string to be limited by it.
+// inviteNode makes a join string. It refuses a scope, because whoever sends one expects the string
+// to be limited by it.
 func inviteNode(q *request, in *invitationInput) (jsonform.Object, error) {
-	if in.Principal != "" || in.Roles != nil || in.Boards != nil || in.Keys != nil {
+	hasScope := in.Roles != nil || in.Boards != nil || in.Keys != nil
+	if in.Principal != "" || hasScope {
 		return nil, badRequest("node", `leave out principal, roles, boards and keys; or leave out "node" for a login string`,
 			"a join string has no name or scope: a node has full control of the cluster")
 	}

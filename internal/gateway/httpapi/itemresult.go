@@ -83,7 +83,8 @@ func (q *request) awaitResult(key string, since uint64, ms *millis) (jsonform.Ob
 	return o, nil
 }
 
-// withWayToResume names the item of an unfinished wait, because repeating a post would run the job twice.
+// withWayToResume tells the caller of an unfinished wait how to wait again. Repeating the post
+// instead would run the job twice.
 func withWayToResume(res *boardpb.Result, key string) error {
 	res = proto.CloneOf(res)
 	switch {

@@ -70,13 +70,16 @@ func getKey(q *request, in *getKeyInput) (jsonform.Object, error) {
 	q.setMark(got.Mark)
 	matches, matchErr := listsETag("If-Match", cmp.Or(in.IfMatch, "*"), current)
 	cached, cachedErr := listsETag("If-None-Match", in.IfNoneMatch, current)
+	// A lease or a mark of invalidation can change without a new version, so an answer with one is
+	// never a 304.
+	versionTellsAll := in.Raw || got.Lease == nil && got.Mark == nil
 	switch err := cmp.Or(matchErr, cachedErr); {
 	case err != nil:
 		return nil, err
 	case !matches:
 		return nil, statusError{refuse(&boardpb.Result{Outcome: boardpb.Outcome_OUTCOME_CONFLICT, Key: in.Key, Version: current.number,
 			Message: "the key is not at the version that If-Match names", Hint: "read it without If-Match"}), http.StatusPreconditionFailed}
-	case cached && (in.Raw || got.Lease == nil && got.Mark == nil): // leases and marks change without a new version
+	case cached && versionTellsAll:
 		q.setHeaders()
 		q.w.WriteHeader(http.StatusNotModified)
 		return nil, errAnswered
@@ -185,7 +188,8 @@ type keyPage struct {
 func (in *listKeysInput) read(q *request, patterns []string) (keyPage, error) {
 	opts, limit := q.pastOptions(in.readingPast), min(cmp.Or(in.Limit, defaultPageSize), maxPageSize)
 	first, firstErr := readKeys(q, patterns[0], in.After, limit, in.Values, opts)
-	if len(patterns) == 1 || first.next != "" || firstErr != nil && !errors.Is(firstErr, client.ErrUndeclaredNamespace) {
+	failed := firstErr != nil && !errors.Is(firstErr, client.ErrUndeclaredNamespace)
+	if len(patterns) == 1 || first.next != "" || failed {
 		return first, firstErr
 	}
 	if len(first.rows) == int(limit) {

@@ -9,21 +9,22 @@ import (
 )
 
 const (
-	// headerLeanGrants asks for grants in a form that suits a slow link.
+	// headerLeanGrants asks for grants in a form that suits a slow link. A large input is then sent
+	// only once, and the answer names its leases first.
 	headerLeanGrants = "Raftboard-Lean-Grants"
-	leanFromBytes    = 1 << 10
-	grantBytes       = 512 // without the input
+	leanFromBytes    = 1 << 10 // smaller inputs and answers stay as they are
+	grantBytes       = 512     // about the size of a grant without its input
 )
 
 // leanGrants collects the leases of one answer.
 type leanGrants struct {
 	handles []string
 	ttlMs   int64 // the shortest
-	bytes   int
-	room    int // about what the grants take in the answer, whose buffer then need not grow
+	bytes   int   // of the inputs and values
+	room    int   // about what the grants take in the answer, whose buffer then need not grow
 }
 
-// add takes the value out of a grant whose input repeats it.
+// add notes a grant, and drops the member value from its JSON if a large input says the same.
 func (l *leanGrants) add(g lease.Grant, o jsonform.Object) jsonform.Object {
 	if len(l.handles) == 0 || g.Result.DurationMs < l.ttlMs {
 		l.ttlMs = g.Result.DurationMs

@@ -45,7 +45,8 @@ func (in lockOwner) resolve(q *request) (inLoop, *lease.Handle, error) {
 	}
 	loop := inLoop{Loop: cmp.Or(in.Loop, in.BodyLoop)}
 	item, err := q.parseLease(in.Lease)
-	if err == nil && item != nil && loop.Loop != "" && loop.Loop != item.Loop {
+	namesBoth := item != nil && loop.Loop != ""
+	if err == nil && namesBoth && loop.Loop != item.Loop {
 		err = badRequest("loop", "leave the loop out", "the lease belongs to another loop")
 	}
 	return loop, item, err
@@ -71,7 +72,8 @@ func lockPaths(q *request, in *struct {
 	return o, nil
 }
 
-// pathWarnings names the first path of each kind that is granted, but that the command line and MCP would never ask for.
+// pathWarnings warns of paths with a wildcard and of absolute paths, and names the first of each
+// kind. The board grants them, but they seldom lock what the caller means.
 func pathWarnings(paths []string) (warnings []string) {
 	if i := slices.IndexFunc(paths, func(path string) bool { return strings.Contains(path, "*") }); i >= 0 {
 		warnings = append(warnings, fmt.Sprintf("%q locks only that very name, because paths have no wildcards: lock the directory", paths[i]))

@@ -45,7 +45,8 @@ func (q *request) pastOptions(in readingPast) client.ReadOptions {
 	return opts
 }
 
-// inLoop is embedded in the input of a route that can act within a loop.
+// inLoop is embedded in the input of a route that can act within a loop. A loop is an agent's
+// session on the board, which holds its leases.
 type inLoop struct {
 	Loop string `query:"loop" doc:"The loop to act in. Without it, the header Raftboard-Agent names the loop."`
 }

@@ -17,6 +17,7 @@ type toQueue struct {
 	RepostRemoved bool    `json:"repost_removed" doc:"With call: post an item again if it was removed since an earlier attempt posted it."`
 }
 
+// post sends the items to the queue in.To. held is the lease of the job that posts them, or nil.
 func (in toQueue) post(q *request, op *boardpb.Enqueue, held *lease.Handle, single bool) (jsonform.Object, error) {
 	ctx := q.ctx
 	switch {

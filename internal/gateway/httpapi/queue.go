@@ -142,7 +142,8 @@ func postItems(q *request, in *itemsToPost) (jsonform.Object, error) {
 	}
 	res, err := send(&boardpb.Command{Op: &boardpb.Command_Enqueue{Enqueue: op}})
 	tally := res.GetTally()
-	plain := in.Priority == nil && in.Delay == 0 && len(in.Needs)+len(in.After)+len(in.Attachments) == 0 && in.For == ""
+	hasOptions := in.Priority != nil || in.Delay != 0 || in.For != ""
+	plain := !hasOptions && len(in.Needs)+len(in.After)+len(in.Attachments) == 0
 	mayExist := in.SkipExisting || in.Identical || in.Child
 	fitsSet := single && plain && !mayExist
 	if errors.Is(err, client.ErrNotActive) && fitsSet && in.Backlog == nil {
@@ -243,8 +244,9 @@ func (q *request) noteOnUnfinished(pattern string, opts client.ReadOptions) stri
 	return "some items are not done (" + statuses + "); the parameter wait_ms=60000 waits for them, and unfinished lists them"
 }
 
-// purgeItems takes its steps under keys that follow from the caller's, which Board.Purge cannot do. A
-// retry therefore replays the steps that were taken, and spares what has been finished since.
+// purgeItems purges in several commands, whose idempotency keys are derived from the caller's.
+// Board.Purge cannot do that. A retry therefore replays the commands that ran, and spares what has
+// been finished since.
 func purgeItems(q *request, in *struct {
 	Pattern     string `json:"pattern" required:"true" doc:"The items, or owned keys, to look at."`
 	Parked      bool   `json:"parked" doc:"Remove parked items instead of done ones."`
@@ -264,7 +266,7 @@ func purgeItems(q *request, in *struct {
 	for key, after := q.idempotencyKey, ""; ; key = subkey.Next(key) {
 		op := &boardpb.Purge{Pattern: in.Pattern, State: state, Cancelled: in.Cancelled, OlderThanMs: in.OlderThan,
 			KeepResults: in.KeepResults, DryRun: in.DryRun, After: after}
-		res, err := q.bulkStep(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
+		res, err := q.bulkCommand(key, &boardpb.Command{Op: &boardpb.Command_Purge{Purge: op}})
 		if err != nil {
 			return nil, partlyDone(err, after != "" && !in.DryRun)
 		}

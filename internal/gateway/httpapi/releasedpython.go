@@ -6,9 +6,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// knowsNoCancel recognises the Python client of version 0.2.0, which would take a queue of cancelled items for a
-// finished one, and wait for a cancelled item for ever. It sends a content type with every request, and unlike
-// later versions, browsers and curl, neither User-Agent nor Accept.
+// knowsNoCancel recognises the Python client of version 0.2.0, which does not know that items can
+// be cancelled. It would take a queue of cancelled items for a finished one, and wait for a
+// cancelled item for ever. It sends a content type with every request. Unlike later versions,
+// browsers and curl, it sends neither User-Agent nor Accept.
 func (q *request) knowsNoCancel() bool {
 	h := q.r.Header
 	return h.Get("User-Agent") == "" && h.Get("Accept") == "" && h.Get("Content-Type") == mediaJSON

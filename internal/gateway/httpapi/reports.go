@@ -12,7 +12,7 @@ import (
 	"raftboard/internal/gateway/lease"
 )
 
-// report is news of one attempt.
+// report tells how one attempt is going: its progress, its counts and its output.
 type report struct {
 	Progress *string      `json:"progress" doc:"How far the job is, in at most 512 bytes."`
 	Counts   countsByName `json:"counts" doc:"Totals of this attempt, such as its tokens. An item has at most 16 names."`
@@ -110,8 +110,9 @@ type lastReport struct {
 	Report *report `json:"report" doc:"The attempt's last news, stored in the same commit. What the board would refuse of it is left out."`
 }
 
-// carry makes reports ride on the command that ends their leases. Each handle has one, or nil.
-func (q *request) carry(handles []lease.Handle, given []*report) error {
+// attachReports adds the reports to the command that will end their leases. Each handle has one
+// report, or nil.
+func (q *request) attachReports(handles []lease.Handle, given []*report) error {
 	var reports []lease.Report
 	for i, in := range given {
 		if in == nil {
@@ -127,7 +128,7 @@ func (q *request) carry(handles []lease.Handle, given []*report) error {
 	if len(reports) == 0 {
 		return nil
 	}
-	rider, err := lease.LastReports(q.r.Context(), q.board, reports)
-	q.ctx = caller.WithReport(q.ctx, rider)
+	last, err := lease.LastReports(q.r.Context(), q.board, reports)
+	q.ctx = caller.WithReport(q.ctx, last)
 	return err
 }

@@ -38,7 +38,7 @@ const (
 	mediaFile = "application/octet-stream"
 )
 
-// errAnswered tells the frame that a handler has written its answer itself.
+// errAnswered tells request.serve that a handler has written its answer itself.
 var errAnswered = errors.New("the handler has answered")
 
 // A request is what a handler works with besides its input.
@@ -237,7 +237,8 @@ func written(res *boardpb.Result, err error) (jsonform.Object, error) {
 	return jsonform.Result(res), nil
 }
 
-// setMark says what is wrong with a value in a header, because raw bytes have no other place for it.
+// setMark says in a header that a value was invalidated, or rests on one that was. An answer of raw
+// bytes has no other place for that.
 func (q *request) setMark(m *boardpb.Mark) {
 	if m != nil {
 		q.w.Header().Set(headerMark, marktext.Sentence(m))

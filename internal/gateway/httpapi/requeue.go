@@ -18,6 +18,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file puts items back into the queue: one by its key, or all that match a filter. A filter
+// takes one command for each item, so its caller must say how many items it expects.
+
 // requeueAtOnce is how many commands of one request are in flight, so that they share commits.
 const requeueAtOnce = 32
 
@@ -130,7 +133,8 @@ func unexpectedCount(expected, count uint64) *boardpb.Result {
 		Hint:    "look at them with GET /claims, and send a new request with their count"}
 }
 
-// describe tells one request from another. Without a failure it gives the text of version 0.2.0, whose nodes may get the repeat.
+// describe returns a text that tells one request from another, for markFirstTry. Without a failure,
+// the text must stay that of version 0.2.0, because a node of that version may get the retry.
 func (in itemFilter) describe(state string) string {
 	return fmt.Sprintf("%s %q %q %q %d", state, in.Pattern, in.Text, in.Holder, *in.Expect) + in.Failure
 }
@@ -152,9 +156,13 @@ func (in itemFilter) list(q *request, state string) (items []*boardpb.Lease, rev
 	}
 }
 
-// markFirstTry lets one idempotency key cover any number of items. Under that key it opens a loop
-// whose label says whether the count was as expected. A retry learns the first try's verdict from
-// which of the two labels the board accepts, and its revision from the replayed answer.
+// markFirstTry lets one idempotency key cover a request of many commands. A retry cannot check the
+// count again, because the first try has changed the items, so it needs the first try's verdict.
+//
+// To store the verdict, markFirstTry opens a short-lived loop under the key, with the verdict in
+// its label. The board refuses a used key with another command. So a retry learns the verdict from
+// which of the two labels the board accepts, and the first try's revision from the replayed answer,
+// mark.
 func markFirstTry(q *request, request string, expected bool) (verdict bool, mark *boardpb.Result, err error) {
 	if q.idempotencyKey == "" {
 		return expected, nil, nil
@@ -162,7 +170,7 @@ func markFirstTry(q *request, request string, expected bool) (verdict bool, mark
 	digest := sha256.Sum256([]byte(request))
 	for _, verdict = range []bool{expected, !expected} {
 		op := &boardpb.LoopOpen{TtlMs: 1, Label: fmt.Sprintf("requeue %.8x, count as expected: %t", digest, verdict)}
-		mark, err = q.bulkStep(q.idempotencyKey, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
+		mark, err = q.bulkCommand(q.idempotencyKey, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
 		if !errors.Is(err, client.ErrRequestIDReused) {
 			break
 		}
@@ -184,7 +192,7 @@ func sendForEach(q *request, items []*boardpb.Lease, command func(key string, ge
 	var skipped atomic.Uint64
 	send := func(l *boardpb.Lease) error {
 		for generation := &l.Generation; ; {
-			_, err := q.bulkStep("", command(l.Key, generation))
+			_, err := q.bulkCommand("", command(l.Key, generation))
 			switch {
 			case errors.Is(err, client.ErrNotActive) && generation != nil:
 				generation = nil // feature level 1 can check only the state
@@ -228,8 +236,8 @@ func prerequisitesFirst(items []*boardpb.Lease) (parts [][]*boardpb.Lease) {
 
 func byPosting(a, b *boardpb.Lease) int { return cmp.Compare(a.PostedPos, b.PostedPos) }
 
-// bulkStep sends one of a request's many commands, at the rate that the caller is allowed.
-func (q *request) bulkStep(key string, cmd *boardpb.Command) (*boardpb.Result, error) {
+// bulkCommand sends one of a request's many commands, at the rate that the caller is allowed.
+func (q *request) bulkCommand(key string, cmd *boardpb.Command) (*boardpb.Result, error) {
 	res, err := q.board.Do(client.WithIdempotencyKey(inprocess.Patient(q.ctx), key), &boardpb.Command{Op: cmd.Op})
 	if err == nil && res.Outcome != boardpb.Outcome_OUTCOME_OK {
 		return nil, refuse(res)
@@ -237,7 +245,7 @@ func (q *request) bulkStep(key string, cmd *boardpb.Command) (*boardpb.Result, e
 	return res, err
 }
 
-// partlyDone keeps the error of a later step from saying that nothing was done.
+// partlyDone keeps the error of a later command from saying that nothing was done.
 func partlyDone(err error, begun bool) error {
 	if !begun {
 		return err

@@ -20,7 +20,7 @@ type object = map[string]any
 type shapes map[string]string
 
 func (named shapes) schema(shape string) object {
-	if shape == "any" || shape != "" && !strings.ContainsAny(shape, " \n:.") && (shape[0] < 'a' || shape[0] > 'z') {
+	if isSingleType(shape) {
 		return typeSchema(shape)
 	}
 	properties := object{}
@@ -35,6 +35,14 @@ func (named shapes) schema(shape string) object {
 		}
 	}
 	return objectSchema(properties, required)
+}
+
+// isSingleType tells a type from a list of members, whose names begin with a small letter.
+func isSingleType(shape string) bool {
+	if shape == "" || strings.ContainsAny(shape, " \n:.") {
+		return false
+	}
+	return shape == "any" || shape[0] < 'a' || shape[0] > 'z'
 }
 
 func (named shapes) members(shape string) (members []string) {

@@ -89,7 +89,10 @@ func editItems(q *request, in *struct {
 
 	Attachments *jsonform.Uploads `json:"attachments,omitempty" doc:"Replaces the files of the input with these, each as POST /uploads gave it."`
 }) (jsonform.Object, error) {
-	if in.Priority == nil && in.Delay == nil && in.Needs == nil && in.After == nil && in.For == nil && in.Value == nil && in.Attachments == nil {
+	changesOrder := in.Priority != nil || in.Delay != nil
+	changesPrerequisites := in.Needs != nil || in.After != nil
+	changesInput := in.Value != nil || in.Attachments != nil
+	if !changesOrder && !changesPrerequisites && !changesInput && in.For == nil {
 		return nil, badRequest("body", "add one of: priority, delay_ms, needs, after, for, value, attachments", "the body names no change")
 	}
 	changes := client.Changes{Priority: in.Priority, Needs: in.Needs, After: in.After, Assignee: in.For, Value: in.Value, Reason: in.Reason}
@@ -223,8 +226,9 @@ func (in steeredItems) found(q *request, items client.Selection) (client.Selecti
 	return items, nil
 }
 
-// verified checks expect and if_generation. A repeat would see what its first try has done, so it takes over that
-// try's verdict. Unless the board can replay its steps, it changes only the items that are still as they were then.
+// verified checks expect and if_generation. A retry would see what its first try has done, so it
+// takes over that try's verdict. Unless the board can replay its commands, it changes only the
+// items that are still as they were then.
 func (in steeredItems) verified(ctx context.Context, q *request, body any, items client.Selection, apply steering) (_ client.Selection, replayed bool, err error) {
 	mismatch, err := in.mismatch(ctx, q, &items, apply)
 	if err != nil {

@@ -75,9 +75,9 @@ func streamEvents(f *feed, snapshot bool) error {
 	return errAnswered
 }
 
-// keepReconnecting answers a passing refusal with a stream that ends at once, because EventSource never
-// tries again after a status other than 200. It sends no-cache with every request, and Last-Event-ID
-// once it has one. Other readers get the status.
+// keepReconnecting answers a temporary refusal with a stream that ends at once, because a browser's
+// EventSource never tries again after a status other than 200. An EventSource is recognized by
+// no-cache, which it sends with every request, or by Last-Event-ID. Other readers get the status.
 func keepReconnecting(q *request, refusal error) error {
 	reconnects := q.r.Header.Get("Last-Event-ID") != "" || q.r.Header.Get("Cache-Control") == "no-cache"
 	status := problem.Status(resultOf(refusal))
@@ -108,7 +108,8 @@ func (s *eventStream) send(ctx context.Context, m *wirepb.WatchResponse, snapsho
 		return s.write("snapshot", "", jsonform.Watched(nil, entry, m.Mark, s.filter.IncludeValues, false))
 	}
 	err := s.advance(ctx, m, func(e *wirepb.WatchEvent) error { return s.write("", s.cursor.String(), s.object(e)) })
-	if err == nil && m.GetEvents() == nil && (m.GetOpened() == nil || !snapshot) {
+	opensSnapshot := snapshot && m.GetOpened() != nil // a bookmark here would let a reader resume without the snapshot
+	if err == nil && m.GetEvents() == nil && !opensSnapshot {
 		bookmark := jsonform.Obj("rev", s.cursor.nextRev()-1)
 		bookmark.AddSet("unmatched", s.unmatched)
 		err = s.write("bookmark", s.cursor.String(), bookmark)

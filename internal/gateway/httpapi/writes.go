@@ -179,7 +179,8 @@ func deleteKey(q *request, in *deleteKeyInput) (jsonform.Object, error) {
 	if err = cmp.Or(condErr, err, cond.bind(q)); err != nil {
 		return nil, err
 	}
-	if cond.source != "" && cond.number == 0 && !cond.anyVersion || len(cond.unwanted) > 0 { // the board would delete any version
+	demandsAbsence := cond.source != "" && cond.number == 0 && !cond.anyVersion
+	if demandsAbsence || len(cond.unwanted) > 0 { // the board would delete any version
 		return nil, badRequest(cmp.Or(cond.source, "If-None-Match"), "name the version that you read, or send no condition",
 			"a delete cannot demand that the key is absent, or that it is not at a version")
 	}

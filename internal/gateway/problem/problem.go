@@ -91,5 +91,5 @@ func members(call nextstep.Call, r *boardpb.Result) (o jsonform.Object) {
 	return append(o, jsonform.Result(r)...)
 }
 
-// Status is the HTTP status of a refusal. 429 and 503 mean that the same request may pass later.
+// Status is the HTTP status of a refusal. 429 and 503 mean that the same request may succeed later.
 func Status(r *boardpb.Result) int { return errcode.Of(r).HTTP }
