@@ -2,16 +2,20 @@ package errcode
 
 import boardpb "raftboard/fsm/pb"
 
-// NeedsSetup tells that a transfer was refused because the cluster is not set up for files. Unlike an outage, that does
-// not pass, so a job whose item was postponed for it would run for ever.
+// NeedsSetup reports that the transfer of an attached file was refused because the cluster is not
+// set up for files. Unlike an outage, that does not end by itself, so a job whose item was
+// postponed for it would be run again for ever.
 func NeedsSetup(r *boardpb.Result) bool {
 	return r.GetCode() == boardpb.Code_CODE_NOT_ACTIVE || LacksStore(r)
 }
 
-// HoldsUpFiles tells that a transfer was refused for a reason that passes, and that is no fault of the file.
+// HoldsUpFiles reports that a transfer was refused for a temporary reason, which is no fault of the
+// file.
 func HoldsUpFiles(r *boardpb.Result) bool {
 	code := r.GetCode()
-	return code == boardpb.Code_CODE_STORE_UNAVAILABLE && !NeedsSetup(r) || code == boardpb.Code_CODE_LIMIT_ATTACHMENTS || code == boardpb.Code_CODE_LIMIT_BOARD_BYTES
+	outage := code == boardpb.Code_CODE_STORE_UNAVAILABLE && !NeedsSetup(r)
+	noRoom := code == boardpb.Code_CODE_LIMIT_ATTACHMENTS || code == boardpb.Code_CODE_LIMIT_BOARD_BYTES
+	return outage || noRoom
 }
 
 // LacksStore tells that no node has been given a store.

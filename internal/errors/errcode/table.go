@@ -9,14 +9,14 @@ import (
 // Row says how one code or outcome reaches a caller. Programs depend on the numbers and names of a released row.
 type Row struct {
 	Exit    int        // of the command line; package exitcode names the numbers
-	HTTP    int        // 429 and 503 promise that the same request may pass later
+	HTTP    int        // 429 and 503 promise that the same request may succeed later
 	GRPC    codes.Code // of a unary call
 	Go      string     // the client's sentinel for errors.Is
 	Python  string     // the exception; an outcome raises none
 	Meaning string     // one sentence for the manual
 }
 
-// constant: every code of a refusal.
+// codeRows is a constant: every code of a refusal.
 var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_NOT_FOUND:              {3, 404, codes.NotFound, "ErrNotFound", "NotFound", "The board, key, item or other thing that you named does not exist."},
 	boardpb.Code_CODE_EXISTS:                 {4, 409, codes.AlreadyExists, "ErrExists", "Error", "Something of that name exists already."},
@@ -77,7 +77,7 @@ var codeRows = map[boardpb.Code]Row{
 	boardpb.Code_CODE_INTERNAL:               {1, 500, codes.Internal, "ErrInternal", "Error", "The command met a bug in raftboard."},
 }
 
-// constant: every outcome but ok.
+// outcomeRows is a constant: every outcome but ok.
 var outcomeRows = map[boardpb.Outcome]Row{
 	boardpb.Outcome_OUTCOME_CONFLICT:  {4, 409, codes.OK, "ErrConflict", "", "The key has another version than you named, or a guard failed."},
 	boardpb.Outcome_OUTCOME_HELD:      {4, 409, codes.OK, "ErrHeld", "", "Another loop holds the item or the phase."},
@@ -90,7 +90,8 @@ var outcomeRows = map[boardpb.Outcome]Row{
 	boardpb.Outcome_OUTCOME_PENDING:   {4, 409, codes.OK, "", "", "The wait goes on, and a gRPC caller repeats the request to hear its end."},
 }
 
-// constant: the codes that the Go client assumes for a gRPC status that names none, such as a proxy's.
+// assumed is a constant: the codes that the Go client assumes for a gRPC status that names none,
+// such as a proxy's.
 var assumed = []boardpb.Code{boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_NOT_FOUND, boardpb.Code_CODE_EXISTS,
 	boardpb.Code_CODE_FORBIDDEN, boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_INTERNAL}
 

@@ -3,8 +3,8 @@ package hint
 // An Action is something that a hint suggests. In Args and Route, $1 is the first word after the action's name in
 // the template. A part in square brackets is left out if its word is missing or empty.
 //
-// A template may give more words than the action has slots. They are added to the command, and because no route
-// says the same, only the command line's own hints do that.
+// A template may give more words than the action has placeholders. They are added to the command. A
+// route has no place for them, so only the command line's own hints do that.
 type Action struct {
 	Command string // without "raftboard"; empty for an action that is only a flag or a word
 	Args    string

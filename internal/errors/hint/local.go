@@ -59,7 +59,9 @@ func isDangerousInCmd(text string) bool {
 	return leavesQuoteOpen || strings.ContainsAny(text, "&|<>\r\n")
 }
 
-// asExpression writes a text for PowerShell. To cmd, all of it is between double quotes, and raftboard then refuses it.
+// asExpression writes a text as a PowerShell expression. If the line is pasted into cmd instead,
+// the whole text is between double quotes, so cmd runs none of it, and raftboard refuses the
+// argument.
 func asExpression(text string) string {
 	escapes := strings.NewReplacer(`"`, `""`, "`", "``", "$", "`$", "\r", "`r", "\n", "`n", "“", "`“", "”", "`”", "„", "`„")
 	return `$("` + escapes.Replace(text) + `")`

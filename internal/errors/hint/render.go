@@ -39,7 +39,8 @@ func HTTP(w *boardpb.Wording) string {
 	})
 }
 
-// HTTPFor words a shell's text with routes if one of the candidates is behind it, and otherwise leaves it as it is.
+// HTTPFor takes a hint that was worded for a shell. If one of the candidates is the data that it
+// was made from, HTTPFor words that with routes. Otherwise it returns the text as it is.
 func HTTPFor(text string, candidates ...*boardpb.Wording) string {
 	if w := Behind(text, candidates...); w != nil {
 		return HTTP(w)
@@ -87,8 +88,8 @@ func (f Flags) without(given []string) Flags {
 	return f
 }
 
-// Each pattern is a constant: a slot of an action, an optional part of it,
-// and a character that has a meaning of its own in a URL or may not stand in one.
+// Each pattern is a constant: a placeholder of an action, such as $1; an optional part of an
+// action; and a character that has a meaning of its own in a URL or may not stand in one.
 var (
 	slot         = lazyregexp.New(`\$[1-9]`)
 	optionalPart = lazyregexp.New(`\[[^]]*]`)

@@ -60,8 +60,8 @@ func Behind(text string, candidates ...*boardpb.Wording) *boardpb.Wording {
 	return nil
 }
 
-// BehindCommand is Behind for a text that is exactly one command. An older node sends no data, so it also tries each
-// action with the words that stand in its slots.
+// BehindCommand is Behind for a text that is exactly one command. An older node sends no data, so
+// BehindCommand also tries each action, with the command's words in its placeholders.
 func BehindCommand(text string, sent *boardpb.Wording) *boardpb.Wording {
 	candidates := []*boardpb.Wording{sent}
 	for name, a := range Actions {

@@ -17,7 +17,8 @@ const maxShownBytes = 300
 
 const secretName = `(?i)(token|secret|password|passwd|api.?key)`
 
-// constant: what other stores put between the parts of a key and inside them, a URL or a version at its end, and the looks of secrets.
+// Each pattern is a constant: what other stores put between the parts of a key and inside them, a
+// URL or a version at the end of a key, and what secrets look like.
 var (
 	separators    = lazyregexp.New(`[:/\\]+`)
 	punctuation   = lazyregexp.New(`[ @#+,=]+`)
@@ -58,8 +59,8 @@ func MayShow(name, text string) bool {
 
 func isInvisible(r rune) bool { return !unicode.IsPrint(r) }
 
-// IsTypo tells whether one slip makes typed of a name: a letter too many, too few or wrong, or two letters swapped.
-// The first letters must agree, because "fork" is another word than "work".
+// IsTypo reports whether typed is name with one mistake: a letter too many, too few or wrong, or
+// two letters swapped. The first letters must agree, because "fork" is another word than "work".
 func IsTypo(typed, name string) bool {
 	same := 0
 	for same < min(len(typed), len(name)) && typed[same] == name[same] {

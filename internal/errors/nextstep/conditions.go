@@ -8,7 +8,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// A condition narrows a rule.
+// A condition limits a rule of rules.go to some of the refusals with its code or outcome.
 type condition func(refusal) bool
 
 func both(a, b condition) condition { return func(r refusal) bool { return a(r) && b(r) } }
@@ -44,7 +44,10 @@ func ofFile(r refusal) bool {
 var conflictID = lazyregexp.New(`^c-\d+$`)
 
 func ofConflict(r refusal) bool {
-	return r.Verb == "phase settle" && !ofPhase(r) || r.Verb == "" && conflictID.MatchString(r.Key)
+	if r.Verb == "" { // the call is unknown, so only the key can tell
+		return conflictID.MatchString(r.Key)
+	}
+	return r.Verb == "phase settle" && !ofPhase(r)
 }
 
 func ofPlainKey(r refusal) bool {
@@ -70,8 +73,11 @@ func (c Call) mayDeclare(prefix string) bool {
 	return len(c.Namespaces) == 0 || slices.ContainsFunc(c.Namespaces, func(n *boardpb.Namespace) bool { return strings.HasPrefix(n.Pattern, prefix) })
 }
 
+// mayOverwrite is true if the caller named no version, and met its own value in a namespace with
+// one writer.
 func mayOverwrite(r refusal) bool {
-	return r.YourVersion == 0 && r.Author == r.Caller && (r.Mode == boardpb.Mode_MODE_OWNED || r.Mode == boardpb.Mode_MODE_SINGLE)
+	oneWriter := r.Mode == boardpb.Mode_MODE_OWNED || r.Mode == boardpb.Mode_MODE_SINGLE
+	return r.YourVersion == 0 && r.Author == r.Caller && oneWriter
 }
 
 // queueStands reports that no item will become ready by itself.

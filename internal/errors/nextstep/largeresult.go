@@ -6,8 +6,9 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// AfterLargeResult is the step for an item that was parked because its result was too large. It becomes part
-// of the item's reason, which is read away from the worker and its flags, so it names the board.
+// AfterLargeResult is the advice for an item that was parked because its result was too large. It
+// is stored in the item's reason. Whoever reads that does not have the worker's flags, so the
+// commands name the board.
 func AfterLargeResult(board, key string) string {
 	on := ""
 	if board != "default" {

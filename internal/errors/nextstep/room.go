@@ -2,8 +2,9 @@ package nextstep
 
 import boardpb "raftboard/fsm/pb"
 
-// RemoveItems is the template of a hint that removes most of the counted items, or "" if there are none.
-// A purge takes one state, so advice for the wrong one would free nothing. target has the words for its pattern and board.
+// RemoveItems returns the template of a hint that frees the most room, or "" if no items are
+// counted. A purge removes the items of one state, so the hint names the state that has the most.
+// target has the template's words for the pattern and the board.
 func RemoveItems(counts []*boardpb.NamespaceCounts, target string) string {
 	var done, parked, cancelled, unfinished uint64
 	for _, c := range counts {

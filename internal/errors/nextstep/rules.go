@@ -6,11 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// A rule leads from a refusal to a step.
+// A rule maps a refusal to the next step that its caller should take.
 type rule struct {
-	after string    // codes and outcomes; "" is any
+	after string    // the codes and outcomes that the rule is for, with spaces between them; "" is any
 	when  condition // optional
-	step  string
+	step  string    // becomes Step.Name
 
 	// These are templates of package hint, with the arguments of refusal.argument. say serves both a shell and HTTP,
 	// and shell or http only one of them. An interface without a sentence keeps the refusal's own hint.

@@ -12,7 +12,8 @@ import (
 	"raftboard/internal/model/fence"
 )
 
-// Call is what a face knows of the refused call. Every field is optional and makes the step more exact.
+// Call is what an interface knows of the refused call. Every field is optional and makes the next
+// step more exact.
 type Call struct {
 	Verb   string       // the command without "raftboard", or the tool
 	Caller string       // the principal
@@ -42,7 +43,8 @@ func Of(call Call, r *boardpb.Result) Step {
 		word = strings.ToLower(strings.TrimPrefix(s.Code.String(), "CODE_"))
 	}
 	for _, rule := range rules {
-		if rule.after != "" && !hasWord(rule.after, word) || rule.when != nil && !rule.when(s.refusal) {
+		forThisWord := rule.after == "" || hasWord(rule.after, word)
+		if !forThisWord || rule.when != nil && !rule.when(s.refusal) {
 			continue
 		}
 		if s.Name == "" {

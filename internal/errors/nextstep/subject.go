@@ -10,7 +10,9 @@ import (
 // MalformedKey is the key or pattern whose form is refused, or "".
 func MalformedKey(r *boardpb.Result) string {
 	key := r.MalformedKey
-	if _, rest, found := strings.Cut(r.Message, `"`); key == "" && found && (r.Code == boardpb.Code_CODE_BAD_KEY || strings.HasPrefix(r.Field, "pattern")) { // a node before 0.5.0
+	// A node before 0.5.0 has the key only in its message, as the first quoted text.
+	refusesForm := r.Code == boardpb.Code_CODE_BAD_KEY || strings.HasPrefix(r.Field, "pattern")
+	if _, rest, found := strings.Cut(r.Message, `"`); key == "" && found && refusesForm {
 		_, _ = fmt.Sscanf(`"`+rest, "%q", &key)
 	}
 	return key

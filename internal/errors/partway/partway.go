@@ -9,6 +9,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// An operation is a call that may send several commands. begun says that one of them has committed,
+// or may have.
 type operation struct {
 	begun atomic.Bool
 	outer *operation
@@ -49,7 +51,8 @@ func matters(cmd *boardpb.Command) bool {
 // was done although the operation has written.
 func Correct(ctx context.Context, res *boardpb.Result) *boardpb.Result {
 	unanswered := res.GetCode() == boardpb.Code_CODE_UNAVAILABLE || res.GetCode() == boardpb.Code_CODE_READ_TIMEOUT
-	if op := operationOf(ctx); op == nil || !op.begun.Load() || !unanswered || res.Proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
+	saysNothingWasDone := unanswered && res.Proposed != boardpb.Proposed_PROPOSED_UNKNOWN
+	if op := operationOf(ctx); op == nil || !op.begun.Load() || !saysNothingWasDone {
 		return res
 	}
 	res = proto.CloneOf(res)

@@ -12,6 +12,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// Under work --git, a job's completion only offers its result. The result counts once the job's
+// changes have landed, that is, once they are on the target branch. This file words the stages of a
+// landing.
+
 // AfterOffer follows the word "offered" in the answer to a completion that has not counted yet.
 const AfterOffer = "it counts once your changes have landed; end your turn now"
 

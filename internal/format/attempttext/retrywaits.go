@@ -9,7 +9,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Waiting says which failed items wait, and until when.
+// Waiting says which failed items wait, and until when. In a ride-out, items hold back their last
+// attempts while all jobs fail, so that an outage does not park them.
 func Waiting(w *wirepb.RetryWait) string {
 	if w.RidesOut {
 		subject := "the last attempt at " + w.Pattern + " waits"
@@ -39,7 +40,8 @@ func LastFailure(w *wirepb.RetryWait) string {
 	return "the last to fail was " + w.LastErrorKey + labelled(": ", brief(w.LastError))
 }
 
-// HowToEnd says how to end a wait. Its command selects by the failure, so that items which were posted with a delay keep it.
+// HowToEnd says how to end a wait. Its command selects the items by their failure, so that items
+// which were posted with a delay keep that delay.
 func HowToEnd(w *wirepb.RetryWait) *boardpb.Wording {
 	switch {
 	case w.RidesOut:
@@ -50,7 +52,9 @@ func HowToEnd(w *wirepb.RetryWait) *boardpb.Wording {
 	return hint.New("a free worker takes the next try; to see what holds that up: {why $key}", w.LastErrorKey)
 }
 
-// PausingSlots is for somebody who has ended the pauses of items, and expects them to run now. It is "" if no slot pauses.
+// PausingSlots tells somebody who has ended the pauses of items that workers may still not run
+// them. A slot runs one job of a worker at a time, and pauses by itself after a series of failures.
+// The text is "" if no slot pauses.
 func PausingSlots(workers *wirepb.WorkersAnswer) string {
 	var pausesMs []int64
 	for _, row := range workers.GetWorkers() {

@@ -93,7 +93,7 @@ func Latest(a *wirepb.AttemptRow) string {
 	return Join(Progress(a), labelled("last line: ", a.GetLastLine()))
 }
 
-// Trouble says why a process does not claim with all its slots, or "".
+// Trouble says why a worker's process runs fewer jobs at once than it has slots for, or "".
 func Trouble(p *wirepb.ProcessRow) string {
 	text := fmt.Sprintf("backs off after %d failures in a row, and gets one item at a time until it completes one", p.Failures)
 	if p.Process.GetPolicy().GetRetryForMs() > 0 {

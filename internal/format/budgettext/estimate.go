@@ -8,6 +8,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// An estimate says what one job is expected to cost. A queue's budget reserves that much for each
+// item that runs.
+
 // FieldPerJob is the field of a refused estimate.
 const FieldPerJob = "per_job"
 
@@ -54,8 +57,9 @@ func LowEstimate(s *boardpb.Spending) string {
 	return fmt.Sprintf("recent jobs cost %.0f times the estimate %s=%s", s.MeanCost()/s.PerJob, s.Budget.Name, decimal(s.PerJob))
 }
 
-// FirstWave says what jobs can spend before a budget knows their price, or is "" if it knows one.
-// running is the most items that can run at once, or 0 for no limit.
+// FirstWave warns that the first jobs to start can overspend a budget that does not know yet what a
+// job costs. It is "" if the budget knows. running is the most items that can run at once, or 0 for
+// no limit.
 func FirstWave(s *boardpb.Spending, running uint32) string {
 	if s.PerJob > 0 || s.MeanCost() > 0 || s.Stops() {
 		return ""

@@ -6,7 +6,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// View is what others wrote, as text within a budget.
+// View is what others wrote, as text within a limit of tokens.
 func View(rev uint64, answer *wirepb.ViewAnswer) Object {
 	o := Obj("rev", rev, "text", answer.GetText(), "tokens", uint64(answer.GetTokens()),
 		"shown", append([]string{}, answer.GetShown()...), "not_shown", answer.GetNotShown(), "missing_pins", answer.GetMissingPins())

@@ -2,7 +2,8 @@ package jsonform
 
 import boardpb "raftboard/fsm/pb"
 
-// Audit lists what was done to phases. oldest is the number of the oldest record that is kept.
+// Audit lists what was done to phases. oldest is the number of the oldest record that the board
+// still has.
 func Audit(oldest uint64, records []*boardpb.AuditRecord) Object {
 	return Obj("oldest", oldest, "records", Each(records, AuditRecord))
 }

@@ -41,7 +41,7 @@ func Triggers(rev uint64, rows []*wirepb.TriggerRow) Object {
 	return Obj("rev", rev, "triggers", Each(rows, Trigger))
 }
 
-// Trigger is one of them.
+// Trigger is one trigger or schedule.
 func Trigger(row *wirepb.TriggerRow) Object {
 	t := row.GetTrigger()
 	o := Obj("name", t.GetName(), "on", t.GetOn(), "event", t.GetEvent().Word(), "post", t.GetPost(), "items", t.GetPost()+"*",

@@ -36,7 +36,8 @@ func CredentialState(c *boardpb.Credential, now int64) string {
 	return "holds"
 }
 
-// addScope says what a credential is limited to, where it is.
+// addScope adds the boards, the keys and the time to which a credential is limited, if it has such
+// limits.
 func addScope(o *Object, c *boardpb.Credential, now int64) {
 	if len(c.Boards) > 0 {
 		o.Add("boards", c.Boards)

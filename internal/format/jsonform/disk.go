@@ -5,7 +5,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// DiskLimit reads the word for a limit of a disk, where "" is none.
+// DiskLimit reads the word for why a worker's disk cannot hold the files of an item, where "" is no
+// reason.
 func DiskLimit(word string) (_ boardpb.DiskLimit, known bool) {
 	switch word {
 	case "names":

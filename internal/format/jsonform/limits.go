@@ -13,7 +13,7 @@ import (
 type Limit struct {
 	Name    string
 	Default uint64
-	Most    uint64 // that its field can hold; what the board takes is the server's to say
+	Most    uint64 // the largest value that its field can hold; the server may allow less
 	Get     func(*boardpb.BoardSettings) uint64
 	Set     func(*boardpb.BoardSettings, uint64)
 }
@@ -61,14 +61,14 @@ func AttachmentLimits() []Limit {
 	}
 }
 
-// OptionalLimits lists all numbers that stay absent in that way.
+// OptionalLimits lists all limits that stay absent from settings that do not name them.
 func OptionalLimits() []Limit {
 	return append(AttachmentLimits(), Limit{"max_rounds", 0, math.MaxUint32,
 		func(b *boardpb.BoardSettings) uint64 { return uint64(b.GetMaxRounds()) },
 		func(b *boardpb.BoardSettings, n uint64) { b.MaxRounds = new(uint32(n)) }})
 }
 
-// filesOf are the settings of a board's files, made if there are none.
+// filesOf returns the settings of a board's files, and creates them if there are none.
 func filesOf(b *boardpb.BoardSettings) *boardpb.FileSettings {
 	if b.Files == nil {
 		b.Files = &boardpb.FileSettings{}

@@ -8,7 +8,7 @@ import (
 	"raftboard/internal/format/marktext"
 )
 
-// AddMark adds what a reader must know of a record.
+// AddMark adds a record's mark, which warns that the record was invalidated or rests on one that was.
 func AddMark(o *Object, m *boardpb.Mark) {
 	if m.GetInvalidation() != nil {
 		o.Add("invalidated", invalidationObject(m.GetInvalidation()))

@@ -77,8 +77,8 @@ func PhaseDocumentWithin(ctx context.Context, b *client.Board, opts client.ReadO
 		"audit_log", AuditFile), opts.AtRev, nil
 }
 
-// documentPhase is a phase in a document. Who holds the lock and until when are both null where
-// nobody does; data that the caller may not read is null, and there is none at version 0.
+// documentPhase is a phase in a document. locked_by and locked_until are null if nobody holds the
+// lock. data is null if the caller may not read it, and empty at version 0.
 func documentPhase(row *wirepb.PhaseAnswer) Object {
 	p := row.GetPhase()
 	var owner, lockedBy, lockedUntil, data any

@@ -65,7 +65,7 @@ func Conflicts(rev uint64, got *wirepb.ConflictsAnswer) Object {
 func conflictObject(c *boardpb.PhaseConflict) Object {
 	o := Obj("id", c.GetId(), "phase", c.GetPhase(), "base_version", c.GetBaseVersion(), "current_version", c.GetCurrentVersion(),
 		"overlap", append([]string{}, c.GetOverlap()...))
-	if len(c.GetLocal()) > 0 { // left out for who may not read the phase
+	if len(c.GetLocal()) > 0 { // absent if the caller may not read the phase
 		o.Add("local", Raw(c.GetLocal()))
 		o.Add("current", Raw(c.GetCurrent()))
 	}

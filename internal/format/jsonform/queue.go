@@ -39,7 +39,9 @@ func Unfinished(c *boardpb.NamespaceCounts) (total uint64, statuses string) {
 	return total, strings.Join(parts, ", ")
 }
 
-// StillToPost has the members that say what triggers will add to a queue.
+// StillToPost has the members that say what triggers will add to a queue. owed counts the items
+// that wait for room on the board, and feeders are the items whose completion will make a trigger
+// post more.
 func StillToPost(q *wirepb.QueueAnswer) (o Object) {
 	o.AddSet("owed", q.GetOwed())
 	if f := q.GetFeeders(); f != nil {

@@ -99,7 +99,8 @@ func Lease(row *wirepb.LeaseRow) Object {
 	return o
 }
 
-// LeaseAt makes a row of a lease that was read without one: 0 ms left would say that it has run out.
+// LeaseAt makes a row for a bare lease at the board time now. Without the times, the row would say
+// that the lease has run out.
 func LeaseAt(l *boardpb.Lease, now int64) *wirepb.LeaseRow {
 	return &wirepb.LeaseRow{Lease: l, ExpiresInMs: max(0, l.GetExpiresTMs()-now), FreeInMs: max(0, l.GetFreeTMs()-now),
 		MissedKeepalives: leaseinfo.MissedKeepalives(l, now)}
@@ -135,7 +136,7 @@ func Event(e *boardpb.Event) Object {
 	o.AddSet("prior_version", e.GetPriorVersion())
 	o.AddSet("generation", e.GetGeneration())
 	o.AddSet("prior_generation", e.GetPriorGeneration())
-	if !IsReceipt(e) { // a receipt has a sentence for people there
+	if !IsReceipt(e) { // in a receipt, this field holds a sentence for people
 		o.AddSet("holder", e.GetHolder())
 	}
 	if e.GetCause() != boardpb.EndedBy_ENDED_BY_UNSPECIFIED {

@@ -27,7 +27,7 @@ func Result(r *boardpb.Result) Object {
 	o.AddSet("attempts", r.GetAttempts())
 	if file := File(r); file != nil {
 		o.Add("file", file)
-		// The content stands on top too, as that of a key, a view or a tool does.
+		// The content is also at the top level, as in the answers for a key, a view or a tool.
 		o.AddSet("path", r.File.Path)
 		if r.File.FromLine+r.File.Lines > 0 {
 			o.Add("text", string(r.GetValue()))
@@ -114,6 +114,7 @@ func AddRefusal(o *Object, r *boardpb.Result) {
 	}
 }
 
+// Previous lists the earlier attempts at an item.
 func Previous(list []*boardpb.Previous) []Object {
 	var out []Object
 	for _, p := range list {
@@ -131,6 +132,7 @@ func Previous(list []*boardpb.Previous) []Object {
 	return out
 }
 
+// Needs lists the prerequisites of an item, with the refs of their results.
 func Needs(list []*boardpb.Need) (out []Object) {
 	for _, need := range list {
 		o := Obj("key", need.GetKey())
@@ -141,6 +143,7 @@ func Needs(list []*boardpb.Need) (out []Object) {
 	return out
 }
 
+// Ended lists leases that have ended, with their causes.
 func Ended(list []*boardpb.Ended) []Object {
 	var out []Object
 	for _, e := range list {
@@ -152,6 +155,7 @@ func Ended(list []*boardpb.Ended) []Object {
 	return out
 }
 
+// Counts counts items by status. It is nil for nil.
 func Counts(c *boardpb.NamespaceCounts) Object {
 	if c == nil {
 		return nil

@@ -16,10 +16,12 @@ func badTxnForm(format string, args ...any) *boardpb.Result {
 	return hint.Set(badRequest(fmt.Sprintf(format, args...), ""), hint.New("{txn-help} lists the operations and their members"))
 }
 
-// MaxTxnDepth is that of a value on the board plus what a txn wraps around it.
+// MaxTxnDepth is the deepest nesting of a value on the board, plus the levels that a txn wraps
+// around it.
 const MaxTxnDepth = 64 + 8
 
-// decodeStrict reads one JSON document into v: unknown or repeated members, and anything behind it, are refused.
+// decodeStrict reads one JSON document into v. It refuses unknown or repeated members, and anything
+// after the document.
 func decodeStrict(raw []byte, v any) *boardpb.Result {
 	if bad := noRepeats(raw); bad != nil {
 		return bad
@@ -39,7 +41,8 @@ func decodeStrict(raw []byte, v any) *boardpb.Result {
 	return nil
 }
 
-// noRepeats walks the tokens and refuses a member name that occurs twice in one object, and great depth.
+// noRepeats walks the tokens. It refuses a member name that occurs twice in one object, and nesting
+// beyond MaxTxnDepth.
 func noRepeats(raw []byte) *boardpb.Result {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.UseNumber()
@@ -61,7 +64,8 @@ func noRepeats(raw []byte) *boardpb.Result {
 				dec.InputOffset()), "")
 		}
 		top := len(stack) - 1
-		if s, is := token.(string); is && top >= 0 && stack[top].names != nil && stack[top].name {
+		expectsName := top >= 0 && stack[top].names != nil && stack[top].name
+		if s, is := token.(string); is && expectsName {
 			if stack[top].names[s] {
 				return badRequest(fmt.Sprintf("the member %q occurs twice (near byte %d)", s,
 					dec.InputOffset()), "")

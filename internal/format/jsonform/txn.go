@@ -7,7 +7,7 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// The written form of a txn. Values are JSON and are kept byte for byte.
+// These types are a transaction as users write it in JSON. Its values are stored byte for byte.
 type (
 	TxnInput struct {
 		Guards []txnGuard `json:"guards"`
@@ -38,7 +38,7 @@ type (
 		PhaseWrite *txnPhaseWrite `json:"phase_write"`
 		Post       *txnPost       `json:"post"`
 
-		// Of these the messages have the written form themselves.
+		// The protobuf messages of these operations already have the right JSON names.
 		FileCreate     *boardpb.FileCreate     `json:"file_create"`
 		FileStrReplace *boardpb.FileStrReplace `json:"file_str_replace"`
 		FileInsert     *boardpb.FileInsert     `json:"file_insert"`
@@ -159,7 +159,7 @@ func (l *txnLease) ref() *boardpb.LeaseRef {
 	return &boardpb.LeaseRef{Key: l.Key, Generation: l.Generation}
 }
 
-// proto gives the guard and how many tests were written in it.
+// proto converts the guard, and counts the tests that it names. A valid guard has exactly one.
 func (g txnGuard) proto() (out *boardpb.Guard, n int) {
 	out = &boardpb.Guard{}
 	if g.Version != nil {
@@ -177,7 +177,7 @@ func (g txnGuard) proto() (out *boardpb.Guard, n int) {
 	return out, n
 }
 
-// proto gives the operation and how many were written in it.
+// proto converts the operation, and counts the kinds that it names. A valid operation has exactly one.
 func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	out = &boardpb.TxnOp{}
 	if w := o.Set; w != nil {
@@ -224,7 +224,7 @@ func (o txnOp) proto() (out *boardpb.TxnOp, n int) {
 	return out, n + files
 }
 
-// file fills in an operation on files, and gives how many were written.
+// file fills in an operation on files, and counts how many o names.
 func (o txnOp) file(out *boardpb.TxnOp) (n int) {
 	if o.FileCreate != nil {
 		out.Op, n = &boardpb.TxnOp_FileCreate{FileCreate: o.FileCreate}, n+1

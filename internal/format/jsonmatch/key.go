@@ -10,10 +10,10 @@ import (
 func AppendKey(key []byte, value any) []byte {
 	kind, text, parts := sortKey(value)
 	key = append(key, byte(1+kind)) // above the zero that ends a list
-	if kind == 1 {
+	if kind == kindNumber {
 		n := number(value)
 		key = binary.BigEndian.AppendUint64(key, orderedBits(n))
-		if math.IsNaN(n) || math.Abs(n) < 1<<53 {
+		if math.IsNaN(n) || math.Abs(n) < exactBelow {
 			return key
 		}
 	}

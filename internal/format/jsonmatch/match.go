@@ -12,6 +12,18 @@ import (
 	"strings"
 )
 
+// The kinds of values, in the order in which they sort. Booleans count as numbers.
+const (
+	kindNull = iota
+	kindNumber
+	kindString
+	kindArray
+	kindObject
+)
+
+// exactBelow bounds the whole numbers that a float64 tells apart.
+const exactBelow = 1 << 53
+
 // Decode reads a valid document, and keeps all digits of its numbers.
 func Decode(document []byte) (value any) {
 	decoder := json.NewDecoder(bytes.NewReader(document))
@@ -94,7 +106,13 @@ func holds(value any, isObject bool, name string, operand any) bool {
 		return (Compare(value, operand) == 0) == (name == "$eq")
 	case "$gt", "$gte", "$lt", "$lte":
 		a, b := number(value), number(operand)
-		return a > b && strings.HasPrefix(name, "$gt") || a < b && strings.HasPrefix(name, "$lt") || a == b && strings.HasSuffix(name, "e")
+		if a == b {
+			return name == "$gte" || name == "$lte"
+		}
+		if strings.HasPrefix(name, "$gt") {
+			return a > b
+		}
+		return a < b
 	}
 	return isObject && matches(At(value, name), operand)
 }
@@ -114,7 +132,8 @@ func number(value any) float64 {
 func Compare(a, b any) int {
 	kindA, textA, partsA := sortKey(a)
 	kindB, textB, partsB := sortKey(b)
-	if kindA == 1 && kindB == 1 && (number(a) != number(b) || math.Abs(number(a)) < 1<<53) {
+	bothNumbers := kindA == kindNumber && kindB == kindNumber
+	if bothNumbers && (number(a) != number(b) || math.Abs(number(a)) < exactBelow) {
 		return cmp.Compare(number(a), number(b)) // long ids can round to one float, so their digits decide below
 	}
 	return cmp.Or(kindA-kindB, strings.Compare(textA, textB), slices.CompareFunc(partsA, partsB, Compare))
@@ -123,16 +142,16 @@ func Compare(a, b any) int {
 func sortKey(value any) (kind int, text string, parts []any) {
 	switch v := value.(type) {
 	case bool, json.Number:
-		return 1, fmt.Sprint(v), nil
+		return kindNumber, fmt.Sprint(v), nil
 	case string:
-		return 2, v, nil
+		return kindString, v, nil
 	case []any:
-		return 3, "", v
+		return kindArray, "", v
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(v)) {
 			parts = append(parts, name, v[name])
 		}
-		return 4, "", parts
+		return kindObject, "", parts
 	}
-	return 0, "", nil
+	return kindNull, "", nil
 }

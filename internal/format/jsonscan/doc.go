@@ -1,5 +1,6 @@
 // Package jsonscan checks a JSON text and finds its parts without decoding them. It jumps over strings,
 // which are most of a prompt or an answer, whereas encoding/json calls a function for each byte.
 //
-// For the readers of users' JSON, it also finds text that encoding/json would alter, and words that package's errors.
+// For code that reads users' JSON, it also finds text that encoding/json would alter, and rewords
+// that package's errors.
 package jsonscan

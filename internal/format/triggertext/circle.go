@@ -10,8 +10,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Warning says that a rule can hold up the notices of a trigger or that a schedule is paused, or names
-// a shortest way on which the items of a trigger fire it again.
+// Warning returns the first of these that applies to a trigger, or "": a rule can hold up its
+// notices, it is a paused schedule, or its own items fire it again. For the last, it names a
+// shortest cycle of triggers.
 func Warning(rows []*wirepb.TriggerRow, name string) string {
 	rows = slices.DeleteFunc(slices.Clone(rows), (*wirepb.TriggerRow).GetRemoved)
 	first := slices.IndexFunc(rows, func(row *wirepb.TriggerRow) bool { return row.Trigger.GetName() == name })
@@ -40,7 +41,8 @@ func Warning(rows []*wirepb.TriggerRow, name string) string {
 	return ""
 }
 
-// fires tells whether posting or ending an item of one trigger is an event of another. The keys of items go on with a number.
+// fires tells whether posting or ending an item of the trigger from is an event of the trigger to.
+// The key of such an item is from.Post followed by a number, so fires tries each first digit.
 func fires(from, to *boardpb.Trigger) bool {
 	return to.Event <= boardpb.TriggerEvent_TRIGGER_EVENT_PARKED &&
 		strings.ContainsFunc("123456789", func(digit rune) bool { return keyset.Match(to.On, from.Post+string(digit)) })

@@ -7,7 +7,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// patternsNamed is how many patterns of feeders a sentence names.
+// patternsNamed is how many patterns a sentence names.
 const patternsNamed = 3
 
 // Owed counts the items of a queue that triggers have yet to post. A trigger that is catching up counts as only one.

@@ -10,7 +10,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// constant: a number, and a unit that may be empty.
+// sizeForm is a constant: a number, and a unit that may be empty.
 var sizeForm = lazyregexp.New(`^(\d{1,20}(?:\.\d{1,20})?) ?(?i:([kmgt])(i)?)?[bB]?$`)
 
 // ParseSize reads a number of bytes, such as 4096, 200KB or 1.5GiB. KB, MB, GB and TB count in thousands,

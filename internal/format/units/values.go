@@ -40,7 +40,8 @@ func (m *Millis) UnmarshalYAML(decode func(any) error) error {
 	return numberOrText(decode, (*int64)(m), m.Set)
 }
 
-// numberOrText leaves numbers to the decoder, which knows all the ways to write one. Its error has the line.
+// numberOrText leaves numbers to the decoder, which knows all the ways to write one. It returns the
+// decoder's error, which names the line.
 func numberOrText(decode func(any) error, number any, set func(string) error) error {
 	noNumber := decode(number)
 	var text string

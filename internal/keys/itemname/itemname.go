@@ -78,7 +78,8 @@ func Parse(key string) (_ Name, ok bool) {
 	return Name{parts[0], parts[1]}, true
 }
 
-// Queue makes emails of emails/, emails/* and emails/**. It is not ok if nothing is left, or a pattern.
+// Queue turns emails/, emails/* and emails/** into emails. It is not ok if what is left is empty or
+// a pattern.
 func Queue(text string) (queue string, ok bool) {
 	for _, ending := range []string{"/**", "/*", "/"} {
 		if queue, ok = strings.CutSuffix(text, ending); ok {

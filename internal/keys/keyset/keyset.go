@@ -55,7 +55,7 @@ func (s *Set) Add(key string) (number int, added bool) {
 		s.pages = append(s.pages, &page{ends: make([]uint32, 1, min(s.count, pageKeys)+1)})
 	}
 	p := s.pages[len(s.pages)-1]
-	if n := len(s.pages); n > 1 && len(p.ends) == 1 { // keys are alike, and growing by steps would waste a fifth
+	if n := len(s.pages); n > 1 && len(p.ends) == 1 { // a page is about as large as the last, and growing bit by bit would waste a fifth
 		p.text.Grow(s.pages[n-2].text.Len())
 	}
 	p.text.WriteString(key)

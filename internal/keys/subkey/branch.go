@@ -5,8 +5,9 @@ import (
 	"fmt"
 )
 
-// Branch derives the key for a named part of a request. It is for parts that take any number of commands themselves,
-// and so would meet on one chain of Next. No key leads to no key.
+// Branch derives the idempotency key for a named part of a request. A part may take any number of
+// commands, each with the Next of the key before, so two parts need separate chains of keys. An
+// empty key stays empty.
 func Branch(key, part string) string {
 	if key == "" {
 		return ""

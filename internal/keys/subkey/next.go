@@ -10,9 +10,11 @@ import (
 // laneKey is a constant: the syntax of a numbered idempotency key.
 var laneKey = lazyregexp.New(`^(lane:[0-9a-f]{24}):([0-9a-f]{12})$`)
 
-// Next derives the key for a request's next command, so that a retry walks through the same
-// answers. A lane leads to another lane, and so still takes constant room on the board. No key
-// leads to no key.
+// Next derives the idempotency key for a request's next command, so that a retry gets the same
+// answers in the same order. An empty key stays empty.
+//
+// A lane is a series of numbered keys, which takes constant room on the board. A key of a lane
+// leads to the same number in another lane, so derived keys take constant room too.
 func Next(key string) string {
 	if key == "" {
 		return ""

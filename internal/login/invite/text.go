@@ -12,7 +12,7 @@ import (
 	"raftboard/internal/system/lazyregexp"
 )
 
-// Kind tells what a string is for.
+// Kind tells what an invitation string is for.
 type Kind string
 
 // The kinds of strings.
@@ -66,7 +66,7 @@ func checksum(kind Kind, body []byte) []byte {
 	return sum[:checksumBytes]
 }
 
-// constant: the prefixes of both kinds.
+// prefixes is a constant: the prefixes of both kinds.
 var prefixes = lazyregexp.New(`rb(join|login)_`)
 
 // clean removes what mail, chat and editors add to a pasted string, and the command that came with it.
@@ -143,10 +143,12 @@ func wrongBeginning(text string, want Kind) error {
 	return fmt.Errorf("this is no %s string, or its beginning is cut off: give all that %s printed, from %s on", want, want.source(), want.prefix())
 }
 
-// nextPiece is more of a string after a space or a line break, which a message may have quoted. It is too long for a word.
+// nextPiece matches more of a string after a space or a line break, which a message may have
+// escaped. It is too long to be an ordinary word.
 const nextPiece = `(?:(?:\s|\\[nrt])+[\w-]{16,})`
 
-// constant: strings and tokens, and any run of base64 too long for a name, which may be a string without its beginning.
+// secrets is a constant: strings and tokens, and any run of base64 too long for a name, which may
+// be a string without its beginning.
 var secrets = lazyregexp.New(`(rbjoin_|rblogin_|rbt_[a-z0-9]{8}_)(?:[\w-]*` + nextPiece + `+|[\w-]{8,})|[\w-]{100,}`)
 
 // Redact hides the strings and tokens in a message.

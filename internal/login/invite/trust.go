@@ -34,7 +34,8 @@ const (
 	maxAnswerBytes = 1 << 20
 )
 
-// Dialer opens a connection. All but Call take nil for that of a client, which may use a proxy.
+// Dialer opens a connection. Every function but Call takes nil for the dialer that clients use,
+// which may go through a proxy.
 type Dialer func(ctx context.Context, addr string) (net.Conn, error)
 
 func (d Dialer) orOfClient() Dialer {

@@ -13,8 +13,8 @@ import (
 const MovedHint = "start the nodes of this cluster again (raftboard serve); if they have all moved, run raftboard login with a new string"
 
 const (
-	followWithin = 3 * time.Second  // bounds each step of a look at the members, and so what a short command waits for it
-	followEvery  = time.Minute      // nodes before 0.5.0 announce no changes
+	followWithin = 3 * time.Second  // bounds each call to the cluster, and so how long a short command waits for Save
+	followEvery  = time.Minute      // the members are polled too, because nodes before 0.5.0 announce no changes
 	urlsAgain    = 10 * time.Minute // the longest pause before a node that gave no URL is asked again
 )
 
@@ -40,7 +40,7 @@ type AddressSaver struct {
 
 	wake   chan struct{}
 	heard  atomic.Int64 // counts the different lists of members
-	saved  int64        // up to which of them the profile is current; the first list is no change
+	saved  int64        // the value of heard for which the profile is current; it starts at 1, because the first list is no change
 	looked bool         // Save has had an answer
 }
 
@@ -61,7 +61,7 @@ func (s *AddressSaver) Heard() {
 	}
 }
 
-// Run saves after each call of Heard, and from then on now and then, until ctx ends.
+// Run saves after each call of Heard, and periodically after the first, until ctx ends.
 func (s *AddressSaver) Run(ctx context.Context) {
 	var again <-chan time.Time
 	for retry := time.Second; ; {
@@ -83,7 +83,8 @@ func (s *AddressSaver) Run(ctx context.Context) {
 	}
 }
 
-// Save looks at the members once, and reports whether that is settled. It must not be called beside Run.
+// Save asks for the members once, and updates the profile if it is out of date. It returns false if
+// it should be tried again. It must not be called while Run runs.
 func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, 3*followWithin)
@@ -97,7 +98,8 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	}
 	s.looked = true
 	p, same := s.used.reread() // another command may have written it since
-	// A node that is still joining soon has a URL, but one that is down costs a second each time. So the pauses double.
+	// A node that is still joining soon has a URL, but asking one that is down costs a second each
+	// time. So the pauses between such tries double.
 	lacksURLs := len(p.URLs) < len(endpoints) && p.Age() > min(time.Since(p.Changed)/2, urlsAgain)
 	outdated := heard > s.saved || lacksURLs || !slices.Equal(Behind(endpoints, p.Fixed), p.Endpoints)
 	if !same || !outdated || !p.Writable() {
@@ -113,7 +115,7 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	if len(urls) < len(endpoints) { // a member that is down keeps its URL
 		urls = Behind(urls, urlsOnHosts(p.URLs, endpoints))
 	}
-	// A search that the program's end has cut short lacks URLs.
+	// If the program is ending, the search for URLs may have been cut short, so its result is not stored.
 	if caller.Err() != nil || p.Readdress(Behind(endpoints, p.Fixed), urls) != nil {
 		return false
 	}
@@ -121,7 +123,7 @@ func (s *AddressSaver) Save(ctx context.Context) (settled bool) {
 	return true
 }
 
-// Behind puts the addresses that stay behind those that were found, and repeats none.
+// Behind returns the found addresses, followed by the fixed ones that are not among them.
 func Behind(found, fixed []string) []string {
 	return slices.Concat(found, slices.DeleteFunc(slices.Clone(fixed), func(addr string) bool { return slices.Contains(found, addr) }))
 }

@@ -9,7 +9,8 @@ import (
 	"sync"
 )
 
-// PinVariable tells the child of a worker which cluster's login the files in its other variables must hold. It lists pins.
+// PinVariable lists pins (see Pin) for a process that a worker starts. They say which cluster the
+// token and authority files in its other variables must belong to.
 const PinVariable = "RAFTBOARD_PROFILE_PIN"
 
 // ErrReplaced means that a profile's name has gone to another cluster.
@@ -41,7 +42,10 @@ func (p Profile) CheckPin(pin string) error {
 func Owner(file string) (p Profile, found bool) {
 	file, err := filepath.Abs(file)
 	p = Profile{Name: filepath.Base(filepath.Dir(file)), Dir: filepath.Dir(file)}
-	found = err == nil && (file == p.TokenFile() || file == p.CAFile()) && p.readSettings() == nil
+	if err != nil || file != p.TokenFile() && file != p.CAFile() {
+		return p, false
+	}
+	found = p.readSettings() == nil
 	return p, found
 }
 

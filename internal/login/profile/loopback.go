@@ -13,5 +13,8 @@ func (p Profile) IsLocalTrial(endpoints []string) bool {
 // IsLoopback tells whether an endpoint means the caller's own machine.
 func IsLoopback(endpoint string) bool {
 	host, _, err := net.SplitHostPort(endpoint)
-	return err == nil && (host == "" || host == "localhost" || net.ParseIP(host).IsLoopback())
+	if err != nil {
+		return false
+	}
+	return host == "" || host == "localhost" || net.ParseIP(host).IsLoopback()
 }

@@ -55,7 +55,7 @@ func (p Profile) CAFile() string { return filepath.Join(p.Dir, "ca.crt") }
 // TokenFile holds the token.
 func (p Profile) TokenFile() string { return filepath.Join(p.Dir, "token") }
 
-// constant: a name is one harmless element of a path on every system.
+// validName is a constant: a name is one harmless element of a path on every system.
 var validName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
 
 // CheckName refuses a name that a profile cannot have.
@@ -111,7 +111,7 @@ func (p Profile) damaged(cause error) error {
 	return fmt.Errorf("the profile %s cannot be used: %w", p.Name, cause)
 }
 
-// constant: the ID is the public part of a token.
+// tokenForm is a constant: a token, with its ID as a group. The ID is the public part.
 var tokenForm = lazyregexp.New(`^rbt_([a-z0-9]+)_[!-~]+$`)
 
 // TokenID is the ID by which an operator revokes the token.
@@ -161,11 +161,15 @@ func (p Profile) hasAuthority(hash [sha256.Size]byte) bool {
 	return slices.ContainsFunc(own, func(c *x509.Certificate) bool { return sha256.Sum256(c.Raw) == hash })
 }
 
-// CheckLoginVariable refuses a profile that nobody named if RAFTBOARD_LOGIN is for another cluster. Python would go there.
+// CheckLoginVariable refuses a profile that nobody named if RAFTBOARD_LOGIN is for another cluster.
+// The Python client would use that other cluster, so the two would disagree.
 func (p Profile) CheckLoginVariable() error {
 	login, unfit := invite.Parse(os.Getenv("RAFTBOARD_LOGIN"), invite.Login)
 	token, _ := ReadTokenFile(p.TokenFile()) // the string of this login may pin an authority that was replaced since
-	if unfit == nil && login.Token != token && (!p.hasAuthority(login.Pin) || login.Cluster != p.Cluster) {
+	if unfit != nil || login.Token == token {
+		return nil
+	}
+	if !p.hasAuthority(login.Pin) || login.Cluster != p.Cluster {
 		return fmt.Errorf("RAFTBOARD_LOGIN is for another cluster than the current profile, %s", p.Name)
 	}
 	return nil

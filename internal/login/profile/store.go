@@ -57,7 +57,8 @@ func (s Store) locate(name string) (Profile, error) {
 	return Profile{Name: name, Dir: filepath.Join(s.profilesDir(), name)}, nil
 }
 
-// locateExactly keeps a login or logout from the files of a profile whose name the disk takes for the same.
+// locateExactly is locate, but refuses a name that the disk takes for that of another profile, as
+// one that ignores case may. A login or logout must not touch that profile's files.
 func (s Store) locateExactly(name string) (Profile, error) {
 	p, err := s.locate(name)
 	if err != nil {
@@ -88,7 +89,8 @@ func (s Store) Current() (string, error) {
 	return diskname.AsOnDisk(s.profilesDir(), name), nil
 }
 
-// Selected is the profile that a user gets who has named this one, or none with "". It returns "" for no profile.
+// Selected returns the profile to use, given the name that the user chose, or "" for no choice. It
+// returns "" for no profile.
 func (s Store) Selected(named string) (string, error) {
 	switch named {
 	case None:

@@ -8,7 +8,8 @@ func FoldName(s string) string {
 		s = s[i+1:]
 	}
 	folded := strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '_' || r == '-' {
+		isAlphanumeric := r >= 'a' && r <= 'z' || r >= '0' && r <= '9'
+		if isAlphanumeric || r == '_' || r == '-' {
 			return r
 		}
 		return '-'

@@ -13,9 +13,11 @@ import (
 // pageRows is the most that one read of an inbox returns.
 const pageRows = 200
 
-// Mark marks those of the shown rows that are among the unread messages of inbox, and returns what the board has
-// stored. The rows are in order. The read position passes no message that was not shown, so below feature
-// level 4 the rows behind such a message stay unread.
+// Mark marks those of the shown rows that are among the unread messages of inbox, and returns what
+// the board has stored. The rows are in order.
+//
+// The read position never moves past a message that was not shown. The rows after such a message
+// are marked one by one, which needs feature level 4. Below that level they stay unread.
 func Mark(ctx context.Context, b *client.Board, inbox client.InboxOptions, shown []*wirepb.ProjectRow) (*boardpb.MarkRead, error) {
 	marks, err := find(ctx, b, inbox, shown)
 	if err != nil {

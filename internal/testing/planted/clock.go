@@ -14,15 +14,15 @@ import (
 // strobeEvery is how long the wall clock stays in one place while it strobes.
 const strobeEvery = 200 * time.Millisecond
 
-// watched is a small file that somebody else changes.
+// watched is a small file that the test harness changes while this process runs.
 type watched struct {
 	path string
 	next time.Time
 	text string
 }
 
-// read answers the text, and whether it is another one than last time. A file that is not
-// there is empty.
+// read returns the text, and whether it has changed since the last read. A missing file counts as
+// empty.
 func (w *watched) read() (text string, changed bool) {
 	now := time.Now()
 	if w.path == "" || now.Before(w.next) {
@@ -31,7 +31,7 @@ func (w *watched) read() (text string, changed bool) {
 	w.next = now.Add(rereadEvery)
 	raw, err := os.ReadFile(w.path)
 	if err != nil && !os.IsNotExist(err) {
-		return w.text, false // being replaced: the next time will do
+		return w.text, false // it is being replaced, so a later read gets it
 	}
 	text = string(raw)
 	changed, w.text = text != w.text, text
@@ -46,7 +46,7 @@ type clockFault struct {
 	drift        float64
 }
 
-// set begins anew, with what a file will say.
+// set clears the fault, and names the file that sets it from now on.
 func (c *clockFault) set(path string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +67,7 @@ func (c *clockFault) now() (wall, strobe time.Duration, drift float64) {
 	return c.wall, c.strobe, c.drift
 }
 
-// parseClock reads "wall=3s strobe=500ms drift=0.02", in any order; what is left out is none.
+// parseClock reads "wall=3s strobe=500ms drift=0.02", in any order. A setting that is left out is 0.
 func parseClock(text string) (wall, strobe time.Duration, drift float64, err error) {
 	for _, word := range strings.Fields(text) {
 		name, value, _ := strings.Cut(word, "=")
@@ -106,8 +106,8 @@ func Wall(real func() time.Time) func() time.Time {
 // WallMs is this machine's wall clock for a bug that reads it where no clock may be read.
 func WallMs() int64 { return Wall(time.Now)().UnixMilli() }
 
-// Mono is a monotonic clock that drifts as set at the moment: its rate changes, and what it
-// showed before stays.
+// Mono is a monotonic clock with the drift that is set at the moment. A new drift changes its rate,
+// but never makes it jump.
 func Mono(real func() time.Duration) func() time.Duration {
 	process.fromEnvironment()
 	d := &drifting{real: real, from: real()}
@@ -121,7 +121,7 @@ type drifting struct {
 
 	mu          sync.Mutex
 	from, shown time.Duration // the real clock and this one, at the last reading
-	drift       float64       // since then: what is heard of now counts from now on
+	drift       float64       // the drift since the last reading; a new one counts from the reading that finds it
 }
 
 func (d *drifting) now() time.Duration {

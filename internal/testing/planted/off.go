@@ -4,6 +4,9 @@ package planted
 
 import "time"
 
+// This file is the release build, in which nothing can be planted. on.go and clock.go have the real
+// functions.
+
 // On tells that this build can have planted bugs.
 const On = false
 
@@ -13,19 +16,19 @@ func Bug(string) bool { return false }
 // Point is a place where a process may be made to die or to sleep.
 func Point(string) {}
 
-// Error is the error that a disk is made to answer here: EIO, io.ErrShortWrite, or nil.
+// Error returns the disk error that a test has planted here: EIO, io.ErrShortWrite, or nil.
 func Error(string) error { return nil }
 
-// Wall and Mono are a node's clocks with the fault that is set: here as they are.
+// Wall and Mono add the planted fault to a node's clocks. This build leaves the clocks as they are.
 func Wall(real func() time.Time) func() time.Time         { return real }
 func Mono(real func() time.Duration) func() time.Duration { return real }
 
 // WallMs is this machine's wall clock for a bug that reads it where no clock may be read.
 func WallMs() int64 { return 0 }
 
-// Jumbled is a list in the order in which a map would give it.
+// Jumbled returns a list in the random order of a map. This build leaves it as it is.
 func Jumbled[T any](list []T) []T { return list }
 
-// Note and Noted keep a value beside a thing of the product, for a bug that needs a memory.
+// Note and Noted attach a value to an object of the product, for a bug that needs state of its own.
 func Note(any, any) {}
 func Noted(any) any { return nil }

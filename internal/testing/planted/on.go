@@ -18,11 +18,11 @@ import (
 // On tells that this build can have planted bugs.
 const On = true
 
-// rereadEvery is how old a file may be that the harness changes while a process runs.
+// rereadEvery is how often a file is read again that the harness may change while a process runs.
 const rereadEvery = 100 * time.Millisecond
 
-// process is a constant: the one place of a process that knows what is planted in it. It exists
-// only under the build tag, and guards itself.
+// process is a constant: it holds what is planted in this process. It exists only under the build
+// tag, and is safe for concurrent use.
 var process = &plants{}
 
 // plants is what is planted in a process.
@@ -38,15 +38,15 @@ type plants struct {
 	clock  clockFault
 }
 
-// Setting is what a test plants. Points are called at every hit of a point, with the number of
-// the hit from 1 on; what one returns is the answer of Error, and nothing at a Point.
+// Setting is what a test plants. A function in Points is called at every hit of its point, with the
+// number of the hit from 1 on. Error returns the function's error, and Point ignores it.
 type Setting struct {
 	Bugs                 []string
 	Points               map[string]func(hit int) error
 	FaultFile, ClockFile string
 }
 
-// Set plants in this process in place of what the environment says, until Reset.
+// Set plants s in this process, in place of what the environment says, until Reset.
 func Set(s Setting) {
 	process.once.Do(func() {})
 	bugs, points := map[string]bool{}, map[string]*point{}
@@ -63,11 +63,11 @@ func Set(s Setting) {
 	process.clock.set(s.ClockFile)
 }
 
-// Reset plants nothing any more, in this process.
+// Reset removes all that is planted in this process.
 func Reset() { Set(Setting{}) }
 
-// fromEnvironment reads what the process was started with. What it cannot read ends the
-// process: a fault that does not happen would prove nothing.
+// fromEnvironment reads the environment, once. A malformed FAULT ends the process, because a test
+// whose fault does not happen would prove nothing.
 func (p *plants) fromEnvironment() {
 	p.once.Do(func() {
 		bugs := map[string]bool{}
@@ -100,7 +100,7 @@ func Bug(name string) bool {
 // Point is a place where a process may be made to die or to sleep.
 func Point(name string) { _ = process.hit(name) }
 
-// Error is the error that a disk is made to answer here: EIO, io.ErrShortWrite, or nil.
+// Error returns the disk error that a test has planted here: EIO, io.ErrShortWrite, or nil.
 func Error(name string) error { return process.hit(name) }
 
 func (p *plants) hit(name string) error {
@@ -123,7 +123,7 @@ func (p *plants) hit(name string) error {
 	}
 	p.mu.Unlock()
 	var err error
-	for _, r := range due { // without the lock: one may sleep, and be hit elsewhere
+	for _, r := range due { // without the lock, because a rule may sleep while other goroutines hit points
 		err = errors.Join(err, r.do(hits))
 	}
 	return err
@@ -143,7 +143,7 @@ func (p *plants) rearm() {
 	p.filed = points
 }
 
-// point is a place that is armed.
+// point is a failpoint with its rules.
 type point struct {
 	hits  int
 	rules []rule
@@ -167,7 +167,7 @@ func (r rule) matches(hit int) bool {
 	return hit == r.at
 }
 
-// ErrHit is the answer of a point that was armed to say yes.
+// ErrHit is what Error returns at a point whose action is hit.
 var ErrHit = errors.New("planted: this point was hit")
 
 // Parse reads a list as FAULT holds it. The error names the part that cannot be used.
@@ -200,7 +200,8 @@ func parseWhen(text string) (r rule, err error) {
 	number, every := strings.CutPrefix(text, "%")
 	number, on := strings.CutSuffix(number, "+")
 	n, err := strconv.Atoi(number)
-	if err != nil || n < 1 || every && on {
+	bothForms := every && on
+	if err != nil || n < 1 || bothForms {
 		return r, fmt.Errorf("%q is no hit: 3, 3+ or %%3", text)
 	}
 	return rule{at: n, on: on, every: every}, nil
@@ -242,7 +243,7 @@ func die(name string, hit int) {
 	os.Exit(2)
 }
 
-// Jumbled is a list in the order in which a map would give it.
+// Jumbled returns a list in the random order of a map.
 func Jumbled[T any](list []T) []T {
 	byPlace := make(map[int]T, len(list))
 	for i, v := range list {
@@ -255,7 +256,7 @@ func Jumbled[T any](list []T) []T {
 	return out
 }
 
-// Note and Noted keep a value beside a thing of the product, for a bug that needs a memory.
+// Note and Noted attach a value to an object of the product, for a bug that needs state of its own.
 func Note(thing, value any) { process.notes.Store(thing, value) }
 
 func Noted(thing any) any {
