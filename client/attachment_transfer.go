@@ -127,7 +127,7 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 		case g.flowing && repeats < leastTries && errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down":
 			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second)) // the node keeps no copy of a part, so it cannot repeat one
 			repeats++
-		case errors.Is(err, ErrStoreUnavailable), errors.Is(err, ErrNotActive):
+		case errors.Is(err, ErrStoreUnavailable), featureAttachments.missingIn(err):
 			if len(asked) == 0 {
 				c.routes.refresh(ep) // a new client knows only the nodes of its Config
 			}

@@ -37,18 +37,14 @@ type Board struct {
 	sweepAt     int                   // the size of shown at which old entries are dropped
 	phasesRead  map[string]uint64     // the versions of completed phases that this handle was shown
 
-	lines       waitLines
-	sharing     sharing
-	outage      fileOutage
-	checking    bool      // checkNewLeases is due; guarded by mu
-	polling     bool      // pollEndings has a goroutine; guarded by mu
-	notCombined refusedAt // to complete and claim in one command
-	notBatched  refusedAt // a work batch
+	lines    waitLines
+	sharing  sharing
+	outage   fileOutage
+	checking bool // checkNewLeases is due; guarded by mu
+	polling  bool // pollEndings has a goroutine; guarded by mu
 
-	reports      atomic.Pointer[joblog.Reporter] // nil until an attempt has something to tell
-	takesReports atomic.Bool                     // the cluster is known to be at feature level 4
-	noReports    refusedAt
-	noPolicy     refusedAt // of a worker
+	reports  atomic.Pointer[joblog.Reporter] // nil until an attempt has something to tell
+	features featureMemory
 }
 
 // Board gives the handle of a board; it asks nobody. The handle is bound to the
@@ -192,7 +188,7 @@ func (b *Board) submit(ctx context.Context, cmd *boardpb.Command) (answer, error
 		named := proto.CloneOf(cmd)
 		named.UnderItem = b.itemIn(ctx, jobKey{})
 		// A cluster below feature level 4 refuses the name, and would have no use for it.
-		if ans, err := b.resubmit(ctx, named); cmp.Or(ans.result.GetCode(), CodeOf(err)) != boardpb.Code_CODE_NOT_ACTIVE {
+		if ans, err := b.resubmit(ctx, named); !featureJobName.refusedWith(cmp.Or(ans.result.GetCode(), CodeOf(err))) {
 			return ans, err
 		}
 	}
@@ -307,10 +303,7 @@ func (b *Board) read(ctx context.Context, opts ReadOptions, req *wirepb.ReadRequ
 		if res.Code == boardpb.Code_CODE_RESET {
 			b.wasReset()
 		}
-		if res.Field == "query" && req.Query != nil {
-			res.Code, res.Message = boardpb.Code_CODE_NOT_ACTIVE, "this node is older than the client and does not know this query"
-			res.Hint = "upgrade the nodes, or use an older client"
-		}
+		explainUnknownQuery(req, res)
 		return nil, Read{}, &Error{Result: res}
 	}
 	b.learned(ans.read.Incarnation, ans.read.Rev)

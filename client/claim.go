@@ -115,7 +115,7 @@ func (l *Loop) claimAny(ctx, work context.Context, opts ClaimOptions, cmd *board
 		return nil, nil, err
 	}
 	if timeLimitOf(cmd) != 0 {
-		nameInactive(ans.result, "a time limit")
+		featureTimeLimit.explain(ans.result)
 	}
 	res, err := l.c.strict(refusal(ans.result))
 	if err != nil || res.Outcome != boardpb.Outcome_OUTCOME_OK {
@@ -328,8 +328,8 @@ func (l *Loop) giveBack(key string, generation uint64) {
 		op := &boardpb.Release{Key: key, Generation: generation, Refund: refund}
 		return l.submit(l.c.ctx, l.c.ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	}
-	ans, err := release(true)                                 // nobody worked on the item, so it keeps its attempt
-	if ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE { // feature level 1 has no refunds
+	ans, err := release(true) // nobody worked on the item, so it keeps its attempt
+	if featureRefund.refusedIn(ans.result) {
 		_, err = release(false)
 	}
 	// A lock that the loop had taken before outlives the refund, even if its work has ended since.

@@ -27,10 +27,9 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 		offering = withoutValues(ctx, waits)
 	}
 	ans, err := l.await(offering, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
-	switch code := ans.result.GetCode(); {
+	switch {
 	case err != nil:
-	case code == boardpb.Code_CODE_NOT_ACTIVE, code == boardpb.Code_CODE_REQUEST_ID_REUSED:
-		// At feature level 1 every grant lasts its whole duration. A caller's own key may have been used in that way before.
+	case featureConfirmedGrant.refusedIn(ans.result):
 		ans, _, err = l.search(ctx, work, waiting(cmd, wait))
 	case ans.result.Outcome == boardpb.Outcome_OUTCOME_OK:
 		return l.confirm(ctx, work, waits, ans)

@@ -104,7 +104,7 @@ func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
 		return false
 	}
 	// Another process may renew a manual loop, and would keep a grant alive that this one never heard of.
-	return !l.manual && l.c.node == nil && ctx.Err() == nil && !l.b.notBatched.recent() &&
+	return !l.manual && l.c.node == nil && ctx.Err() == nil && !l.b.features.lacks(featureWorkBatch) &&
 		stringFrom(ctx, identityKey) == "" && stringFrom(ctx, callIDKey) == ""
 }
 

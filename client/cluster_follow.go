@@ -43,7 +43,7 @@ func (c *Config) settleLogin() {
 // noteMembers passes on a list that the router has taken, if it differs from the last. Called with r.mu held.
 func (r *router) noteMembers(list *wirepb.MembersResponse) {
 	r.clusterID.Store(list.ClusterId)
-	if list.Members[0].MaxLevel >= announcingLevel {
+	if announcesMembers(list.Members[0]) {
 		r.stayConnected()
 	}
 	sameAddresses := func(a, b *boardpb.Node) bool { return a.GrpcAddr == b.GrpcAddr && a.HttpUrl == b.HttpUrl }

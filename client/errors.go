@@ -171,14 +171,6 @@ type lostError string
 func (e lostError) Error() string { return string(e) }
 func (lostError) Unwrap() error   { return ErrLost }
 
-// nameInactive makes a not_active refusal name the feature of level 3 that the caller asked for.
-// An older node can only say that it does not know a field.
-func nameInactive(res *boardpb.Result, feature string) {
-	if res.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-		res.Message = feature + " needs feature level 3: " + res.Message
-	}
-}
-
 // refusal turns a Result into what a caller gets: outcomes stay values.
 func refusal(res *boardpb.Result) (*boardpb.Result, error) {
 	if res.GetCode() != boardpb.Code_CODE_UNSPECIFIED {

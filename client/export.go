@@ -82,7 +82,7 @@ func (b *Board) exportAnywhere(ctx context.Context, w io.Writer, stale bool) (Ex
 	x := &exportWriter{w: bufio.NewWriterSize(w, 64<<10), sum: sha256.New()}
 	err := b.c.backUp(ctx, func(_ context.Context, ep *endpoint) (bool, error) {
 		err := b.export(ctx, ep, x, stale)
-		if stale && !x.begun && errors.Is(err, ErrBadRequest) { // an older node exports only with a majority
+		if stale && !x.begun && featureStaleExport.missingIn(err) {
 			err = b.export(ctx, ep, x, false)
 		}
 		return x.begun, err

@@ -71,7 +71,7 @@ const viewBytes = 24_000
 
 func viewPage(ctx context.Context, box toolbox, in fileInput) (*boardpb.Result, error) {
 	r, err := box.w.viewFile(ctx, &boardpb.FileView{Path: in.Path, ViewRange: in.ViewRange, MaxBytes: viewBytes})
-	if belowLevelOfField(err) {
+	if featureFileViewLimit.missingIn(err) {
 		r, err = box.w.ViewFile(ctx, in.Path, in.ViewRange...)
 	}
 	// The board takes no range for a directory, and a model needs one to continue a long listing.
@@ -86,16 +86,11 @@ func refusesRangeOfDirectory(r *boardpb.Result, lines []int64) bool {
 	return r.Field == "view_range" && r.Got == 0 && len(lines) == 2 && lines[0] >= 1 && (lines[1] == -1 || lines[1] >= lines[0])
 }
 
-// belowLevelOfField reports that the cluster refuses a field of a higher feature level, or did when the first try arrived.
-func belowLevelOfField(err error) bool {
-	return errors.Is(err, ErrNotActive) || errors.Is(err, ErrRequestIDReused)
-}
-
 // atExpectedVersion makes a write depend on the version that the model names. An older cluster cannot compare
 // and write in one step, so there the write follows a view that counts for no loop.
 func atExpectedVersion(ctx context.Context, box toolbox, in fileInput, write func(FileOptions) (*boardpb.Result, error)) (*Observation, error) {
 	r, err := write(FileOptions{IfVersion: in.ExpectedVersion})
-	if in.ExpectedVersion == nil || !errors.Is(err, ErrNotActive) {
+	if in.ExpectedVersion == nil || !featureFileVersionCheck.missingIn(err) {
 		return ofFile(r, err)
 	}
 	now, err := box.b.ViewFile(WithIdempotencyKey(ctx, ""), in.Path)
@@ -185,7 +180,7 @@ func memWait(ctx context.Context, box toolbox, in waitInput) (*Observation, erro
 	// The board knows which files a loop has viewed. For the rest, it must go on from the last wait.
 	resume := slices.ContainsFunc(op.Watch, func(watched string) bool { return strings.Contains(watched, ":") })
 	r, err := wait(resume)
-	if resume && (errors.Is(err, ErrNotActive) || errors.Is(err, ErrRequestIDReused)) { // feature level 1, or an older node had the first try
+	if resume && featureResumeFileWait.missingIn(err) {
 		r, err = wait(false)
 	}
 	return ofFile(r, err)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	boardpb "raftboard/fsm/pb"
-	"raftboard/internal/fsm/counts"
 	"raftboard/internal/testing/planted"
 	"raftboard/internal/worker/joblog"
 )
@@ -79,7 +78,7 @@ func badCounts(hint, format string, args ...any) error {
 }
 
 func refusalOfReport(log *joblog.Log) error {
-	if refused := log.Refusal(); refused != nil && refused.Code != boardpb.Code_CODE_NOT_ACTIVE {
+	if refused := log.Refusal(); refused != nil && !featureReports.refusedIn(refused) {
 		return &Error{Result: refused}
 	}
 	return nil
@@ -97,16 +96,4 @@ func (s jobStep) unsentCounts() (totals []*boardpb.Count, answered func()) {
 		totals = s.Unsent()
 	}
 	return totals, func() {}
-}
-
-// doWithCounts is do, but sends sums of additions as plain totals to a cluster below feature level 6.
-// Counts are no part of a command's identity, so the second form is the same command.
-func (c *Client) doWithCounts(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	ans, err := c.do(ctx, cmd)
-	if ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-		if plain := counts.BelowLevel6(cmd); plain != nil {
-			return c.do(ctx, plain)
-		}
-	}
-	return ans, err
 }

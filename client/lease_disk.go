@@ -1,17 +1,11 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/diskname"
-	"raftboard/internal/worker/workerlimit"
 )
 
 // otherDiskDelay applies where the board cannot keep the item from its holder: outside a worker, and below feature level 6.
@@ -35,23 +29,4 @@ func forOtherDisks(err error) error {
 		return otherDiskError{err, cause}
 	}
 	return err
-}
-
-func namesDiskLimit(cmd *boardpb.Command) bool {
-	return slices.ContainsFunc(workerlimit.Releases(cmd), func(op *boardpb.Release) bool {
-		return op.DiskLimit != boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED
-	})
-}
-
-// submitDiskLimits sends such a command. Below feature level 6 it leaves the limits out, so the items are postponed.
-func (b *Board) submitDiskLimits(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	ans, err := b.resubmit(ctx, cmd)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	plain := proto.CloneOf(cmd)
-	for _, op := range workerlimit.Releases(plain) {
-		op.DiskLimit = boardpb.DiskLimit_DISK_LIMIT_UNSPECIFIED
-	}
-	return b.submit(ctx, plain)
 }

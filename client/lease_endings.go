@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -21,8 +20,6 @@ const (
 	endingsAfter = endingsEvery / 2
 	// endingsPatience lets a read give up on one silent node and ask another.
 	endingsPatience = firstTry + time.Second
-	// endingsRefusedFor is the pause after a node did not know the query. It may be upgraded meanwhile.
-	endingsRefusedFor = time.Minute
 )
 
 // pollEndings starts the handle's poller unless it runs. It ends when the handle holds no lease that the client renews.
@@ -44,7 +41,7 @@ func (b *Board) pollEndings() {
 			if b.readEndings(loops) {
 				pause = endingsEvery - time.Since(began)
 			} else {
-				pause = endingsRefusedFor
+				pause = askAgainAfter
 			}
 		}
 	})
@@ -79,7 +76,7 @@ func (b *Board) readEndings(loops []string) (known bool) {
 	for part := range slices.Chunk(loops, maxEndingsLoops) { // side by side, so that many loops take no longer
 		reads.Go(func() {
 			ended, _, err := b.Endings(ctx, part, ReadOptions{})
-			if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) {
+			if featureEndingsQuery.missingIn(err) {
 				refused.Store(true)
 			}
 			b.loseLeases(ended)

@@ -72,7 +72,7 @@ func (l *Lease) Park(ctx context.Context, reason string) (*boardpb.Result, error
 func (l *Lease) GiveBack(ctx context.Context) (*boardpb.Result, error) {
 	op := &boardpb.Release{Key: l.Key(), Generation: l.Generation(), Refund: true, KeepsOutput: l.keepsOutput.Load()}
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
-	if errors.Is(err, ErrNotActive) {
+	if featureRefund.missingIn(err) {
 		return l.Release(ctx)
 	}
 	return res, err

@@ -5,16 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
-
-	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/units"
 	"raftboard/internal/worker/kept"
-	"raftboard/internal/worker/workerlimit"
 )
 
 // MaxRetryAfter is the longest time for which an item can be postponed.
@@ -36,7 +32,7 @@ func (l *Lease) postpone(ctx context.Context, later retryAfterError, reason stri
 	}
 	res, err := l.close(ctx, &boardpb.Command{Op: &boardpb.Command_Release{Release: op}})
 	if refused, ok := errors.AsType[*Error](err); ok {
-		nameInactive(refused.Result, "postponing an item")
+		featurePostpone.explain(refused.Result)
 	}
 	return res, err
 }
@@ -108,32 +104,4 @@ func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Atte
 	}
 	w.report(fmt.Errorf("%s could not be postponed, so this attempt counts as failed: %w", lease.Key(), err))
 	return w.fail(lease, cause)
-}
-
-const notPaused = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
-
-func pausesOrExplains(cmd *boardpb.Command) bool {
-	return slices.ContainsFunc(workerlimit.Releases(cmd), func(op *boardpb.Release) bool { return op.PauseWorkerMs != 0 || op.Reason != "" || op.KeepsOutput })
-}
-
-// submitReleases sends such a command, in a plainer form if the cluster is below feature level 5. A refusal would fail the job's attempt.
-func (b *Board) submitReleases(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	ans, err := b.resubmit(ctx, cmd)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	plain, pauses := proto.CloneOf(cmd), map[string]bool{}
-	for _, op := range workerlimit.Releases(plain) {
-		if pauses[op.Key] = op.PauseWorkerMs != 0; pauses[op.Key] {
-			op.RetryAfterMs = max(op.RetryAfterMs, op.PauseWorkerMs)
-		}
-		op.PauseWorkerMs, op.Reason, op.KeepsOutput = 0, "", false
-	}
-	ans, err = b.resubmit(ctx, plain)
-	for _, res := range append([]*boardpb.Result{ans.result}, ans.result.GetResults()...) {
-		if res.GetOutcome() == boardpb.Outcome_OUTCOME_OK && pauses[res.Key] {
-			res.Message = notPaused
-		}
-	}
-	return ans, err
 }

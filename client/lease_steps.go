@@ -139,7 +139,7 @@ func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, e
 		return err
 	})
 	switch {
-	case errors.Is(err, ErrNotActive):
+	case featureSteps.missingIn(err):
 		return nil, fmt.Errorf("%w: the step %q: %w", ErrStopWork, s.name, err)
 	case err != nil:
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)

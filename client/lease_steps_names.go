@@ -79,7 +79,7 @@ func (s jobStep) repeat(ctx context.Context, use steps.Use) error {
 		return nil
 	}
 	err := s.send(ctx, &boardpb.StoreSteps{Repeated: s.name})
-	if err != nil && !errors.Is(err, ErrNotActive) { // below feature level 6, the warning is all
+	if err != nil && !featureRepeatedStep.missingIn(err) {
 		s.Warn(fmt.Sprintf("the item's result will lack that warning: %v", err))
 	} else if s.lease != nil {
 		s.lease.repeatTold.Store(true)

@@ -199,12 +199,13 @@ func (l *Lease) waitingAt(name string) Attempt {
 // notBegun says why, and what the worker is to do about it.
 func (w jobWait) notBegun(cause error) error {
 	err := fmt.Errorf("the wait %q did not begin: %w", w.name, cause)
+	if featureWaits.refusedWith(CodeOf(cause)) {
+		return fmt.Errorf("%w: %w", ErrStopWork, err)
+	}
 	switch CodeOf(cause) {
 	case boardpb.Code_CODE_BAD_REQUEST, boardpb.Code_CODE_BAD_ENCODING, boardpb.Code_CODE_BAD_KEY, boardpb.Code_CODE_TOO_LARGE,
 		boardpb.Code_CODE_WRONG_STATE, boardpb.Code_CODE_WRONG_MODE, boardpb.Code_CODE_UNDECLARED_NAMESPACE:
 		return steps.Final(err)
-	case boardpb.Code_CODE_NOT_ACTIVE:
-		return fmt.Errorf("%w: %w", ErrStopWork, err)
 	}
 	return w.stopIfFull(err)
 }

@@ -37,7 +37,7 @@ func (w writes) Send(ctx context.Context, letter Letter) (*boardpb.Result, error
 		post.Under, post.OnParentsDesk = &boardpb.Post_Parent{Parent: letter.ReplyTo}, true
 	}
 	res, err := w.send(ctx, &boardpb.Command{UnderItem: letter.Item, Op: &boardpb.Command_Post{Post: post}})
-	if letter.Item != "" && belowLevelOfField(err) { // there, replies go by name
+	if letter.Item != "" && featureMessageFromItem.missingIn(err) {
 		res, err = w.Say(ctx, post)
 	}
 	if refused, is := errors.AsType[*Error](err); is && refused.Result.GetField() == "parent" { // the board speaks of desks

@@ -83,7 +83,7 @@ func (b *Board) mutate(ctx context.Context, w writes, l *Loop, key string, fn fu
 // setKeepingFiles uploads the files of the replaced version again if the cluster wants tickets for them, as it does below feature level 5.
 func (b *Board) setKeepingFiles(ctx context.Context, w writes, key string, value []byte, opts SetOptions) (*boardpb.Result, error) {
 	res, err := w.Set(ctx, key, value, opts)
-	if !errors.Is(err, ErrNotFound) || resultOf(err).GetField() != "ticket" {
+	if !featureKeepFiles.missingIn(err) {
 		return res, err
 	}
 	dir, err := os.MkdirTemp("", "raftboard-mutate-")

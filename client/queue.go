@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	boardpb "raftboard/fsm/pb"
 	wirepb "raftboard/transport/pb"
@@ -30,7 +29,7 @@ func (b *Board) Queue(ctx context.Context, pattern string, opts ReadOptions) (*w
 // QueueWithSums is Queue, and also adds up what the jobs have counted in all attempts at the items that are on the board.
 func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Sums: true}, opts)
-	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster with an older node has no counts
+	if featureQueueSums.missingIn(err) {
 		return b.Queue(ctx, pattern, opts)
 	}
 	return queue, at, err
@@ -41,7 +40,7 @@ func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOpti
 func (b *Board) QueueWithFeeders(ctx context.Context, pattern string, postedBefore uint64, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	own := cmp.Or(b.itemIn(ctx, jobKey{}), b.itemIn(ctx, underItemKey{}))
 	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Feeders: &wirepb.FeedersQuery{PostedBefore: postedBefore, UnderItem: own}}, opts)
-	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // an older node knows no feeders
+	if featureQueueFeeders.missingIn(err) {
 		return b.Queue(ctx, pattern, opts)
 	}
 	return queue, at, err

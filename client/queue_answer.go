@@ -136,7 +136,7 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 // readUnawaited says why no job is going to use the answer, or returns nil.
 func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
 	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
-	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster that does not know the query has no waits
+	if featureWaitsQuery.missingIn(err) { // such a cluster has no waits
 		return nil, nil
 	}
 	return waits.GetUnawaited(), err

@@ -175,7 +175,7 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		}
 	}
 	unsent := list.order[min(sent, len(list.order)):]
-	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
+	belowLevel3 := isBelowLevel3(board)
 	for _, i := range unsent {
 		key := list.keys.Key(i)
 		if belowLevel3 && (len(list.after(i)) > 0 || list.assigned[i]) {

@@ -237,10 +237,10 @@ func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[compl
 		return nil
 	}
 	err := collect(&wirepb.ResultsQuery{Pattern: f.pattern, Keys: keys})
-	if !errors.Is(err, ErrBadRequest) {
+	if !featureResultsByKeys.missingIn(err) {
 		return items, err
 	}
-	for _, key := range keys { // an older node takes no list of keys
+	for _, key := range keys {
 		if err := collect(&wirepb.ResultsQuery{Pattern: key}); err != nil {
 			return nil, err
 		}

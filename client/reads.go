@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 
 	"google.golang.org/protobuf/proto"
 
@@ -72,7 +71,7 @@ func (b *Board) View(ctx context.Context, q *wirepb.ViewQuery, opts ReadOptions)
 	}
 	q = b.forStrictJob(ctx, q)
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_View{View: q}})
-	if refused, is := errors.AsType[*Error](err); is && q.Job != nil && refused.Result.GetField() == "request/view" {
+	if q.Job != nil && featureViewForJob.missingIn(err) {
 		q = proto.CloneOf(q)
 		q.Job, q.Mine = nil, true // a node before 0.5.0 cannot tell jobs apart, and too much is better than too little
 		return b.View(ctx, q, opts)

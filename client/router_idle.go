@@ -14,9 +14,6 @@ const (
 // idleTries takes about an hour. A forgotten client must not dial a dead cluster for ever, so it then waits for its next call.
 const idleTries = 500
 
-// announcingLevel is the highest feature level of 0.5.0, whose nodes were the first to announce their members.
-const announcingLevel = 5
-
 // stayConnected keeps a stream open from now on, so that an idle client hears of new nodes before the last old one is gone.
 // The clients of Board.As leave that to their parent, or each name ever used would hold one of the leader's sessions for good.
 func (r *router) stayConnected() {

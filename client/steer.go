@@ -206,7 +206,7 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 			step.NextKey = firstKeys(rest[len(part):])[0]
 		}
 		res, err := requireOK(b.Do(ctx, command(step)))
-		if step.NextKey != "" && belowLevelOfField(err) {
+		if step.NextKey != "" && featureNextKey.missingIn(err) {
 			step = proto.CloneOf(step)
 			step.NextKey = ""
 			res, err = requireOK(b.Do(ctx, command(step)))

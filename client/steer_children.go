@@ -106,7 +106,7 @@ func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.Awaited
 func (b *Board) listAwaited(ctx context.Context, list wirepb.WaitsQuery_List, key string) (rows []*wirepb.AwaitedRow, _ error) {
 	for after := ""; ; {
 		page, _, err := b.Waits(ctx, &wirepb.WaitsQuery{List: list, Key: key, After: after, WithoutValues: true, WithoutDone: true}, ReadOptions{})
-		if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster that does not know the query has no children
+		if featureWaitsQuery.missingIn(err) { // such a cluster has no children
 			return nil, nil
 		}
 		if rows, after = append(rows, page.GetItems()...), page.GetNext(); after == "" {

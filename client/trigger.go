@@ -22,16 +22,6 @@ func (w writes) AddTrigger(ctx context.Context, op *boardpb.TriggerAdd) (*boardp
 	return w.send(ctx, &boardpb.Command{Op: &boardpb.Command_TriggerAdd{TriggerAdd: op}})
 }
 
-// explainUnknownEvent corrects the answer of a node that is too old for a trigger on stalls. Such a node advises an upgrade
-// for a field that it does not know, but takes an unknown event for the caller's mistake.
-func explainUnknownEvent(cmd *boardpb.Command, res *boardpb.Result) *boardpb.Result {
-	if res.GetCode() == boardpb.Code_CODE_BAD_REQUEST && res.Field == "event" && cmd.GetTriggerAdd().GetEvent() == boardpb.TriggerEvent_TRIGGER_EVENT_STALLED {
-		res.Code, res.Message = boardpb.Code_CODE_NOT_ACTIVE, "this node is too old for a trigger on stalled, which needs feature level 5"
-		res.Hint = "upgrade the nodes"
-	}
-	return res
-}
-
 // PauseSchedule stops a schedule from posting. Its items stay.
 func (w writes) PauseSchedule(ctx context.Context, name string) (*boardpb.Result, error) {
 	return w.AddTrigger(ctx, &boardpb.TriggerAdd{Name: name, Schedule: &boardpb.Schedule{Paused: new(true)}})

@@ -223,7 +223,7 @@ type worker struct {
 	noGrace      atomic.Bool // calls end with working, not partingTime after it
 	drainedOut   atomic.Bool // DrainTimeout has ended working
 
-	limitRefused refusedAt // a claim, for its attempt limit
+	features featureMemory // only for featureAttemptLimit
 
 	// A board allows only so many waits, and each takes an idempotency key. So one idle slot waits on
 	// the board, and the others wait for this turn.

@@ -78,7 +78,7 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 		}
 		if refused == nil {
 			res = got
-		} else if err == nil && (postpones || !errors.Is(refused, ErrNotActive)) { // feature level 1 fails what it cannot park
+		} else if err == nil && (postpones || !featurePark.missingIn(refused)) { // an item that cannot be parked is failed, which is no error
 			err = refused
 		}
 	}
@@ -225,7 +225,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
-	if last && errors.Is(notParked, ErrNotActive) {
+	if last && featurePark.missingIn(notParked) {
 		err := &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: lease.Key(),
 			Message: fmt.Sprintf("%s has used up its attempts, and a worker cannot park it below feature level 2", lease.Key()),
 			Hint:    "set max_attempts on its namespace, or raise the cluster's feature level"}}

@@ -1,17 +1,13 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/worker/workerlimit"
 )
 
 // Permanent marks the error of a work function that would fail in the same way again. Board.Work then
@@ -61,7 +57,7 @@ func resultTooLarge(lease *Lease, refused *Error) error {
 // limitToSend is the attempt limit of the worker's next claim. Below feature level 3 the cluster refuses
 // one, and the worker only parks what it fails itself. The level may rise while it runs.
 func (w *worker) limitToSend() uint32 {
-	if w.limitRefused.recent() {
+	if w.features.lacks(featureAttemptLimit) {
 		return 0
 	}
 	return w.opts.MaxAttempts
@@ -80,42 +76,6 @@ func (w *worker) mayBeLast(lease *Lease) bool {
 // ignoresClaimLimit tells whether the limit of the claim must not park the item of a release.
 func (l *Loop) ignoresClaimLimit(op *boardpb.Release) bool {
 	return op.IgnoreClaimLimit || l.onLastTry(op)
-}
-
-// submitPastClaimLimit is submit for a command with such a release.
-func (l *Loop) submitPastClaimLimit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
-	marked := proto.CloneOf(cmd)
-	for _, op := range workerlimit.Counted(marked) {
-		op.IgnoreClaimLimit = l.ignoresClaimLimit(op)
-	}
-	plain := proto.CloneOf(marked)
-	ans, err := l.submitAlone(ctx, work, marked)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	for _, op := range workerlimit.Counted(plain) {
-		if op.IgnoreClaimLimit {
-			if err := l.liftClaimLimit(ctx, op); err != nil {
-				return answer{}, err
-			}
-			op.IgnoreClaimLimit = false
-		}
-	}
-	return l.submitAlone(ctx, work, plain)
-}
-
-// liftClaimLimit prepares a release below feature level 5. It ignores a refusal, such as that of a lost lease, which the release will hear too.
-func (l *Loop) liftClaimLimit(ctx context.Context, op *boardpb.Release) error {
-	got, _, err := l.b.Get(ctx, op.Key, ReadOptions{})
-	if held := got.GetLease(); held.GetMaxAttempts() > 0 && held.Attempts >= held.MaxAttempts {
-		lift := workerlimit.Lift(&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}, held.DurationMs)
-		lift.Loop = l.id
-		_, err = l.b.submitKeyed(WithIdempotencyKey(ctx, ""), lift)
-	}
-	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrReadTimeout) || errors.Is(err, ErrLimitRequests) {
-		return err
-	}
-	return nil
 }
 
 func (l *Loop) onLastTry(op *boardpb.Release) bool {

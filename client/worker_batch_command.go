@@ -148,7 +148,7 @@ var errOneByOne = errors.New("the steps have to go one by one")
 
 // sendSteps sends steps that fit into one command. Without an error, the answer has a Result for each.
 func (b *Board) sendSteps(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
-	if b.notBatched.recent() && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
+	if b.features.lacks(featureWorkBatch) && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
 		return answer{}, errOneByOne
 	}
 	ans, err := send(ctx, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: steps}}})
@@ -170,8 +170,10 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_REQUEST_ID_REUSED,
 		boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET:
 		return err
-	case boardpb.Code_CODE_NOT_ACTIVE, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
-		b.notBatched.note()
+	}
+	// A batch may need an idempotency key where its operations alone do not, so that limit counts as a missing feature too.
+	if code := CodeOf(err); featureWorkBatch.refusedWith(code) || code == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
+		b.features.noteMissing(featureWorkBatch)
 	}
 	return errOneByOne
 }

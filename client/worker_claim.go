@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -99,8 +98,8 @@ const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
 	op := w.claimOp()
 	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
-	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
-		w.limitRefused.note()
+	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && featureAttemptLimit.missingIn(err) { // a time limit has no fallback
+		w.features.noteMissing(featureAttemptLimit)
 		return w.claim(ctx, holding, loop, wait)
 	}
 	if res, err = lenient(res, err); !res.PassedOver() {

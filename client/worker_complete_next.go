@@ -55,14 +55,14 @@ func (l *Lease) CompleteAndClaimNext(ctx context.Context, done Done, pattern str
 // that, it only completes, and the Result has no Results.
 func (l *Lease) completeWith(ctx, work context.Context, done Done, claim *boardpb.ClaimNext) (next *Lease, res *boardpb.Result, err error) {
 	b, ownKey := l.loop.b, stringFrom(ctx, identityKey) != ""
-	if ownKey || !b.notCombined.recent() {
+	if ownKey || !b.features.lacks(featureCompleteAndClaim) {
 		next, res, err = l.completeAndClaim(ctx, work, done, claim)
 		// At the limit of idempotency keys, an attached loop may still complete.
-		if ownKey || !errors.Is(err, ErrNotActive) && !errors.Is(err, ErrLimitKeys) {
+		if ownKey || !featureCompleteAndClaim.missingIn(err) && !errors.Is(err, ErrLimitKeys) {
 			return next, res, err
 		}
 		if claim.MaxAttempts == 0 && claim.TimeLimitMs == 0 || errors.Is(err, ErrLimitKeys) { // else the cluster may only have refused a limit
-			b.notCombined.note()
+			b.features.noteMissing(featureCompleteAndClaim)
 		}
 	}
 	res, err = l.complete(ctx, done)

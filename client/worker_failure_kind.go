@@ -1,11 +1,7 @@
 package client
 
 import (
-	"context"
 	"errors"
-	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/worker/failkind"
@@ -38,24 +34,4 @@ func failuresIn(cmd *boardpb.Command) (failures []*boardpb.Fail) {
 		add(step.GetFail())
 	}
 	return failures
-}
-
-func namesFailureKind(cmd *boardpb.Command) bool {
-	return slices.ContainsFunc(failuresIn(cmd), func(op *boardpb.Fail) bool {
-		return op.Kind != boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED || op.KeepsOutput
-	})
-}
-
-// submitFailureKinds sends such a command, and leaves the kinds and keeps_output out if the cluster is below feature level 6. No rule reads
-// them there, and a refusal would leave the item held.
-func (b *Board) submitFailureKinds(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	ans, err := b.resubmit(ctx, cmd)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	plain := proto.CloneOf(cmd)
-	for _, op := range failuresIn(plain) {
-		op.Kind, op.KeepsOutput = boardpb.FailureKind_FAILURE_KIND_UNSPECIFIED, false
-	}
-	return b.submit(ctx, plain)
 }

@@ -32,48 +32,6 @@ func plainWord(s string) string {
 // Slot numbers the slots of a worker from 0, for instance to choose a GPU. Outside a worker it is that of LoopOptions.Process.
 func (l *Lease) Slot() int { return l.loop.slot }
 
-// submitOpen opens a loop with as much of its process as the cluster's feature level allows.
-func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *boardpb.Process) (answer, error) {
-	if process.GetPolicy() != nil {
-		required := process.Policy.RetryForMs != 0
-		if required || !b.noPolicy.recent() {
-			named := proto.CloneOf(op)
-			named.Process = process
-			ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
-			if required && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-				return ans, err
-			}
-			if ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-				b.learnOfReports(ans.result)
-				return ans, err
-			}
-			b.noPolicy.note()
-		}
-		process = proto.CloneOf(process)
-		process.Policy = nil
-	}
-	if process != nil && !b.noReports.recent() {
-		named := proto.CloneOf(op)
-		named.Process = process
-		ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
-		if b.learnOfReports(ans.result); ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-			return ans, err
-		}
-	}
-	return b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
-}
-
-// submitFinishingLoop leaves finishes_work out if the cluster is below feature level 6, where no item passes a budget.
-func (b *Board) submitFinishingLoop(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	ans, err := b.resubmit(ctx, cmd)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	plain := proto.CloneOf(cmd)
-	plain.GetLoopOpen().Process.Policy.FinishesWork = false
-	return b.resubmit(ctx, plain)
-}
-
 func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
 	p.WorkerId, p.Pattern, p.BacksOffAlone = randomHex(8), opts.Pattern, opts.BackOffAlone
@@ -97,7 +55,7 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	if err == nil {
 		loop.worker, loop.slot = w, slot
 	}
-	if w.opts.RideOut > 0 && w.b.noPolicy.recent() {
+	if w.opts.RideOut > 0 && w.b.features.lacks(featureWorkerPolicy) {
 		w.noRideOut.Do(func() {
 			w.report(&Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: boardpb.FieldRidingOut,
 				Message: "the ride-out needs feature level 5, so an outage can park items; upgrade all nodes, and then restart this worker"}})
@@ -117,7 +75,7 @@ func (w *worker) announceDrain(ctx context.Context) {
 	}
 	process := proto.CloneOf(w.process)
 	process.Policy.Draining = true
-	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.noPolicy.recent() {
+	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.features.lacks(featureWorkerPolicy) {
 		call, cancel := outlast(ctx, time.Second) // a loop that is left open would keep the worker on the board
 		loop, err := w.b.OpenLoop(call, LoopOptions{Label: w.opts.Loop.Label, Process: process})
 		if err == nil {

@@ -36,26 +36,17 @@ func (c *Client) secrets() secrets.List {
 }
 
 func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardpb.Result, error) {
-	if b.noReports.recent() {
+	if b.features.lacks(featureReports) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE}, nil
 	}
 	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: report}})
-	if b.learnOfReports(ans.result); err == nil {
+	if b.features.learnOfReports(ans.result); err == nil {
 		_, err = refusal(ans.result)
 	}
 	if refused, ok := errors.AsType[*Error](err); ok && !survivable(err) && !errors.Is(err, ErrUnauthenticated) {
 		return refused.Result, nil
 	}
 	return ans.result, err
-}
-
-// learnOfReports takes the answer to a command that needs feature level 4.
-func (b *Board) learnOfReports(res *boardpb.Result) {
-	if res.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
-		b.takesReports.Store(true)
-	} else if res.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-		b.noReports.note()
-	}
 }
 
 // submitLast sends a command that ends the lease, with the rest of the log. That rides only if the cluster
@@ -84,7 +75,7 @@ func (b *Board) loadReport(ctx context.Context, cmd *boardpb.Command, report *bo
 	if report == nil {
 		return nil
 	}
-	if b.takesReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
+	if b.features.hasReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
 		cmd.WithReport = report
 		return nil
 	}

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -39,7 +38,7 @@ func (w *worker) openRetryingLoop(opts LoopOptions) (*Loop, error) {
 		w.knowsNamespaces = true
 	}
 	loop, err := w.b.OpenLoop(w.claiming, opts)
-	if errors.Is(err, ErrNotActive) {
+	if featureRetryFor.missingIn(err) {
 		return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: "retry_for",
 			Message: "retrying for a time needs feature level 6, and the cluster is below it",
 			Hint:    "upgrade all nodes; until then, use --ride-out, or RideOut in Go"}}
