@@ -10,6 +10,7 @@ import (
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/format/units"
+	"raftboard/internal/fsm/leaseinfo"
 	"raftboard/internal/worker/kept"
 )
 
@@ -70,9 +71,9 @@ type retryAfterError struct {
 
 func (e retryAfterError) request() string {
 	if inner, _ := errors.AsType[retryAfterError](e.cause); e.pause != inner.pause {
-		return fmt.Sprintf("the worker rests for %v", e.pause)
+		return leaseinfo.WorkerRests + e.pause.String()
 	}
-	return fmt.Sprintf("retry after %v", e.delay)
+	return leaseinfo.RetryAfter + e.delay.String()
 }
 
 func (e retryAfterError) Error() string {
@@ -91,7 +92,7 @@ func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Atte
 	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
 		reason = strings.TrimSuffix(strings.TrimSuffix(reason, later.request()), "; ") // the board adds the time itself
 		res, err := lease.postpone(ctx, later, reason)
-		if res.GetMessage() == notPaused {
+		if delayedInsteadOfPaused(res) {
 			w.report(errors.New(notPaused))
 		}
 		return res, err

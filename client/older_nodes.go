@@ -3,11 +3,13 @@ package client
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
+	"raftboard/internal/fsm/leaseinfo"
 	wirepb "raftboard/transport/pb"
 )
 
@@ -193,6 +195,19 @@ func isBelowLevel3(board *wirepb.DescribeAnswer) bool {
 // announcesMembers tells whether a node tells its open sessions of new members. Release 0.5.0, whose highest
 // feature level is 5, was the first to do so.
 func announcesMembers(node *boardpb.Node) bool { return node.MaxLevel >= 5 }
+
+// Two things show only in a text.
+
+// wasPostponed tells a released attempt that was postponed from one that was given back. No field of the record says so:
+// Refunded is true for both, and exists only from feature level 6 on, and the delay is gone once it is over.
+// The state machine writes the start of this reason, so it cannot change.
+func wasPostponed(released *boardpb.Previous) bool {
+	return strings.HasPrefix(released.Reason, leaseinfo.RetryAfter) || strings.HasPrefix(released.Reason, leaseinfo.WorkerRests)
+}
+
+// delayedInsteadOfPaused recognises the answer to a release that submitReleases has sent without its pause. That function
+// writes the message itself, because an older cluster answers as it does for any delay.
+func delayedInsteadOfPaused(res *boardpb.Result) bool { return res.GetMessage() == notPaused }
 
 // An older node cannot name a feature that it has never heard of, so the client rewords these refusals.
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -333,7 +332,7 @@ func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 			if parked {
 				return l.attemptWith(AttemptParked, errors.New(record.Reason)), true
 			}
-			if strings.HasPrefix(p.Reason, "retry after ") || strings.HasPrefix(p.Reason, "the worker rests for ") { // these words of the board outlast the delay
+			if wasPostponed(p) {
 				return l.attemptWith(AttemptPostponed, errors.New(p.Reason)), true
 			}
 			return l.attemptWith(AttemptGivenBack, nil), true
