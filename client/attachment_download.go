@@ -118,7 +118,7 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	if d.sum != nil {
 		d.sum.Add(m.Data)
 	}
-	if d.file == nil || n > d.left || n == d.left && d.sum != nil && d.sum.Sum() != d.file.Sha256 {
+	if d.isDamaged(n) {
 		damaged := refuseFile(boardpb.Code_CODE_ATTACHMENT_LOST, "upload the same content again to repair it",
 			"the file %q of %s is damaged: it does not match its SHA-256", d.name, d.ref)
 		damaged.Result.Field = "damaged"
@@ -132,6 +132,15 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	d.offset, d.left, d.whole = d.offset+n, d.left-n, n == d.left
 	d.opts.progress(d.name, int64(d.offset), int64(d.file.Size))
 	return nil
+}
+
+// isDamaged tells whether n more bytes, which are in the sum already, show that this is not the announced file.
+func (d *download) isDamaged(n uint64) bool {
+	if d.file == nil || n > d.left {
+		return true
+	}
+	endsWholeFile := n == d.left && d.sum != nil
+	return endsWholeFile && d.sum.Sum() != d.file.Sha256
 }
 
 func replacedFile(ref, name string) error {

@@ -124,15 +124,14 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 		case errors.Is(err, ErrLimitRequests), errors.Is(err, ErrRateLimited):
 			_ = c.rest(ctx, backoff(waits, 50*time.Millisecond, 2*time.Second))
 			failures, waits = 0, waits+1
-		case g.flowing && repeats < leastTries && errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down":
+		case g.flowing && repeats < leastTries && isStoreDown(err):
 			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second)) // the node keeps no copy of a part, so it cannot repeat one
 			repeats++
 		case errors.Is(err, ErrStoreUnavailable), featureAttachments.missingIn(err):
 			if len(asked) == 0 {
 				c.routes.refresh(ep) // a new client knows only the nodes of its Config
 			}
-			// A node that has lost its mount explains why the others miss it. Setup is needed only if all nodes say so.
-			if unable == nil || errcode.NeedsSetup(resultOf(unable)) || resultOf(unable).Field == "not_shared" && !errcode.NeedsSetup(resultOf(err)) {
+			if unable == nil || explainsBetter(resultOf(err), resultOf(unable)) {
 				unable = err
 			}
 			asked[ep]++
@@ -155,6 +154,16 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 	}
 }
 
+func isStoreDown(err error) bool {
+	return errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down"
+}
+
+// explainsBetter tells whether the caller should get a later node's refusal instead of an earlier one. Setup is needed only
+// if all nodes say so. A node that has lost its mount explains why the others find the store not shared.
+func explainsBetter(later, earlier *boardpb.Result) bool {
+	return errcode.NeedsSetup(earlier) || earlier.Field == "not_shared" && !errcode.NeedsSetup(later)
+}
+
 // notYetAsked is Client.connected for a node that has not refused a transfer, or nil if there is none. A proxy
 // stands for several nodes.
 func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endpoint {
@@ -162,7 +171,8 @@ func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endp
 		c.routes.mu.Lock()
 		hopeless := ep.outOfReach()
 		c.routes.mu.Unlock()
-		if hopeless || asked[ep] >= leastTries || asked[ep] > 0 && !ep.proxied.Load() {
+		askedEnough := asked[ep] >= leastTries || asked[ep] > 0 && !ep.proxied.Load()
+		if hopeless || askedEnough {
 			continue
 		}
 		if err := ep.connect(ctx); err == nil && ep.enter() == nil {

@@ -31,7 +31,8 @@ func (b *Board) beginCall() (seenRev, error) {
 
 // checkResult compares the answer to a command. A repeat and the end of a wait may name an earlier commit.
 func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Result) error {
-	if res.Rev == 0 || res.Replayed || res.Code == boardpb.Code_CODE_RESET || waitOf(cmd) > 0 {
+	mayBeEarlier := res.Replayed || waitOf(cmd) > 0
+	if res.Rev == 0 || res.Code == boardpb.Code_CODE_RESET || mayBeEarlier {
 		return nil
 	}
 	return b.checkRev(seen, cmd.Incarnation, res.Rev)
@@ -40,7 +41,9 @@ func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Res
 // checkRead compares the answer to a read. Only a linearizable read of the present must show the newest revision.
 // A diff shows the revision at which it ends.
 func (b *Board) checkRead(seen seenRev, opts ReadOptions, got *wirepb.ReadResponse) error {
-	if opts.Consistency == AtLeast || opts.Consistency == Stale || opts.AtRev != 0 || got.GetDiff() != nil {
+	mayLag := opts.Consistency == AtLeast || opts.Consistency == Stale
+	ofThePast := opts.AtRev != 0 || got.GetDiff() != nil
+	if mayLag || ofThePast {
 		return nil
 	}
 	return b.checkRev(seen, got.Incarnation, got.Rev)
@@ -51,7 +54,9 @@ func (w *Watch) explainRefusal(err error) error {
 	w.mu.Lock()
 	resumed := w.confirmed
 	w.mu.Unlock()
-	if e, ok := errors.AsType[*Error](err); ok && resumed && e.Result.Field == "from_rev" && errors.Is(err, ErrBadRequest) {
+	e, refused := errors.AsType[*Error](err)
+	refusesFromRev := refused && e.Result.Field == "from_rev" && errors.Is(err, ErrBadRequest)
+	if resumed && refusesFromRev {
 		if fell := w.b.checkRev(seenRev{w.b.Incarnation(), w.next - 1}, e.Result.Incarnation, e.Result.Rev); fell != nil {
 			return fell
 		}

@@ -64,7 +64,8 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 	}
 	keys := keysFrom(ctx)
 	leases, res, err := l.claimReady(ctx, work, keys, c, nil)
-	if len(leases) == 0 && err == nil && opts.Wait > 0 && passes(res) {
+	nothingReady := len(leases) == 0 && err == nil
+	if nothingReady && opts.Wait > 0 && passes(res) {
 		leases, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{Wait: opts.Wait}, claimNextCommand(c.op))
 		if len(leases) == 0 {
 			return nil, res, err

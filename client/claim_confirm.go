@@ -163,5 +163,8 @@ func lapsed(res *boardpb.Result) bool {
 // recalls an answer for several keys, it does not say which of them the loop held before, and an attached handle
 // cannot know. Those that are new then lapse unconfirmed.
 func (l *Loop) mayBeInUse(cmd *boardpb.Command, g grant, recalled bool) bool {
-	return g.res.Renewed || l.Held(g.key, g.res.Generation) != nil || recalled && l.attached && len(cmd.GetClaim().GetKeys()) > 1
+	if g.res.Renewed || l.Held(g.key, g.res.Generation) != nil {
+		return true
+	}
+	return recalled && l.attached && len(cmd.GetClaim().GetKeys()) > 1
 }

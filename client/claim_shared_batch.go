@@ -97,15 +97,23 @@ type sharedBatch struct {
 // mayShare tells whether a command can be a step of a shared batch without its caller noticing. It must be one that
 // the client would send again after its caller has left, because a batch is.
 func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
-	if op := cmd.GetComplete(); cmd.GetClaimNext() == nil && (op.GetNext() == nil || len(op.Result) > maxSharedResult || len(op.Attachments) > 0) {
+	if cmd.GetClaimNext() == nil && !isSmallCompleteAndClaim(cmd.GetComplete()) {
 		return false
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*firstTry { // it needs shorter tries than a batch makes
 		return false
 	}
-	// Another process may renew a manual loop, and would keep a grant alive that this one never heard of.
-	return !l.manual && l.c.node == nil && ctx.Err() == nil && !l.b.features.lacks(featureWorkBatch) &&
-		stringFrom(ctx, identityKey) == "" && stringFrom(ctx, callIDKey) == ""
+	if l.manual { // another process may renew it, and would keep a grant alive that this one never heard of
+		return false
+	}
+	if l.c.node != nil || ctx.Err() != nil || l.b.features.lacks(featureWorkBatch) {
+		return false
+	}
+	return stringFrom(ctx, identityKey) == "" && stringFrom(ctx, callIDKey) == "" // a batch cannot carry these for one caller
+}
+
+func isSmallCompleteAndClaim(op *boardpb.Complete) bool {
+	return op.GetNext() != nil && len(op.Result) <= maxSharedResult && len(op.Attachments) == 0
 }
 
 // submitShared is submit for a command that mayShare.

@@ -62,9 +62,12 @@ func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	for {
 		ans, err := l.submit(ctx, work, cmd)
 		next := cmd.GetClaimNext()
-		if err != nil || next == nil || ans.result.Outcome != boardpb.Outcome_OUTCOME_TIMEOUT || ans.result.Next <= next.After ||
-			stringFrom(ctx, identityKey) != "" {
+		if err != nil || next == nil {
 			return ans, cmd, err
+		}
+		stoppedEarly := ans.result.Outcome == boardpb.Outcome_OUTCOME_TIMEOUT && ans.result.Next > next.After
+		if !stoppedEarly || stringFrom(ctx, identityKey) != "" {
+			return ans, cmd, nil
 		}
 		cmd = waiting(cmd, waitOf(cmd))
 		cmd.GetClaimNext().After = ans.result.Next
@@ -136,7 +139,9 @@ func (l *Loop) poll(ctx, work context.Context, cmd *boardpb.Command, line *waitL
 		if err != nil || !passes(ans.result) {
 			return ans, err
 		}
-		if wasOpen = wasOpen || ans.result.Open; wasOpen && !ans.result.Open && l.markFinished(ctx, cmd, ans.result) {
+		wasOpen = wasOpen || ans.result.Open
+		closedMeanwhile := wasOpen && !ans.result.Open
+		if closedMeanwhile && l.markFinished(ctx, cmd, ans.result) {
 			return ans, nil
 		}
 		if !time.Now().Before(until) {

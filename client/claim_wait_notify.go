@@ -40,8 +40,10 @@ func (a *awaited) begin(inTheWay *boardpb.Result) {
 func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
 	first, res := a.first.Load(), ans.result
 	key := first.GetKey()
-	asLock := func(r *boardpb.Result) bool { return r.GetKey() == key && r.GetVersion() == 0 && !r.GetValueGone() }
-	if first.GetField() != "blocked" || res.GetOutcome() != boardpb.Outcome_OUTCOME_OK || !asLock(res) && !slices.ContainsFunc(res.Results, asLock) {
+	hasNoItem := func(r *boardpb.Result) bool { return r.GetKey() == key && r.GetVersion() == 0 && !r.GetValueGone() }
+	grantedAfterBlock := first.GetField() == "blocked" && res.GetOutcome() == boardpb.Outcome_OUTCOME_OK
+	itemIsGone := grantedAfterBlock && (hasNoItem(res) || slices.ContainsFunc(res.Results, hasNoItem))
+	if !itemIsGone {
 		return ans
 	}
 	for i, lease := range ans.leases {

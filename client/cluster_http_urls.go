@@ -75,12 +75,17 @@ func (s *httpSearch) ask(ctx context.Context, ep *endpoint) {
 func recordedMembers(ctx context.Context, ep *endpoint) (*wirepb.MembersResponse, error) {
 	for {
 		answer, err := wirepb.NewClusterClient(ep.conn).Members(ctx, &wirepb.MembersRequest{}, grpc.MaxCallRecvMsgSize(membersBytes))
-		if err != nil || answer.HttpUrl == "" || answer.Leader == nil || ownRecord(answer) >= 0 || concurrent.Sleep(ctx, 50*time.Millisecond) != nil {
+		if err != nil || !awaitsOwnRecord(answer) || concurrent.Sleep(ctx, 50*time.Millisecond) != nil {
 			return answer, err
 		}
 	}
 }
 
+func awaitsOwnRecord(answer *wirepb.MembersResponse) bool {
+	return answer.HttpUrl != "" && answer.Leader != nil && ownRecord(answer) < 0
+}
+
+// ownRecord is the index of the answering node among the members, or -1.
 func ownRecord(answer *wirepb.MembersResponse) int {
 	return slices.IndexFunc(answer.Members, func(n *boardpb.Node) bool { return n.Id == answer.NodeId })
 }

@@ -135,13 +135,18 @@ func checkInviteEndpoints(endpoints []string) error {
 			"name fewer; a client learns of the other nodes by itself")
 	}
 	for _, addr := range endpoints {
-		odd := strings.ContainsFunc(addr, func(r rune) bool { return r == ',' || r == '/' || r <= ' ' || r >= unicode.MaxASCII })
-		if odd || !usable(addr) {
+		if strings.ContainsFunc(addr, breaksAddressList) || !usable(addr) {
 			return inviteRefusal(boardpb.Code_CODE_BAD_REQUEST, "addresses", fmt.Sprintf("%.80q is no address that others can dial", invite.Redact(addr)),
 				"give a host and the gRPC port, such as board.example.com:8970")
 		}
 	}
 	return nil
+}
+
+// breaksAddressList tells whether a character cannot be part of an address in a join string or login string.
+func breaksAddressList(r rune) bool {
+	isVisibleASCII := ' ' < r && r < unicode.MaxASCII
+	return !isVisibleASCII || r == ',' || r == '/'
 }
 
 func inviteRefusal(code boardpb.Code, field, message, hint string) error {

@@ -78,8 +78,10 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 				until = until.Add(delay)
 			}
 			pause := backoff(n, shortestTry, time.Second/2)
+			safeToRepeat := req.repeat || !uncertain
 			// A try that the deadline cuts short would turn "not done" into "unknown".
-			if (req.repeat || !uncertain) && time.Until(until) > time.Second && inprocess.MayPause(ctx, pause) && c.rest(ctx, pause) == nil {
+			mayTryAgain := safeToRepeat && time.Until(until) > time.Second
+			if mayTryAgain && inprocess.MayPause(ctx, pause) && c.rest(ctx, pause) == nil {
 				left = time.Until(until)
 				continue
 			}

@@ -27,7 +27,8 @@ const (
 // urgent tells whether a request keeps leases alive, or asks what became of them.
 func (r request) urgent() bool {
 	cmd := r.apply.GetCommand()
-	return len(r.encoded) <= expressBytes && (cmd.GetLoopKeepalive() != nil || cmd.GetHeartbeat() != nil || r.read.GetEndings() != nil)
+	renews := cmd.GetLoopKeepalive() != nil || cmd.GetHeartbeat() != nil
+	return len(r.encoded) <= expressBytes && (renews || r.read.GetEndings() != nil)
 }
 
 // expressFor returns the express session if the request should take it, and the node has accepted it. Otherwise it returns nil.
@@ -41,7 +42,8 @@ func (e *endpoint) expressFor(req request) *session {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stalledAt.After(s.heardAt) || !s.heard || s.ended || s.leaving != nil {
+	silent := !s.heard || s.stalledAt.After(s.heardAt)
+	if silent || s.ended || s.leaving != nil {
 		return nil
 	}
 	return s

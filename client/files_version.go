@@ -16,12 +16,15 @@ func IsFileVersion(text string) bool {
 	return strings.HasPrefix(strings.TrimPrefix(text, "file:"), "f-") && strings.Contains(text, "@")
 }
 
+// isLineRange checks two line numbers, which count from 1. A last line of -1 is the end of the file.
+func isLineRange(first, last int64) bool { return first >= 1 && (last >= 1 || last == -1) }
+
 // ViewFileVersion shows a version of a shared file, such as f-3@2, if the board still keeps it. Lines
 // and the Result are as for ViewFile, but this is only a read: the file does not count as seen.
 func (b *Board) ViewFileVersion(ctx context.Context, version string, opts ReadOptions, lines ...int64) (*boardpb.Result, error) {
 	q := &wirepb.ContentQuery{Key: "file:" + strings.TrimPrefix(version, "file:"), LimitBytes: wholeFile, Nonce: randomHex(8)}
 	if len(lines) > 0 {
-		if len(lines) != 2 || lines[0] < 1 || lines[1] < 1 && lines[1] != -1 {
+		if len(lines) != 2 || !isLineRange(lines[0], lines[1]) {
 			return nil, &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_BAD_REQUEST, Field: "view_range",
 				Message: "view_range: this is not a range of lines", Hint: "give the first and the last line, from 1; -1 is the end"}}
 		}

@@ -143,7 +143,11 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 			n, until = 0, time.Now().Add(patience)
 		}
 		pause := min(backoff(n, 200*time.Millisecond, 5*time.Second), time.Until(until))
-		if pause <= 0 || l.Context().Err() != nil && !l.unheard() || l.loop.c.rest(ctx, pause) != nil {
+		if pause <= 0 {
+			return blamelessError{last}
+		}
+		leaseIsOver := l.Context().Err() != nil && !l.unheard()
+		if leaseIsOver || l.loop.c.rest(ctx, pause) != nil {
 			return blamelessError{last}
 		}
 	}

@@ -49,7 +49,8 @@ func (l *Lease) renewUnheard(ctx context.Context) error {
 		if loss := lossIn(err); loss != nil {
 			return loss
 		}
-		if err != nil && w != nil && w.claiming.Err() != nil || l.loop.c.rest(ctx, min(l.Duration()/3, time.Second)) != nil {
+		stopsInOutage := err != nil && w != nil && w.claiming.Err() != nil
+		if stopsInOutage || l.loop.c.rest(ctx, min(l.Duration()/3, time.Second)) != nil {
 			break
 		}
 	}

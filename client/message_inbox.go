@@ -130,16 +130,23 @@ func (b *Board) Who(ctx context.Context, limit uint32, opts ReadOptions) (*wirep
 	return resp.GetWho(), at, err
 }
 
+// waitsOutOutage tells whether a waiting read goes on after err. A board that has never answered may have a wrong address.
+// A caller inside a node gets the error, because its own caller can turn to another node.
+func (b *Board) waitsOutOutage(ctx context.Context, err error) bool {
+	if !errors.Is(err, ErrUnavailable) && CodeOf(err) != boardpb.Code_CODE_READ_TIMEOUT {
+		return false
+	}
+	return b.c.node == nil && b.Incarnation() != "" && b.c.mayTry(ctx) == nil
+}
+
 // readUntil repeats a read that a node holds, until its answer is enough or the wait is over.
 func (b *Board) readUntil(ctx context.Context, wait time.Duration, request func(waitMs int64) *wirepb.ReadRequest,
 	enough func(*wirepb.ReadResponse) bool) (*wirepb.ReadResponse, Read, error) {
 	for until, early := time.Now().Add(wait), 0; ; {
 		asked := time.Now()
 		resp, at, err := b.read(ctx, ReadOptions{}, request(min(max(0, until.Sub(asked)), heldTry).Milliseconds()))
-		// A caller inside a node gets the error, because its own caller can turn to another node.
-		outage := (errors.Is(err, ErrUnavailable) || CodeOf(err) == boardpb.Code_CODE_READ_TIMEOUT) &&
-			b.c.node == nil && b.Incarnation() != "" && b.c.mayTry(ctx) == nil
-		if err != nil && !outage || enough(resp) || time.Until(until) < time.Millisecond {
+		failed := err != nil && !b.waitsOutOutage(ctx, err)
+		if failed || enough(resp) || time.Until(until) < time.Millisecond {
 			return resp, at, err
 		}
 		if time.Since(asked) > time.Second {

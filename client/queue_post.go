@@ -184,7 +184,10 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		}
 		for n, need := range list.waits[i].entries {
 			after := n >= len(list.needs(i))
-			if _, listed := list.keys.Find(need); listed || found[need] || after && isPattern(need) {
+			if after && isPattern(need) { // a pattern need not match anything yet
+				continue
+			}
+			if _, listed := list.keys.Find(need); listed || found[need] {
 				continue
 			}
 			if found[need], err = b.hasItem(ctx, need); err != nil {

@@ -151,7 +151,10 @@ func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) er
 			return err
 		case untilEmpty && len(events) == 0:
 			_, err := f.count(ctx)
-			if err != nil && !f.outage(ctx, err) || err == nil && !MoreToCome(f.queue) {
+			if err == nil && !MoreToCome(f.queue) {
+				return nil
+			}
+			if err != nil && !f.outage(ctx, err) {
 				return err
 			}
 		}
@@ -173,7 +176,9 @@ func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boar
 		if f.nextRev = max(f.nextRev, m.Rev+1); m.Kind == MessageEvent {
 			events = append(events, m.Event)
 		}
-		if len(events) > 0 && len(watch.rest) == 0 && (len(watch.out) == 0 || len(events) >= maxResultsPage) {
+		endsRevision := len(watch.rest) == 0
+		enough := len(watch.out) == 0 || len(events) >= maxResultsPage // no more have arrived, or one read could not cover more
+		if len(events) > 0 && endsRevision && enough {
 			return events, nil
 		}
 	}

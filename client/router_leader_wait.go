@@ -32,10 +32,12 @@ func (w *leaderWait) fitPause(pause time.Duration) time.Duration {
 // fitTry returns the time for a repeated try that would otherwise get d, in a call that must end at until.
 // Unless nobody leads, it shortens only a try that another can follow.
 func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try, grace time.Duration) {
-	switch left := w.left(); {
+	left := w.left()
+	mayShorten := !w.shortened && req.repeat && !req.held
+	switch {
 	case w.leaderless:
 		return min(d, max(left, shortestTry)), wayBack
-	case !w.shortened && req.repeat && !req.held && shortestTry < left && left < d:
+	case mayShorten && shortestTry < left && left < d:
 		w.shortened, w.owed = true, d
 		return left, wayBack
 	}
@@ -49,7 +51,9 @@ func (w *leaderWait) note(ans answer, v verdict, elected bool) {
 	// An early answer may come from a node that has yet to notice the loss of its majority. One that is cut off
 	// says nothing about the others.
 	late := time.Since(w.start) >= min(w.usual*3/4, majorityKnownAfter)
-	if ans.electionDelay > 0 && late || ans.electionDelay == 0 && ans.from == w.electing {
+	asksForTime := ans.electionDelay > 0 && late
+	takesRequestBack := ans.electionDelay == 0 && ans.from == w.electing
+	if asksForTime || takesRequestBack {
 		w.limit, w.electing = w.usual+ans.electionDelay, ans.from
 	}
 	if ans.led && late { // one dead endpoint must not end a call that is only slow

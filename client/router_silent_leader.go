@@ -152,11 +152,12 @@ func (r *router) askWhoLeads(witness *endpoint) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	witness.health.asking = false
-	if err == nil {
-		r.awake = witness
+	if err != nil {
+		return
 	}
-	// A witness may still name a leader that has stepped down.
-	if err == nil && resp.Leader.GetTerm() > r.term && (r.list.cluster == "" || resp.ClusterId == r.list.cluster) {
+	r.awake = witness
+	sameCluster := r.list.cluster == "" || resp.ClusterId == r.list.cluster
+	if sameCluster && resp.Leader.GetTerm() > r.term { // a witness may still name a leader that has stepped down
 		r.learn(resp.Leader)
 	}
 }

@@ -18,6 +18,13 @@ type searchInput struct {
 	Limit, Offset uint32
 }
 
+// refusesPattern tells whether the board has no namespace for a pattern, or the caller may not read it.
+func refusesPattern(err error) bool {
+	code := CodeOf(err)
+	return code == boardpb.Code_CODE_UNDECLARED_NAMESPACE || code == boardpb.Code_CODE_FORBIDDEN
+}
+
+// bbSearch is the tool bb_search.
 func bbSearch(ctx context.Context, box toolbox, in searchInput) (*Observation, error) {
 	q := &wirepb.FindQuery{Text: in.Query, Pattern: in.In, Limit: cmp.Or(in.Limit, defaultHits), Offset: in.Offset}
 	if strings.HasSuffix(q.Pattern, "/") {
@@ -25,11 +32,11 @@ func bbSearch(ctx context.Context, box toolbox, in searchInput) (*Observation, e
 	}
 	found, _, err := box.b.Find(ctx, q, box.reading())
 	// A model writes "findings" for all that is below it, as bb_list has taught it.
-	noSuchKey := err == nil && found.GetSearched() == 0 || CodeOf(err) == boardpb.Code_CODE_UNDECLARED_NAMESPACE || CodeOf(err) == boardpb.Code_CODE_FORBIDDEN
+	noSuchKey := err == nil && found.GetSearched() == 0 || refusesPattern(err)
 	if noSuchKey && q.Pattern != "" && !strings.Contains(q.Pattern, "*") {
 		q.Pattern += "/**"
 		below, _, failed := box.b.Find(ctx, q, box.reading())
-		if code := CodeOf(failed); code != boardpb.Code_CODE_UNDECLARED_NAMESPACE && code != boardpb.Code_CODE_FORBIDDEN {
+		if !refusesPattern(failed) {
 			found, err = below, failed
 		}
 	}

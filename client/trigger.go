@@ -91,10 +91,15 @@ func namesItsJob(cmd *boardpb.Command) bool {
 // itemIn is the item of this board that ctx has under jobKey or underItemKey, or "".
 func (b *Board) itemIn(ctx context.Context, kind any) string {
 	item, _ := ctx.Value(kind).(underItem)
-	if own := item.board; own == nil || own.name == b.name && (b.Incarnation() == "" || b.Incarnation() == own.Incarnation()) {
+	if item.board == nil || b.isSameBoard(item.board) {
 		return item.key
 	}
 	return ""
+}
+
+// isSameBoard compares two handles. While b has had no answer, it has only its name to go by.
+func (b *Board) isSameBoard(other *Board) bool {
+	return other.name == b.name && (b.Incarnation() == "" || b.Incarnation() == other.Incarnation())
 }
 
 // underLeases names the shallowest of some items, as the board does for a loop that holds several.

@@ -165,7 +165,10 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		return res, err
 	}
 	err := w.insist(lease, send)
-	for errors.Is(err, ErrUnavailable) && lease.unheard() && w.claiming.Err() == nil && w.b.c.rest(w.claiming, 100*time.Millisecond) == nil {
+	for errors.Is(err, ErrUnavailable) && lease.unheard() { // the board may still take the result once it is back
+		if w.claiming.Err() != nil || w.b.c.rest(w.claiming, 100*time.Millisecond) != nil {
+			break
+		}
 		err = w.insist(lease, send)
 	}
 	if err != nil {

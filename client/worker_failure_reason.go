@@ -100,7 +100,10 @@ func (l *Lease) keepCause(err error) {
 
 // needsLog tells whether a function's error will not become the reason of a failure, or not all of it.
 func (w *worker) needsLog(lease *Lease, err error) bool {
-	return !addsNothing(err) && lease.sendsOutput() && (w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil)
+	if addsNothing(err) || !lease.sendsOutput() {
+		return false
+	}
+	return w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil
 }
 
 func (w *worker) givesNoReason(lease *Lease, err error) bool {
@@ -108,7 +111,10 @@ func (w *worker) givesNoReason(lease *Lease, err error) bool {
 		return false // see overdueWith
 	}
 	_, postpones := errors.AsType[retryAfterError](err)
-	return postpones || blameless(err) || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil
+	if postpones || blameless(err) || errors.Is(err, ErrStopWork) { // the item is given back, not failed
+		return true
+	}
+	return lease.Context().Err() != nil || w.working.Err() != nil // the lease has ended, or the work is aborted
 }
 
 // overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.
@@ -138,7 +144,11 @@ func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
 		carrier.logCause(cause)
 	}
 	for i := first + 1; i < len(leases); i++ {
-		if err := results[i].Err; err != nil && (shared != nil || logged && err.Error() == cause.Error()) {
+		err := results[i].Err
+		if err == nil {
+			continue
+		}
+		if shared != nil || logged && err.Error() == cause.Error() {
 			leases[i].openLog().Share(carrier.openLog())
 		}
 	}

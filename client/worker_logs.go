@@ -43,7 +43,8 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 		if err != nil && (!answered || !survivable(err)) {
 			return err
 		}
-		if err == nil && answered && q.Generation == 0 && len(got.Attempts) > 1 { // several began since the last look
+		awaitedFirstAttempt := answered && q.Generation == 0
+		if err == nil && awaitedFirstAttempt && len(got.Attempts) > 1 { // several began since the last read, so start at the oldest
 			q.Generation = got.Attempts[len(got.Attempts)-1].Generation
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode"
 
 	"google.golang.org/protobuf/proto"
 
@@ -22,11 +23,15 @@ func ThisProcess() *boardpb.Process {
 // plainWord replaces the characters that the board does not take in the name of a host or a count.
 func plainWord(s string) string {
 	return strings.Map(func(c rune) rune {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' {
+		if c <= unicode.MaxASCII && isWordCharacter(c) {
 			return c
 		}
 		return '-'
 	}, s)
+}
+
+func isWordCharacter(c rune) bool {
+	return unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune("._", c)
 }
 
 // Slot numbers the slots of a worker from 0, for instance to choose a GPU. Outside a worker it is that of LoopOptions.Process.

@@ -64,20 +64,24 @@ func variable(name string) string { return strings.TrimSpace(os.Getenv("RAFTBOAR
 
 func findLogin(ctx context.Context, endpoints []string) (cfg client.Config, err error) {
 	store, named, login := profile.UserStore(), variable("PROFILE"), variable("LOGIN")
-	own := variable("TOKEN")+variable("TOKEN_FILE")+variable("CERT")+variable("CACERT")+variable("SERVER_NAME") != ""
-	if named == profile.None || named+login == "" && own && len(endpoints) > 0 {
+	ownCredential := variable("TOKEN")+variable("TOKEN_FILE")+variable("CERT")+variable("CACERT")+variable("SERVER_NAME") != ""
+	variablesSuffice := named+login == "" && ownCredential && len(endpoints) > 0
+	if named == profile.None || variablesSuffice {
 		return withoutLogin(endpoints)
 	}
 	name, err := store.Selected(named)
 	switch {
-	case own && name+login != "":
+	case ownCredential && name+login != "":
 		return cfg, errors.New("there is a login, and variables such as RAFTBOARD_TOKEN or RAFTBOARD_CACERT too: unset them, or set RAFTBOARD_PROFILE=none")
 	case named == "" && login != "":
 		return client.LoginConfig(ctx, login)
 	case err != nil:
 		return cfg, err
 	}
-	if p, err := store.Read(name); name == "" || named == "" && err == nil && len(endpoints) > 0 && p.IsLocalTrial(endpoints) {
+	saved, err := store.Read(name)
+	onlyEndpointsNamed := named == "" && len(endpoints) > 0
+	triesLocalNodes := onlyEndpointsNamed && err == nil && saved.IsLocalTrial(endpoints)
+	if name == "" || triesLocalNodes {
 		return withoutLogin(endpoints)
 	}
 	return client.ProfileConfig(name)

@@ -58,8 +58,11 @@ func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, 
 		return got, err
 	}
 	got, _, err := b.board.History(ctx, key, 1, version+1, client.ReadOptions{})
-	if err != nil || len(got.Entries) == 0 || got.Entries[0].Version != version || got.Entries[0].Deleted {
-		return nil, cmp.Or(err, fmt.Errorf("%w: the board does not have %s", client.ErrNotFound, keyOrRef))
+	if err != nil {
+		return nil, err
+	}
+	if len(got.Entries) == 0 || got.Entries[0].Version != version || got.Entries[0].Deleted {
+		return nil, fmt.Errorf("%w: the board does not have %s", client.ErrNotFound, keyOrRef)
 	}
 	answer := &wirepb.GetAnswer{Entry: got.Entries[0]}
 	if len(got.Marks) > 0 {

@@ -84,6 +84,9 @@ func isGrant(e *boardpb.Event) bool {
 	return e.Kind == boardpb.Kind_KIND_CLAIM || e.Kind == boardpb.Kind_KIND_RECLAIM
 }
 
+// isOfAttempt tells whether an event shows work under a lease.
+func isOfAttempt(e *boardpb.Event) bool { return e.Kind != boardpb.Kind_KIND_READ && e.Generation > 0 }
+
 func is(kind boardpb.Kind) func(*boardpb.Event) bool {
 	return func(e *boardpb.Event) bool { return e.Kind == kind }
 }
@@ -157,7 +160,7 @@ func (e *evidence) report() (bool, string) {
 		switch {
 		case event.Key == reportKey && isGrant(event):
 			starts++
-		case starts > 0 && isPrompt(event) && event.Kind != boardpb.Kind_KIND_READ && event.Generation > 0:
+		case starts > 0 && isPrompt(event) && isOfAttempt(event):
 			later++
 		}
 	}

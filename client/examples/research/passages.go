@@ -65,7 +65,8 @@ func check(files fs.FS, p passage) error {
 	if err != nil {
 		return err
 	}
-	if line < 1 || line > len(lines) || p.quote == "" || !strings.HasPrefix(oneLine(lines[line-1:]), p.quote) {
+	hasLine := 1 <= line && line <= len(lines)
+	if !hasLine || p.quote == "" || !strings.HasPrefix(oneLine(lines[line-1:]), p.quote) {
 		return fmt.Errorf("%s does not say this", p.source)
 	}
 	return nil

@@ -130,7 +130,9 @@ func (l *Log) Keep(cause string, logged bool) {
 // settleCause tells whether it has changed the progress. It is called with l.mu held.
 func (l *Log) settleCause(logsOff bool) bool {
 	text := l.unkept
-	if l.unkept = ""; text == "" || !logsOff || l.progress != nil && strings.HasPrefix(*l.progress, text) {
+	l.unkept = ""
+	alreadyShown := l.progress != nil && strings.HasPrefix(*l.progress, text)
+	if text == "" || !logsOff || alreadyShown {
 		return false
 	}
 	if l.progress != nil {
@@ -240,7 +242,8 @@ type parcel struct {
 // It is called with l.mu held.
 func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	p := parcel{log: l, changes: changes}
-	isResult := l.fromStdout && l.stdout.written > 0 && (completes || l.completed)
+	isCompleted := completes || l.completed
+	isResult := l.fromStdout && l.stdout.written > 0 && isCompleted
 	pieces, printed := l.unsent(!isResult), l.stdout.written+l.stderr.written
 	switch {
 	case sizeOf(pieces) <= room:
@@ -250,9 +253,14 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	default:
 		pieces, l.behindAt, p.partial = oldest(pieces, room), printed, true
 	}
-	last := l.ended && changes == l.changes && !p.partial && (len(pieces) > 0 || l.offered && !l.lastSent)
-	withDetails := l.newDetails || l.riding > 0 && (l.progress != nil || len(l.counts) > 0)
-	if len(pieces) == 0 && !last && !l.redrawn && !withDetails && (!isResult || !l.offered) {
+	isFinal := l.ended && changes == l.changes && !p.partial
+	owesLast := l.offered && !l.lastSent // the board has output, and has not heard that it is complete
+	last := isFinal && (len(pieces) > 0 || owesLast)
+	hasDetails := l.progress != nil || len(l.counts) > 0
+	withDetails := l.newDetails || l.riding > 0 && hasDetails
+	hasOutputNews := len(pieces) > 0 || last || l.redrawn
+	dropsStdout := isResult && l.offered // the board may have some of it in the log, where the result makes it needless
+	if !hasOutputNews && !withDetails && !dropsStdout {
 		return p
 	}
 	p.report = &boardpb.AttemptReport{Key: l.key, Generation: l.generation, Output: pieces, Last: last, StdoutIsResult: isResult}
@@ -309,6 +317,7 @@ func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.riding, l.completed = l.riding-1, l.completed || accepted && completes
-		l.returned(p, accepted && (carried || p.report == nil) && l.unkept == "") // only a Report's answer says whether logs are off
+		arrived := accepted && (carried || p.report == nil)
+		l.returned(p, arrived && l.unkept == "") // only a Report's answer says whether logs are off
 	}
 }

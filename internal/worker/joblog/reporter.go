@@ -217,8 +217,8 @@ func (r *Reporter) due(goals map[*Log]uint64) (due []candidate) {
 	list := r.link.Secrets()
 	for _, l := range r.Waiting(nil) {
 		l.mu.Lock()
-		ripe := l.ended || (l.newDetails || !muted) && (l.delivered > 0 || time.Since(l.waitsSince) >= firstWait)
-		if l.riding == 0 && (goals == nil && ripe || l.delivered < goals[l]) {
+		wanted := goals == nil && l.isWorthReport(muted) || l.delivered < goals[l]
+		if l.riding == 0 && wanted {
 			l.mask(list, !l.ended)
 			due = append(due, candidate{l, l.changes, l.waitsSince, sizeOf(l.unsent(true)), l.ended})
 		}
@@ -226,6 +226,18 @@ func (r *Reporter) due(goals map[*Log]uint64) (due []candidate) {
 	}
 	slices.SortFunc(due, func(a, b candidate) int { return a.since.Compare(b.since) })
 	return shed(due)
+}
+
+// isWorthReport tells whether the next regular report should include this log. muted says that the board keeps no output.
+// It is called with l.mu held.
+func (l *Log) isWorthReport(muted bool) bool {
+	switch {
+	case l.ended:
+		return true
+	case muted && !l.newDetails:
+		return false
+	}
+	return l.delivered > 0 || time.Since(l.waitsSince) >= firstWait
 }
 
 // shed bounds the memory of ended attempts. That of the others is bounded by the number of slots.

@@ -70,7 +70,8 @@ func controlLength(p []byte) int {
 		return 2
 	}
 	n := len(p) - len(bytes.TrimLeft(p[2:], "0123456789:;<=>?"))
-	if p[1] != '[' || n > 32 || n < len(p) && p[n] < '@' {
+	badFinalByte := n < len(p) && p[n] < '@'
+	if p[1] != '[' || n > 32 || badFinalByte {
 		return 1
 	}
 	return n + 1

@@ -45,7 +45,8 @@ func Find(environ []string, more ...string) (list List) {
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
 		texts := []string{value}
-		if secretName.MatchString(name) && !publicName.MatchString(name) || added != nil && added.MatchString(name) {
+		namedLikeSecret := secretName.MatchString(name) && !publicName.MatchString(name)
+		if namedLikeSecret || added != nil && added.MatchString(name) {
 			texts = append(texts, jsonValues(value)...)
 			values = append(values, texts...)
 		}

@@ -35,7 +35,8 @@ func mayOverlap(a, b []string) bool {
 		}
 		aCovers, _ := path.Match(a[i], b[i]) // the board refuses a malformed pattern
 		bCovers, _ := path.Match(b[i], a[i])
-		if bothWild := strings.Contains(a[i], "*") && strings.Contains(b[i], "*"); !aCovers && !bCovers && !bothWild {
+		bothWild := strings.Contains(a[i], "*") && strings.Contains(b[i], "*")
+		if !aCovers && !bCovers && !bothWild {
 			return false
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // Counted lists the releases of a command that count as attempts.
 func Counted(cmd *boardpb.Command) []*boardpb.Release {
 	return slices.DeleteFunc(Releases(cmd), func(r *boardpb.Release) bool {
-		return r.Refund || r.RetryAfterMs != 0 || r.PauseWorkerMs != 0 || cmd.GetWorkBatch() != nil // each step was judged alone
+		isRefunded := r.Refund || r.RetryAfterMs != 0 || r.PauseWorkerMs != 0
+		return isRefunded || cmd.GetWorkBatch() != nil // whoever builds a batch decides for each of its releases
 	})
 }
 

@@ -70,7 +70,10 @@ func RepeatsDir(dir, path string) (file string, is bool) {
 // OnlyFromTop returns the file that a path names from the top of the work tree, if its directory exists only from there.
 func OnlyFromTop(dir, path string) (file string, found bool) {
 	top, found := topFor(dir)
-	if _, settled := RepeatsDir(dir, path); settled || !found || !filepath.IsLocal(path) || strings.HasPrefix(filepath.ToSlash(path), "./") {
+	if _, repeats := RepeatsDir(dir, path); repeats || !found {
+		return "", false
+	}
+	if !filepath.IsLocal(path) || strings.HasPrefix(filepath.ToSlash(path), "./") { // such a path says where it counts from
 		return "", false
 	}
 	file = filepath.Join(top, path)

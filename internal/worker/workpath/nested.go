@@ -21,7 +21,8 @@ func countFrom(top, base, full string) string {
 		}
 		_, inHome := below(home, top)
 		// Named from outside, any repository is one entry of the tree around it. Its own name, ".", would cover everything.
-		if top != full && (!inTree || !inHome || isLinked(top)) {
+		outsideCallersTree := !inTree || !inHome
+		if top != full && (outsideCallersTree || isLinked(top)) {
 			return top
 		}
 		top = outer

@@ -39,7 +39,8 @@ func Spellings(paths []string, most int) []string {
 	all := Composed(paths)
 	for i, path := range paths {
 		for _, other := range []string{path, norm.NFD.String(path)} {
-			if other != all[i] && len(all) < most && len(other) <= LongestPath && !slices.Contains(all, other) {
+			fits := len(all) < most && len(other) <= LongestPath
+			if fits && other != all[i] && !slices.Contains(all, other) {
 				all = append(all, other)
 			}
 		}
