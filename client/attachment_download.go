@@ -59,7 +59,7 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 		return nil, err
 	}
 	if node, inside := d.b.c.node.(inprocess.Transfers); !inside {
-		err = d.b.carry(ctx, d.b.c.downloads, d.try)
+		err = d.b.runTransfer(ctx, d.b.c.downloads, d.try)
 	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
 		if err == nil {
 			err = d.take(m)

@@ -16,7 +16,7 @@ func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttach
 		return nil, err
 	}
 	total, told := &wirepb.CheckAttachmentsResponse{}, map[[3]string]bool{}
-	err := cl.c.carry(ctx, func(ctx context.Context, g *leg) error {
+	err := cl.c.runTransfer(ctx, func(ctx context.Context, g *leg) error {
 		stream, err := g.node.Check(ctx, req)
 		if err != nil {
 			return g.broken(err)

@@ -73,21 +73,21 @@ func eachFile(ctx context.Context, files []*boardpb.Attachment, opts TransferOpt
 	return context.Cause(ctx)
 }
 
-// carry runs a transfer of this board, once it has one of the places.
-func (b *Board) carry(ctx context.Context, places turn, try func(context.Context, *leg) error) error {
+// runTransfer runs a transfer of this board, once it has one of the places.
+func (b *Board) runTransfer(ctx context.Context, places turn, try func(context.Context, *leg) error) error {
 	if err := places.take(ctx); err != nil {
 		return err
 	}
 	defer places.give()
-	err := b.c.carry(ctx, try)
+	err := b.c.runTransfer(ctx, try)
 	if errors.Is(err, ErrReset) {
 		b.wasReset()
 	}
 	return err
 }
 
-// carry runs try on one node after the other, until it succeeds, is refused, or has got nowhere for Config.Timeout.
-func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) error) error {
+// runTransfer runs try on one node after the other, until it succeeds, is refused, or has got nowhere for Config.Timeout.
+func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg) error) error {
 	if c.node != nil {
 		return errors.New("this transfer needs a gRPC connection")
 	}

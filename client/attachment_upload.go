@@ -34,7 +34,7 @@ func (b *Board) Upload(ctx context.Context, name string, r io.ReaderAt, size int
 	}
 	u := &upload{b: b, name: name, source: r, size: size, opts: opts}
 	before := stampOf(r)
-	if err := b.carry(ctx, b.c.uploads, u.try); err != nil {
+	if err := b.runTransfer(ctx, b.c.uploads, u.try); err != nil {
 		return nil, err
 	}
 	if stampOf(r) != before {

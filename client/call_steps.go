@@ -22,11 +22,11 @@ func (b *Board) withLoop(ctx context.Context, label string, job func(context.Con
 		defer cancel()
 		_ = loop.Close(ctx) // the loop holds nothing, and it expires by itself
 	}()
-	return ofAllSteps(ctx, job(ctx, loop))
+	return ofAllCommands(ctx, job(ctx, loop))
 }
 
-// ofAllSteps makes the error of one step true of the operation that ctx tracks.
-func ofAllSteps(ctx context.Context, err error) error {
+// ofAllCommands makes the error of one step true of the operation that ctx tracks.
+func ofAllCommands(ctx context.Context, err error) error {
 	if refused, is := errors.AsType[*Error](err); is {
 		if res := partway.Correct(ctx, refused.Result); res != refused.Result {
 			return &Error{Result: res, cause: refused.cause}

@@ -87,7 +87,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClai
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, work, cmd) }
 	for c.wantsMore(leases) {
 		steps := c.steps(len(leases))
-		ans, err := l.b.sendSteps(keys.next(ctx), steps, send)
+		ans, err := l.b.sendBatch(keys.next(ctx), steps, send)
 		if errors.Is(err, errOneByOne) {
 			break
 		}

@@ -20,8 +20,8 @@ const (
 	// fewCalls may be in flight, alone or as steps, before further calls gather. So a small worker never waits,
 	// and a large one has one batch in flight, which costs the least.
 	fewCalls = 4
-	// maxSharedSteps go at once, so that the client and the nodes work at the same time for a very large worker.
-	maxSharedSteps = 128
+	// maxSharedCalls go at once, so that the client and the nodes work at the same time for a very large worker.
+	maxSharedCalls = 128
 	// slowAfter is how long calls in flight keep others waiting. It bounds what a lost answer, a slow hook or a
 	// distant cluster adds to another caller's time.
 	slowAfter = 20 * time.Millisecond
@@ -120,7 +120,7 @@ func isSmallCompleteAndClaim(op *boardpb.Complete) bool {
 func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	batch, i, own := l.b.join(cmd)
 	if batch == nil {
-		defer l.b.landed(own)
+		defer l.b.callsEnded(own)
 		return l.submitAlone(ctx, work, cmd)
 	}
 	if err := batch.await(ctx); err != nil {
@@ -135,7 +135,7 @@ func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (an
 	}
 	if batch.err != nil {
 		if batch.alone != nil {
-			defer l.b.landed(*batch.alone)
+			defer l.b.callsEnded(*batch.alone)
 		}
 		// A caller with a deadline goes on trying until then.
 		if _, patient := ctx.Deadline(); errors.Is(batch.err, errOneByOne) || patient && !errors.Is(batch.err, ErrUnknown) {
@@ -183,20 +183,20 @@ func (s *sharedBatch) await(ctx context.Context) error {
 	return unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, ctx.Err(), "the call ended before its answer came: %v", ctx.Err())
 }
 
-// join makes a command step i of the batch that gathers. Without a batch, the caller sends it alone and then calls landed.
+// join makes a command step i of the batch that gathers. Without a batch, the caller sends it alone and then calls callsEnded.
 func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own flight) {
 	s := &b.sharing
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if batch = s.gathering; batch == nil {
-		if s.writeOffIfSlow(); s.inFlight < fewCalls {
-			return nil, 0, s.takeOff(1)
+		if s.stopCountingIfSlow(); s.inFlight < fewCalls {
+			return nil, 0, s.countInFlight(1)
 		}
 		batch = b.newSharedBatch()
 	}
 	encoded, err := appendStep(*batch.encoded, cmd)
 	if err != nil || len(encoded)-len(*batch.encoded) > 2*maxSharedResult { // alone, it gets the refusal that says why
-		return nil, 0, s.takeOff(1)
+		return nil, 0, s.countInFlight(1)
 	}
 	*batch.encoded = encoded
 	batch.waiting.Add(1)
@@ -204,7 +204,7 @@ func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own fligh
 		batch.reports = append(batch.reports, cmd.WithReport.Attempts...)
 		batch.reportBytes += proto.Size(cmd.WithReport)
 	}
-	if batch.steps++; batch.steps == maxSharedSteps || len(encoded)+batch.reportBytes >= maxSharedBytes {
+	if batch.steps++; batch.steps == maxSharedCalls || len(encoded)+batch.reportBytes >= maxSharedBytes {
 		b.sendGathered()
 	}
 	return batch, batch.steps - 1, flight{}
@@ -222,7 +222,7 @@ func (b *Board) newSharedBatch() *sharedBatch {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.gathering == batch {
-			s.writeOff()
+			s.stopCounting()
 			b.sendGathered()
 		}
 	})
@@ -230,23 +230,23 @@ func (b *Board) newSharedBatch() *sharedBatch {
 	return batch
 }
 
-// writeOff stops counting the calls in flight. Called with s.mu held.
-func (s *sharing) writeOff() { s.inFlight, s.era = 0, s.era+1 }
+// stopCounting stops counting the calls in flight. Called with s.mu held.
+func (s *sharing) stopCounting() { s.inFlight, s.era = 0, s.era+1 }
 
-func (s *sharing) writeOffIfSlow() {
+func (s *sharing) stopCountingIfSlow() {
 	if time.Since(s.lastSent) >= slowAfter {
-		s.writeOff()
+		s.stopCounting()
 	}
 }
 
-// takeOff counts calls as in flight. Called with s.mu held.
-func (s *sharing) takeOff(calls int) flight {
+// countInFlight counts calls as in flight. Called with s.mu held.
+func (s *sharing) countInFlight(calls int) flight {
 	s.inFlight, s.lastSent = s.inFlight+calls, time.Now()
 	return flight{s.era, calls}
 }
 
-// landed gives the places of calls that have ended to those that have gathered. Those do not wait for fewer than they are.
-func (b *Board) landed(f flight) {
+// callsEnded gives the places of calls that have ended to those that have gathered. Those do not wait for fewer than they are.
+func (b *Board) callsEnded(f flight) {
 	s := &b.sharing
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -267,7 +267,7 @@ func (b *Board) sendGathered() {
 	if batch.steps == 0 {
 		return
 	}
-	f := s.takeOff(batch.steps)
+	f := s.countInFlight(batch.steps)
 	if batch.steps == 1 {
 		batch.alone = &f
 		s.buffers.Put(batch.encoded)
@@ -284,15 +284,15 @@ func (b *Board) sendGathered() {
 func (b *Board) handOut(batch *sharedBatch, f flight) {
 	s := &b.sharing
 	s.mu.Lock()
-	if s.writeOffIfSlow(); f.era != s.era {
-		f = s.takeOff(f.calls)
+	if s.stopCountingIfSlow(); f.era != s.era {
+		f = s.countInFlight(f.calls)
 	}
 	s.mu.Unlock()
 	close(batch.settled)
 	close(batch.tried)
 	batch.waiting.Wait()
 	runtime.Gosched()
-	b.landed(f)
+	b.callsEnded(f)
 }
 
 // sendShared sends a batch. If the answer is lost, it asks until it knows or the client closes, because
@@ -313,7 +313,7 @@ func (b *Board) sendShared(batch *sharedBatch, f flight) {
 		b.handOut(batch, f)
 		return
 	}
-	b.landed(f)
+	b.callsEnded(f)
 	batch.lost, batch.err, batch.shutOut = err, err, make(chan struct{})
 	close(batch.tried)
 	defer close(batch.settled)

@@ -146,7 +146,7 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 		if pause <= 0 {
 			return blamelessError{last}
 		}
-		leaseIsOver := l.Context().Err() != nil && !l.unheard()
+		leaseIsOver := l.Context().Err() != nil && !l.expiredLocally()
 		if leaseIsOver || l.loop.c.rest(ctx, pause) != nil {
 			return blamelessError{last}
 		}
@@ -198,8 +198,8 @@ func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool)
 	return delay, begins
 }
 
-// excuse makes a blameless failure postpone its item, unless the work function has decided otherwise.
-func (w *worker) excuse(lease *Lease, err error) error {
+// postponeIfBlameless makes a blameless failure postpone its item, unless the work function has decided otherwise.
+func (w *worker) postponeIfBlameless(lease *Lease, err error) error {
 	if _, postpones := errors.AsType[retryAfterError](err); postpones || !blameless(err) || errors.Is(err, ErrStopWork) {
 		return err
 	}

@@ -32,12 +32,12 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
 	}
 	place := l.keptAt(opts)
-	out := kept.Output{Key: l.Key(), Task: l.task(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
+	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
 		After: l.record(l.Context()).GetAfter(), Result: done.Result, ResultsKey: done.ResultsKey, Cites: done.Cites}
 	if unkept := place.Keep(dir, out); unkept != nil {
 		return done, fmt.Errorf("%w; the output could not be kept on this machine either: %v", err, unkept)
 	}
-	return done, l.sayWhere(place, err)
+	return done, l.reportKeptOutput(place, err)
 }
 
 // UploadKept stores what [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work,
@@ -63,13 +63,13 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	}
 	place := l.keptAt(opts)
 	out, found := place.Read()
-	if !found || out.Task != l.task() || !l.continues(out.Generation) {
+	if !found || out.Task != l.taskHash() || !l.continues(out.Generation) {
 		return done, false, nil
 	}
 	out.Generation = l.Generation()
 	_ = place.Write(out) // an item lists only its last few attempts, so without this the job may run again after a long outage
 	if changed, err := l.prerequisitesChanged(ctx, out); survivable(err) || ctx.Err() != nil {
-		return done, true, l.sayWhere(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
+		return done, true, l.reportKeptOutput(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
 	} else if changed || err != nil { // what cannot be checked may have changed
 		return done, false, nil
 	}
@@ -84,15 +84,15 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
 		return done, false, nil
 	}
-	return done, true, l.sayWhere(place, err)
+	return done, true, l.reportKeptOutput(place, err)
 }
 
 func (l *Lease) keptAt(opts KeepOptions) kept.Place {
 	return kept.PlaceOf(l.loop.b.name, l.loop.b.Incarnation(), l.Key(), opts.Kind)
 }
 
-// sayWhere uses the progress, because an attempt that is postponed has no reason of its own.
-func (l *Lease) sayWhere(place kept.Place, cause error) error {
+// reportKeptOutput uses the progress, because an attempt that is postponed has no reason of its own.
+func (l *Lease) reportKeptOutput(place kept.Place, cause error) error {
 	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Files())
 	_ = l.Progress(where, nil) // the error says it too
 	l.keepsOutput.Store(true)
@@ -100,7 +100,7 @@ func (l *Lease) sayWhere(place kept.Place, cause error) error {
 }
 
 // task changes with what a job is given.
-func (l *Lease) task() string {
+func (l *Lease) taskHash() string {
 	parts := []string{fmt.Sprint(cmp.Or(l.claimed.GetPostedVersion(), l.version)), l.Retried().GetNote()}
 	for _, need := range l.Needs() {
 		parts = append(parts, need.Key, need.ResultRef)

@@ -8,8 +8,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// unheard tells that only this client's clock has ended the lease. After an outage, the board still counts it.
-func (l *Lease) unheard() bool {
+// expiredLocally tells that only this client's clock has ended the lease. After an outage, the board still counts it.
+func (l *Lease) expiredLocally() bool {
 	e := l.Ended()
 	return e.OwnClock && e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED
 }
@@ -24,7 +24,7 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 	}
 	finishing, stop := context.WithCancelCause(detached)
 	unhook := context.AfterFunc(ctx, func() {
-		if cause := context.Cause(ctx); !errors.Is(cause, ErrLost) || !l.unheard() {
+		if cause := context.Cause(ctx); !errors.Is(cause, ErrLost) || !l.expiredLocally() {
 			stop(cause)
 		}
 	})
@@ -37,14 +37,14 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 		if w := l.loop.worker; w != nil {
 			defer context.AfterFunc(w.working, func() { stop(ErrAborted) })()
 		}
-		stop(l.renewUnheard(finishing))
+		stop(l.renewExpiredLocally(finishing))
 	}()
 	return finishing, func() { unhook(); stop(nil); release() }
 }
 
-// renewUnheard returns once the lease must count as lost.
-func (l *Lease) renewUnheard(ctx context.Context) error {
-	for w := l.loop.worker; l.unheard(); {
+// renewExpiredLocally returns once the lease must count as lost.
+func (l *Lease) renewExpiredLocally(ctx context.Context) error {
+	for w := l.loop.worker; l.expiredLocally(); {
 		err := l.renewAlone(ctx)
 		if loss := lossIn(err); loss != nil {
 			return loss

@@ -44,7 +44,7 @@ func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOpti
 		})
 		if err != nil {
 			err = cmp.Or(context.Cause(ctx), err)
-		} else if l.unheard() { // after a refused completion, the files would be gone
+		} else if l.expiredLocally() { // after a refused completion, the files would be gone
 			err = lossIn(l.renewAlone(ctx))
 		}
 	}

@@ -171,7 +171,7 @@ func (w writes) Unlock(ctx context.Context, paths []string, opts UnlockOptions) 
 		op := &boardpb.UnlockPaths{Paths: paths, Generation: opts.Generation, Force: opts.Force}
 		res, err := w.send(ctx, &boardpb.Command{Op: &boardpb.Command_UnlockPaths{UnlockPaths: op}})
 		if err != nil || res.Tally == nil {
-			return res, ofAllSteps(ctx, err)
+			return res, ofAllCommands(ctx, err)
 		}
 		res.Tally.Changed += ended
 		if ended = res.Tally.Changed; res.Next == 0 || stringFrom(ctx, identityKey) != "" { // one key is one command

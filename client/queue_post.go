@@ -147,12 +147,12 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	if opts.Child {
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		err = post(ctx, holder.writes)
-		return total, ofAllSteps(ctx, err)
+		return total, ofAllCommands(ctx, err)
 	}
 	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems { // a loop would triple the commits of a short list
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		if err := post(ctx, b.writes); CodeOf(err) != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
-			return total, ofAllSteps(ctx, err)
+			return total, ofAllCommands(ctx, err)
 		}
 	}
 	err = b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error { return post(ctx, loop.writes) })

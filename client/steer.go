@@ -96,7 +96,7 @@ func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions)
 	if opts.Children {
 		children, err := b.cancelChildren(ctx, parents, opts, &total)
 		if err != nil {
-			return total, ofAllSteps(ctx, err)
+			return total, ofAllCommands(ctx, err)
 		}
 		parents = slices.Concat(parents, children)
 	}
@@ -201,18 +201,18 @@ func (b *Board) steer(ctx context.Context, items Selection, command func(*boardp
 	}
 	for {
 		part := firstKeys(rest)
-		step := &boardpb.Selection{Pattern: items.Pattern, Keys: part, Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun}
+		selection := &boardpb.Selection{Pattern: items.Pattern, Keys: part, Statuses: items.Statuses, From: from, UpToRev: upToRev, DryRun: items.DryRun}
 		if len(rest) > len(part) && !items.DryRun {
-			step.NextKey = firstKeys(rest[len(part):])[0]
+			selection.NextKey = firstKeys(rest[len(part):])[0]
 		}
-		res, err := requireOK(b.Do(ctx, command(step)))
-		if step.NextKey != "" && featureNextKey.missingIn(err) {
-			step = proto.CloneOf(step)
-			step.NextKey = ""
-			res, err = requireOK(b.Do(ctx, command(step)))
+		res, err := requireOK(b.Do(ctx, command(selection)))
+		if selection.NextKey != "" && featureNextKey.missingIn(err) {
+			selection = proto.CloneOf(selection)
+			selection.NextKey = ""
+			res, err = requireOK(b.Do(ctx, command(selection)))
 		}
 		if err != nil {
-			return total, ofAllSteps(ctx, err)
+			return total, ofAllCommands(ctx, err)
 		}
 		tally := res.GetTally()
 		total.mayLeaveChildren = total.mayLeaveChildren || res.Field == leaseinfo.FieldHasWaits

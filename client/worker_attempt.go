@@ -94,9 +94,9 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	if ended, waits := w.suspension(lease, err); waits { // its error is no failure to log
 		return ended, nil
 	}
-	err = w.excuse(lease, w.endSteps(lease, err))
+	err = w.postponeIfBlameless(lease, w.endSteps(lease, err))
 	if err != nil && w.givesNoReason(lease, err) {
-		lease.keepCause(err)
+		lease.preserveCause(err)
 	} else if w.needsLog(lease, err) {
 		lease.logCause(err)
 	}
@@ -106,18 +106,18 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	if ended := lease.elsewhere.Load(); ended != nil {
 		return *ended, nil
 	}
-	if ended, over := w.overruled(lease, err); over {
+	if ended, over := w.endIfCancelledOrOverdue(lease, err); over {
 		return ended, nil
 	}
 	if err != nil {
-		return w.settle(lease, err), nil
+		return w.endAfterError(lease, err), nil
 	}
 	lease.noteResult(done)
 	return w.complete(holding, lease, done)
 }
 
-// overruled ends an attempt that was cancelled or ran out of time. Its function's error then only adds words.
-func (w *worker) overruled(lease *Lease, err error) (_ Attempt, over bool) {
+// endIfCancelledOrOverdue ends an attempt that was cancelled or ran out of time. Its function's error then only adds words.
+func (w *worker) endIfCancelledOrOverdue(lease *Lease, err error) (_ Attempt, over bool) {
 	switch e := lease.Ended(); {
 	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock: // the board may take another second
 		return w.fail(lease, lease.overdueWith(err)), true
@@ -127,13 +127,13 @@ func (w *worker) overruled(lease *Lease, err error) (_ Attempt, over bool) {
 	return Attempt{}, false
 }
 
-// settle ends a lease whose work function returned an error.
-func (w *worker) settle(lease *Lease, err error) Attempt {
+// endAfterError ends a lease whose work function returned an error.
+func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	later, postpones := errors.AsType[retryAfterError](err)
 	switch {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
-	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.unheard() || !blameless(err)):
+	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.expiredLocally() || !blameless(err)):
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			return w.lookUp(lease, err) // a renewal found it ended, perhaps by a process that the function started
 		}
@@ -165,7 +165,7 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		return res, err
 	}
 	err := w.insist(lease, send)
-	for errors.Is(err, ErrUnavailable) && lease.unheard() { // the board may still take the result once it is back
+	for errors.Is(err, ErrUnavailable) && lease.expiredLocally() { // the board may still take the result once it is back
 		if w.claiming.Err() != nil || w.b.c.rest(w.claiming, 100*time.Millisecond) != nil {
 			break
 		}
@@ -189,11 +189,11 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	case lease.mayHaveEnded(err):
 		return w.lookUp(lease, err)
 	case blameless(err):
-		lease.keepCause(err)
-		return w.settle(lease, w.excuse(lease, err))
+		lease.preserveCause(err)
+		return w.endAfterError(lease, w.postponeIfBlameless(lease, err))
 	case errors.Is(err, ErrLimitBoardBytes):
 		w.stop(err)
-		lease.keepCause(err)
+		lease.preserveCause(err)
 		return w.giveBack(lease, err)
 	}
 	w.report(err)
@@ -219,7 +219,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	res, err := w.sendFailure(lease, cause, pause, false)
 	if err != nil {
 		if cause.Error() != lease.overdue().Error() { // the board says that itself
-			lease.keepCause(cause)
+			lease.preserveCause(cause)
 		}
 		return w.lookUp(lease, err)
 	}

@@ -148,10 +148,10 @@ func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure erro
 
 // endAll ends the attempts at some items of one loop in one commit.
 func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
-	return together(leases, end, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+	return endInOneBatch(leases, end, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
 		ctx, cancel := w.closingContext()
 		defer cancel()
-		return leases[0].loop.finishSteps(ctx, part, report)
+		return leases[0].loop.sendFinishBatch(ctx, part, report)
 	})
 }
 

@@ -15,8 +15,8 @@ import (
 // MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.
 const MaxBatch = maxLeases
 
-// maxStepsBytes is a request, less the rest of a work_batch command.
-const maxStepsBytes = 1<<20 - 4<<10
+// maxBatchBytes is a request, less the rest of a work_batch command.
+const maxBatchBytes = 1<<20 - 4<<10
 
 func checkBatchSize(n int) error {
 	if n >= 1 && n <= MaxBatch {
@@ -53,7 +53,7 @@ func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps [
 		cmd.Loop = cmp.Or(cmd.Loop, loop)
 		return b.submitKeyed(ctx, cmd)
 	}
-	ans, err := b.sendSteps(keys.next(ctx), steps, send)
+	ans, err := b.sendBatch(keys.next(ctx), steps, send)
 	metRetry := false
 	for i, step := range steps {
 		switch {
@@ -127,7 +127,7 @@ func (k *keyChain) next(ctx context.Context) context.Context {
 func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	size := 0
 	for n, step := range steps {
-		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxStepsBytes {
+		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxBatchBytes {
 			return steps[:cutBeforeJoined(steps, n)]
 		}
 	}
@@ -146,8 +146,8 @@ func cutBeforeJoined(steps []*boardpb.WorkStep, cut int) int {
 // errOneByOne says that a batch did nothing, and that each step has to be sent as a command of its own.
 var errOneByOne = errors.New("the steps have to go one by one")
 
-// sendSteps sends steps that fit into one command. Without an error, the answer has a Result for each.
-func (b *Board) sendSteps(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
+// sendBatch sends steps that fit into one command. Without an error, the answer has a Result for each.
+func (b *Board) sendBatch(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
 	if b.features.lacks(featureWorkBatch) && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
 		return answer{}, errOneByOne
 	}

@@ -44,11 +44,11 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 		own[i] = keys.next(ctx)
 	}
 	refusals := make([]error, len(results))
-	attempts := together(leases, func(i int) (ended Attempt) {
+	attempts := endInOneBatch(leases, func(i int) (ended Attempt) {
 		ended, _, refusals[i] = leases[i].finishAttempt(own[i], results[i].Done, results[i].Err, leases[i].RetryAfter())
 		return ended
 	}, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
-		ans, err := l.finishSteps(first, part, report)
+		ans, err := l.sendFinishBatch(first, part, report)
 		if first = keys.next(ctx); errors.Is(err, ErrRequestIDReused) {
 			cancel() // the results are not at fault, so no item may be failed for this refusal
 		}
@@ -58,9 +58,9 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 	return attempts, cmp.Or(refusals...)
 }
 
-// finishSteps sends steps that claim nothing and fit into one command.
-func (l *Loop) finishSteps(ctx context.Context, part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
-	return l.b.sendSteps(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+// sendFinishBatch sends steps that claim nothing and fit into one command.
+func (l *Loop) sendFinishBatch(ctx context.Context, part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+	return l.b.sendBatch(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 		cmd.WithReport = report
 		return l.submit(ctx, ctx, cmd)
 	})
@@ -79,11 +79,11 @@ type ticket struct {
 // together runs end for all leases side by side, and sends the first command with which each ends its lease
 // as a step of one batch. So every item goes through the same code as a single one, and sends alone whatever
 // has to follow, such as the failure after a refused result.
-func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
+func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
 	attempts, tickets := make([]Attempt, len(leases)), make([]ticket, len(leases))
-	var boarding, running sync.WaitGroup
-	boarding.Add(len(leases))
-	taken := boarding.Done
+	var undecided, running sync.WaitGroup
+	undecided.Add(len(leases))
+	taken := undecided.Done
 	for i, lease := range leases {
 		tickets[i] = ticket{taken: taken, answered: make(chan struct{})}
 		if !lease.ticket.CompareAndSwap(nil, &tickets[i]) { // another batch ends it too, and waits for its own ticket
@@ -97,7 +97,7 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 			}
 		})
 	}
-	boarding.Wait()
+	undecided.Wait()
 	var steps []*boardpb.WorkStep
 	var waiting []*ticket
 	for i := range tickets {

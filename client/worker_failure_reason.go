@@ -89,8 +89,8 @@ func (l *Lease) logCause(err error) {
 	}
 }
 
-// keepCause is logCause for an error that no reason carries at all. Where there is no log, the progress has it.
-func (l *Lease) keepCause(err error) {
+// preserveCause is logCause for an error that no reason carries at all. Where there is no log, the progress has it.
+func (l *Lease) preserveCause(err error) {
 	l.logCause(err)
 	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork} // the job's own progress says more
 	if !addsNothing(err) && !slices.ContainsFunc(known, func(e error) bool { return e.Error() == err.Error() }) {
@@ -168,7 +168,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 	w.logBatchCauses(leases, slices.Repeat([]ItemResult{{Err: cause}}, len(leases)))
 	end := func(i int) Attempt {
 		defer leases[i].endLog()
-		if ended, over := w.overruled(leases[i], cause); over {
+		if ended, over := w.endIfCancelledOrOverdue(leases[i], cause); over {
 			return ended
 		}
 		if leases[i].Context().Err() != nil {

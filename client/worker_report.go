@@ -61,7 +61,7 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	if report != nil {
 		whole = &boardpb.Report{Attempts: []*boardpb.AttemptReport{report}}
 	}
-	if err := l.loop.b.loadReport(ctx, cmd, whole); err != nil {
+	if err := l.loop.b.attachReport(ctx, cmd, whole); err != nil {
 		answered(false, false)
 		return answer{}, err
 	}
@@ -70,12 +70,12 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	return ans, err
 }
 
-// loadReport puts as much of a report on a command as can ride. It sends counts ahead that cannot.
-func (b *Board) loadReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
+// attachReport puts as much of a report on a command as can ride. It sends counts ahead that cannot.
+func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
 	if report == nil {
 		return nil
 	}
-	if b.features.hasReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
+	if b.features.hasReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxBatchBytes {
 		cmd.WithReport = report
 		return nil
 	}
@@ -94,7 +94,7 @@ func fitWithCounts(tickets []*ticket) int {
 	}
 	used := 0
 	for i, t := range tickets {
-		if used += t.leastBytes(); used > maxStepsBytes {
+		if used += t.leastBytes(); used > maxBatchBytes {
 			return max(i, 1)
 		}
 	}
@@ -109,7 +109,7 @@ func (t *ticket) leastBytes() int {
 func reportOf(tickets []*ticket) *boardpb.Report {
 	var attempts []*boardpb.AttemptReport
 	room := sync.OnceValue(func() int {
-		left := maxStepsBytes
+		left := maxBatchBytes
 		for _, t := range tickets {
 			left -= t.leastBytes()
 		}

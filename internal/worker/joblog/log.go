@@ -18,13 +18,13 @@ type Log struct {
 
 	mu sync.Mutex
 	output
-	printedAt time.Time
-	cause     string
-	unkept    string // a cause that waits for the board to say whether it keeps output
-	ended     bool
-	offered   bool // the board may have some of the output
-	lastSent  bool
-	behindAt  uint64 // the bytes printed when a report last had no room for all; 0: the last one had
+	printedAt    time.Time
+	cause        string
+	pendingCause string // a cause that waits for the board to say whether it keeps output
+	ended        bool
+	offered      bool // the board may have some of the output
+	lastSent     bool
+	behindAt     uint64 // the bytes printed when a report last had no room for all; 0: the last one had
 
 	barTimer *time.Timer // runs while the state of a progress bar is held back
 	barBytes int         // of the states that the log has got
@@ -41,7 +41,7 @@ type Log struct {
 
 	changes, delivered uint64
 	waitsSince         time.Time // zero unless the reporter lists it
-	riding             int       // commands in flight that end the attempt
+	endingCommands     int       // commands in flight that end the attempt
 	countRefused       bool
 	doubted            []string // the names of the counts that the job was warned of
 	refusal            *boardpb.Result
@@ -121,7 +121,7 @@ func (l *Log) Explain(cause string) {
 func (l *Log) Keep(cause string, logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.unkept = cause; !logged {
+	if l.pendingCause = cause; !logged {
 		l.settleCause(true)
 	}
 	l.detailsChanged()
@@ -129,8 +129,8 @@ func (l *Log) Keep(cause string, logged bool) {
 
 // settleCause tells whether it has changed the progress. It is called with l.mu held.
 func (l *Log) settleCause(logsOff bool) bool {
-	text := l.unkept
-	l.unkept = ""
+	text := l.pendingCause
+	l.pendingCause = ""
 	alreadyShown := l.progress != nil && strings.HasPrefix(*l.progress, text)
 	if text == "" || !logsOff || alreadyShown {
 		return false
@@ -257,7 +257,7 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	owesLast := l.offered && !l.lastSent // the board has output, and has not heard that it is complete
 	last := isFinal && (len(pieces) > 0 || owesLast)
 	hasDetails := l.progress != nil || len(l.counts) > 0
-	withDetails := l.newDetails || l.riding > 0 && hasDetails
+	withDetails := l.newDetails || l.endingCommands > 0 && hasDetails
 	hasOutputNews := len(pieces) > 0 || last || l.redrawn
 	dropsStdout := isResult && l.offered // the board may have some of it in the log, where the result makes it needless
 	if !hasOutputNews && !withDetails && !dropsStdout {
@@ -309,15 +309,15 @@ func (l *Log) Ride(completes bool) (report *boardpb.AttemptReport, answered func
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.end()
-	if l.riding++; !completes || !l.fromStdout || l.stderr.written > 0 {
+	if l.endingCommands++; !completes || !l.fromStdout || l.stderr.written > 0 {
 		l.mask(list, false)
 	}
 	p := l.pack(room, completes, l.changes)
 	return p.report, func(accepted, carried bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.riding, l.completed = l.riding-1, l.completed || accepted && completes
+		l.endingCommands, l.completed = l.endingCommands-1, l.completed || accepted && completes
 		arrived := accepted && (carried || p.report == nil)
-		l.returned(p, arrived && l.unkept == "") // only a Report's answer says whether logs are off
+		l.returned(p, arrived && l.pendingCause == "") // only a Report's answer says whether logs are off
 	}
 }

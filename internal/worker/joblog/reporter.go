@@ -22,9 +22,9 @@ const (
 	patience    = 3 * time.Second        // for one report, on a connection that moves no data
 
 	// The output in one report follows the speed of the link.
-	leastBudget, firstBudget = 4 << 10, 64 << 10
-	mostBudget               = boardpb.MaxReportBytes - 2*boardpb.LogTailBytes // so that one more log always fits
-	leastShare               = 256
+	leastReportBytes, firstReportBytes = 4 << 10, 64 << 10
+	mostReportBytes                    = boardpb.MaxReportBytes - 2*boardpb.LogTailBytes // so that one more log always fits
+	leastShare                         = 256
 
 	// Of the ended attempts that wait, the older ones keep only their last words, and the oldest nothing, unless they have counts.
 	maxEndedBytes, lastWords, maxEnded = 8 << 20, 512, 8192
@@ -40,9 +40,9 @@ type Link struct {
 
 // Reporter sends one report a second for all attempts that have news. It has no goroutine while none has.
 type Reporter struct {
-	link    Link
-	sending chan struct{} // has one place, and guards budget
-	budget  int
+	link        Link
+	sending     chan struct{} // has one place, and guards reportBytes
+	reportBytes int
 
 	mu      sync.Mutex // taken after that of a Log
 	waiting map[*Log]bool
@@ -52,7 +52,7 @@ type Reporter struct {
 
 // NewReporter returns the reporter for one board.
 func NewReporter(link Link) *Reporter {
-	return &Reporter{link: link, sending: make(chan struct{}, 1), budget: firstBudget, waiting: map[*Log]bool{}}
+	return &Reporter{link: link, sending: make(chan struct{}, 1), reportBytes: firstReportBytes, waiting: map[*Log]bool{}}
 }
 
 // Open returns an empty log, which Waiting finds under its owner.
@@ -139,10 +139,10 @@ func (r *Reporter) round(ctx context.Context, goals map[*Log]uint64) (anyDue boo
 		return false, ctx.Err()
 	}
 	due := r.due(goals)
-	room, report, bytes, printed := r.room(fairShare(due, r.budget)), &boardpb.Report{}, 0, 0
+	room, report, bytes, printed := r.room(fairShare(due, r.reportBytes)), &boardpb.Report{}, 0, 0
 	var parcels []parcel
 	for _, c := range due {
-		if len(parcels) == boardpb.MaxReports || printed > mostBudget || bytes > r.budget*3/2 { // the others are first in the next round
+		if len(parcels) == boardpb.MaxReports || printed > mostReportBytes || bytes > r.reportBytes*3/2 { // the others are first in the next round
 			break
 		}
 		c.log.mu.Lock()
@@ -186,11 +186,11 @@ func (r *Reporter) send(ctx context.Context, report *boardpb.Report, bytes int) 
 	began := time.Now()
 	res, err := r.link.Send(ctx, report)
 	switch took := time.Since(began); {
-	case bytes < r.budget/4: // its time says nothing about the link
+	case bytes < r.reportBytes/4: // its time says nothing about the link
 	case took > interval:
-		r.budget = max(r.budget/2, leastBudget)
+		r.reportBytes = max(r.reportBytes/2, leastReportBytes)
 	case took < interval/2 && err == nil:
-		r.budget = min(r.budget*2, mostBudget)
+		r.reportBytes = min(r.reportBytes*2, mostReportBytes)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -218,7 +218,7 @@ func (r *Reporter) due(goals map[*Log]uint64) (due []candidate) {
 	for _, l := range r.Waiting(nil) {
 		l.mu.Lock()
 		wanted := goals == nil && l.isWorthReport(muted) || l.delivered < goals[l]
-		if l.riding == 0 && wanted {
+		if l.endingCommands == 0 && wanted {
 			l.mask(list, !l.ended)
 			due = append(due, candidate{l, l.changes, l.waitsSince, sizeOf(l.unsent(true)), l.ended})
 		}
@@ -262,12 +262,12 @@ func shed(due []candidate) []candidate {
 }
 
 // fairShare is the most that one log may send. What the quiet ones do not need goes to the others.
-func fairShare(due []candidate, budget int) int {
+func fairShare(due []candidate, reportBytes int) int {
 	for i, c := range slices.SortedFunc(slices.Values(due), func(a, b candidate) int { return a.bytes - b.bytes }) {
-		if share := budget / (len(due) - i); c.bytes > share {
+		if share := reportBytes / (len(due) - i); c.bytes > share {
 			return max(share, leastShare)
 		}
-		budget -= c.bytes
+		reportBytes -= c.bytes
 	}
 	return 2 * boardpb.LogTailBytes
 }
