@@ -36,17 +36,17 @@ func (b *Board) DownloadRange(ctx context.Context, ref, name string, offset, len
 	return (&download{b: b, ref: ref, name: name, w: w, offset: uint64(offset), left: uint64(length)}).run(ctx)
 }
 
-// download is what outlasts the legs of one file.
+// download is the state of one file's download. It outlasts a change of the node, so the next node goes on at offset.
 type download struct {
 	b         *Board
 	ref, name string
 	w         io.Writer
 	opts      TransferOptions
 
-	offset, left uint64
+	offset, left uint64 // the next byte to fetch, and how many are still wanted
 	file         *boardpb.Attachment
 	sum          *transfer.Hasher // nil for a part of the file
-	whole        bool
+	whole        bool             // all wanted bytes have been written
 }
 
 func (d *download) request() *wirepb.DownloadRequest {
@@ -101,6 +101,7 @@ func (d *download) try(ctx context.Context, g *leg) error {
 	return err
 }
 
+// take checks one message of a node, and writes its data. A node's first message describes the file.
 func (d *download) take(m *wirepb.DownloadResponse) error {
 	switch {
 	case d.whole, m.Attachment == nil && len(m.Data) == 0:

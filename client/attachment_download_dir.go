@@ -79,6 +79,7 @@ func checkNames(names *diskname.Set, below string, files []*boardpb.Attachment) 
 	return nil
 }
 
+// downloadTo writes one file under a temporary name, and renames it once it is whole. The cache may be nil.
 func (b *Board) downloadTo(ctx context.Context, ref string, file *boardpb.Attachment, dir, below string, cache *attachfile.Cache, opts TransferOptions) error {
 	name, err := pathBelow(below, file)
 	if err != nil {

@@ -8,9 +8,10 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// CheckAttachments looks in the store for every file that a board refers to, and copies those that a restored board has only under
-// another cluster's prefix. Each, which may be nil, hears the counts so far and the new problems. The answer has the last counts
-// and all problems. If the node fails, another begins again, and no problem is told twice. It takes an operator without a scope.
+// CheckAttachments looks in the store for every file that a board refers to. If a restored board's file exists only under
+// another cluster's prefix, it copies that file. It calls each, which may be nil, with the counts so far and the new problems.
+// The answer has the last counts and all problems. If the node fails, another begins again, and no problem is reported twice.
+// The caller must be an operator without a scope.
 func (cl *Cluster) CheckAttachments(ctx context.Context, req *wirepb.CheckAttachmentsRequest, each func(*wirepb.CheckAttachmentsResponse)) (*wirepb.CheckAttachmentsResponse, error) {
 	if err := cl.c.checkEncoding(req); err != nil {
 		return nil, err

@@ -17,6 +17,9 @@ import (
 	"raftboard/internal/errors/errcode"
 )
 
+// This file has what uploads and downloads share: the limit on parallel transfers, and the retries on other nodes.
+// One try on one node is called a leg; see conn_bulk.go.
+
 // TransferOptions are the options of uploads and downloads.
 type TransferOptions struct {
 	// OnProgress hears how many bytes of a file have arrived. The number never falls, and it reaches total once, when the
@@ -73,7 +76,7 @@ func eachFile(ctx context.Context, files []*boardpb.Attachment, opts TransferOpt
 	return context.Cause(ctx)
 }
 
-// runTransfer runs a transfer of this board, once it has one of the places.
+// runTransfer runs a transfer of this board once there is a free place in places, which bounds the parallel transfers.
 func (b *Board) runTransfer(ctx context.Context, places turn, try func(context.Context, *leg) error) error {
 	if err := places.take(ctx); err != nil {
 		return err
@@ -91,8 +94,8 @@ func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg
 	if c.node != nil {
 		return errors.New("this transfer needs a gRPC connection")
 	}
-	var unable error // why the nodes in asked cannot do it, although they are well
-	asked := map[*endpoint]int{}
+	var unable error             // why the nodes in asked cannot do it, although they are well
+	asked := map[*endpoint]int{} // how often each node has said that it cannot use the store
 	var failingSince time.Time
 	limits := c.withCallLimits
 	for failures, waits, repeats := 0, 0, 0; ; {
@@ -164,8 +167,8 @@ func explainsBetter(later, earlier *boardpb.Result) bool {
 	return errcode.NeedsSetup(earlier) || earlier.Field == "not_shared" && !errcode.NeedsSetup(later)
 }
 
-// notYetAsked is Client.connected for a node that has not refused a transfer, or nil if there is none. A proxy
-// stands for several nodes.
+// notYetAsked connects to a node that has not refused this transfer, or returns nil if there is none. A proxy
+// stands for several nodes, so it is asked up to leastTries times.
 func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endpoint {
 	for _, ep := range c.routes.healthyBesides(nil) {
 		c.routes.mu.Lock()
@@ -184,6 +187,7 @@ func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endp
 	return nil
 }
 
+// run calls try on the node's connection for files, and ends it if the node hangs.
 func (g *leg) run(ctx context.Context, try func(context.Context, *leg) error) (err error) {
 	e := g.ep
 	if g.bulkLink, err = e.bulk(); err != nil {

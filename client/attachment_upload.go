@@ -54,6 +54,7 @@ func stampOf(r io.ReaderAt) (sizeAndTime [2]int64) {
 	return sizeAndTime
 }
 
+// isProgram tells whether the attachment should get the executable bit.
 func isProgram(r io.ReaderAt) bool {
 	file, ok := r.(fs.File)
 	if !ok {
@@ -76,7 +77,7 @@ func refuseName(why error) error {
 	return refuseFile(boardpb.Code_CODE_BAD_REQUEST, "give the file another name", "%v", why)
 }
 
-// upload is what outlasts the legs of one file.
+// upload is the state of one file's upload. It outlasts a change of the node, so the next node goes on where the last one stopped.
 type upload struct {
 	b      *Board
 	name   string
@@ -84,11 +85,12 @@ type upload struct {
 	size   int64
 	opts   TransferOptions
 
-	resume   string
-	furthest int64
+	resume   string // from a node; with it, any node continues behind the bytes that are stored
+	furthest int64  // the most bytes that a node has confirmed
 	stored   *boardpb.Attachment
 }
 
+// try uploads the rest of the file to one node. A second goroutine sends the data, and this one reads the confirmations.
 func (u *upload) try(ctx context.Context, g *leg) error {
 	stream, err := g.node.Upload(ctx)
 	if err != nil {
@@ -127,13 +129,13 @@ func (u *upload) try(ctx context.Context, g *leg) error {
 		return received > before || received == u.size, nil
 	})
 	g.end(nil)
-	unread := sent()
+	readFailure := sent()
 	if flow != nil {
 		flow.Close()
 		g.flowing = time.Since(movedAt) < transferSilence
 	}
-	if unread != nil || u.stored != nil {
-		return unread
+	if readFailure != nil || u.stored != nil {
+		return readFailure
 	}
 	if errors.Is(err, ErrNotFound) && resultOf(err).Field == "resume" {
 		u.resume = ""

@@ -36,8 +36,8 @@ func (b *Board) uploadFrom(ctx context.Context, f attachfile.File, opts Transfer
 }
 
 // UploadDir uploads all files below dir, several at once, and names them by their paths from there. A link to something
-// inside dir is stored as that. It sends nothing if it finds another link or a special file, or more than one version of a key
-// may have. Without files, it makes no call.
+// inside dir is stored as its target. UploadDir sends nothing if it finds any other link or a special file, or if the files
+// exceed the limits for one version of a key. Without files, it makes no call.
 func (b *Board) UploadDir(ctx context.Context, dir string, opts TransferOptions) ([]*boardpb.Attachment, error) {
 	found, files, err := listFiles(dir)
 	if err == nil && len(files) > 0 {
@@ -63,7 +63,8 @@ func listFiles(dir string) (found []attachfile.File, files []*boardpb.Attachment
 	return found, files, err
 }
 
-// uploadListed replaces each file that has no ticket yet by its upload, so a second call sends only the rest.
+// uploadListed uploads the files, and replaces each entry of files by the stored attachment. That has a ticket,
+// which proves the upload, so a second call sends only the rest.
 func (b *Board) uploadListed(ctx context.Context, found []attachfile.File, files []*boardpb.Attachment, opts TransferOptions) error {
 	return eachFile(ctx, files, opts, func(ctx context.Context, i int, opts TransferOptions) error {
 		if files[i].Ticket != "" {

@@ -24,7 +24,7 @@ func (b *Board) As(name string) *Board {
 func (c *Client) named(name string) *Client {
 	cfg := c.cfg
 	cfg.FindNodes = c.knownNodes // the configured nodes may be gone by now
-	// Any text must reach the node in a header and be judged there. An empty one would mean the default name.
+	// The node checks the name, so any text must be made fit for a header. An empty header would mean the default name.
 	quoted := strconv.QuoteToASCII(name)
 	cfg.As = cmp.Or(quoted[1:len(quoted)-1], quoted)
 	if cfg.As == c.cfg.As {

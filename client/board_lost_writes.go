@@ -19,7 +19,8 @@ type seenRev struct {
 	rev         uint64
 }
 
-// beginCall returns the revision that the answer must reach, or the error of a handle that has seen one fall.
+// beginCall returns the revision that the answer to a new call must reach. It returns an error if this handle
+// has already seen the revision go back.
 func (b *Board) beginCall() (seenRev, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -29,7 +30,7 @@ func (b *Board) beginCall() (seenRev, error) {
 	return seenRev{b.incarnation, b.rev}, nil
 }
 
-// checkResult compares the answer to a command. A repeat and the end of a wait may name an earlier commit.
+// checkResult checks that the answer to a command is not behind seen. A replayed answer and the end of a wait may name an earlier commit.
 func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Result) error {
 	mayBeEarlier := res.Replayed || waitOf(cmd) > 0
 	if res.Rev == 0 || res.Code == boardpb.Code_CODE_RESET || mayBeEarlier {
@@ -38,8 +39,8 @@ func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Res
 	return b.checkRev(seen, cmd.Incarnation, res.Rev)
 }
 
-// checkRead compares the answer to a read. Only a linearizable read of the present must show the newest revision.
-// A diff shows the revision at which it ends.
+// checkRead checks that the answer to a read is not behind seen. Only a linearizable read of the present must show
+// the newest revision. A diff shows the revision at which it ends.
 func (b *Board) checkRead(seen seenRev, opts ReadOptions, got *wirepb.ReadResponse) error {
 	mayLag := opts.Consistency == AtLeast || opts.Consistency == Stale
 	ofThePast := opts.AtRev != 0 || got.GetDiff() != nil

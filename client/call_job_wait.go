@@ -6,8 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// outwaitsJob tells an answer after which a command of the cluster is sent again for as long as it takes.
-// A write to a paused board keeps its usual timeout.
+// A command whose work grows with a board may run on the cluster as a background job, which has nothing to do with
+// a worker's job. Until that has ended, the nodes answer "unavailable", and the client sends the command again.
+
+// outwaitsJob tells whether an answer means that the client repeats the command until the background job has ended.
+// That holds only for a command of the cluster: a write to a paused board keeps its usual timeout.
 func (r request) outwaitsJob(res *boardpb.Result) bool {
 	return res.WaitsForJob() && r.apply.GetCommand().GetBoard() == ""
 }
@@ -24,7 +27,7 @@ func (c *Client) callPastJob(ctx context.Context, req request) (answer, error) {
 			ans, err = c.call(ctx, req)
 		}
 		switch {
-		case err == nil && !hidesEarlierTries(req.apply.Command, ans.result):
+		case err == nil && !hidesEarlierTries(req.apply.Command, ans.result): // the answer is true of all tries
 		case last.RunsAsJob():
 			return answer{}, &Error{Result: last, cause: contextError(ctx)}
 		case uncertain:

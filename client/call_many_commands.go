@@ -9,9 +9,11 @@ import (
 	"raftboard/internal/errors/partway"
 )
 
-// withLoop runs a job of many commands under a loop of its own, so that each command takes effect
-// once without using up idempotency keys.
-func (b *Board) withLoop(ctx context.Context, label string, job func(context.Context, *Loop) error) error {
+// Some calls, such as Purge and PostAll, send many commands. This file has what they share.
+
+// withLoop runs a function that sends many commands, and gives it a Loop of its own. The loop's sequence numbers make each
+// command take effect once, without using up idempotency keys.
+func (b *Board) withLoop(ctx context.Context, label string, run func(context.Context, *Loop) error) error {
 	ctx = WithIdempotencyKey(partway.Track(ctx), "") // one key cannot identify several commands
 	loop, err := b.OpenLoop(ctx, LoopOptions{Label: label})
 	if err != nil {
@@ -22,10 +24,11 @@ func (b *Board) withLoop(ctx context.Context, label string, job func(context.Con
 		defer cancel()
 		_ = loop.Close(ctx) // the loop holds nothing, and it expires by itself
 	}()
-	return ofAllCommands(ctx, job(ctx, loop))
+	return ofAllCommands(ctx, run(ctx, loop))
 }
 
-// ofAllCommands makes the error of one step true of the operation that ctx tracks.
+// ofAllCommands corrects the error of one command so that it is true of the whole call, which ctx tracks with
+// partway.Track. For example, "nothing was done" is false if an earlier command has succeeded.
 func ofAllCommands(ctx context.Context, err error) error {
 	if refused, is := errors.AsType[*Error](err); is {
 		if res := partway.Correct(ctx, refused.Result); res != refused.Result {
@@ -36,7 +39,7 @@ func ofAllCommands(ctx context.Context, err error) error {
 }
 
 // requireOK turns an outcome other than ok, such as a hook's objection, into an error, because
-// the job cannot go on after it.
+// the caller cannot go on after it.
 func requireOK(res *boardpb.Result, err error) (*boardpb.Result, error) {
 	if err == nil && res.GetOutcome() != boardpb.Outcome_OUTCOME_OK {
 		return nil, &Error{Result: res}

@@ -21,8 +21,8 @@ func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts Claim
 	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n, retriesAlone: opts.RetriesAlone})
 }
 
-// claimBatch is the claim of a worker. Only the last of its items can be a retried one, and that has others before
-// it only if the claims had to go one by one.
+// claimBatch claims up to n items for a worker. A batch ends at an item that has had an attempt. Such an item
+// usually comes alone, and follows others only if each item needed a command of its own.
 func (l *Loop) claimBatch(ctx, work context.Context, opts ClaimOptions, op *boardpb.ClaimNext, n int) ([]*Lease, *boardpb.Result, error) {
 	return l.claimUpTo(ctx, work, opts, batchClaim{op: op, size: n, retriesAlone: true})
 }
@@ -40,7 +40,7 @@ func (c batchClaim) wantsMore(have []*Lease) bool {
 
 func endsInRetry(leases []*Lease) bool { return len(leases) > 0 && leases[len(leases)-1].Attempt() > 1 }
 
-// steps asks for as many of the missing items as one command can.
+// steps returns the claims of one work batch, for as many of the missing items as fit into a command.
 func (c batchClaim) steps(have int) []*boardpb.WorkStep {
 	op := &boardpb.WorkStep_ClaimNext{ClaimNext: c.op}
 	steps := slices.Repeat([]*boardpb.WorkStep{{Op: op, Joins: c.retriesAlone}}, min(c.size-have, boardpb.MaxWorkSteps))
@@ -50,6 +50,8 @@ func (c batchClaim) steps(have int) []*boardpb.WorkStep {
 	return steps
 }
 
+// claimUpTo takes the items that are ready. If there are none, it waits for one, and then takes those that are ready by then.
+// ctx bounds the call, and work is the parent of the leases' contexts.
 func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchClaim) ([]*Lease, *boardpb.Result, error) {
 	if c.size == 1 {
 		return l.claimAny(ctx, work, opts, claimNextCommand(c.op))

@@ -10,11 +10,14 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A claim that waits on the board may be granted long after its program has died. So such a grant is only an offer, which
+// lasts a few seconds. The client confirms it with a second claim of the same key, and only then makes a Lease.
+
 // confirmWithin is how long the grant to a waiting claim lasts until the client confirms it. If the
 // program has died in its wait, the item is free again after that time, and has used no attempt.
 const confirmWithin = 5 * time.Second
 
-// waitOnBoard stands in the board's line, and confirms what it is granted.
+// waitOnBoard sends a claim that waits on the board, and confirms what it is granted.
 func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
 	waits := waiting(cmd, wait)
 	if op := waits.GetClaimNext(); op != nil {
@@ -23,7 +26,7 @@ func (l *Loop) waitOnBoard(ctx, work context.Context, cmd *boardpb.Command, wait
 		waits.GetClaim().ConfirmMs = confirmMs(waits.GetClaim().GetDurationMs())
 	}
 	offering := ctx
-	if stringFrom(ctx, identityKey) == "" { // the confirmation brings the values; a retry under the caller's key may have none
+	if stringFrom(ctx, identityKey) == "" { // the confirmation brings the values, but a retry under the caller's key may skip it
 		offering = withoutValues(ctx, waits)
 	}
 	ans, err := l.await(offering, waits, false, func(g grant) bool { return l.mayBeInUse(cmd, g, true) })
@@ -57,9 +60,9 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 		}
 		return l.mayBeInUse(cmd, g, false)
 	}
-	refuse := func(kept []grant) (answer, error) {
+	refuse := func(confirmed []grant) (answer, error) {
 		select {
-		case <-l.giveBackLater(append(kept, offered...), inUse):
+		case <-l.giveBackLater(append(confirmed, offered...), inUse):
 		case <-ctx.Done():
 		}
 		return answer{result: &boardpb.Result{Code: boardpb.Code_CODE_LEASE_EXPIRED, Key: offered[0].key, Rev: res.Rev,
@@ -102,15 +105,15 @@ func (l *Loop) confirm(ctx, work context.Context, cmd *boardpb.Command, offer an
 	if refused || err != nil {
 		return ans, err
 	}
-	kept := granted(again, ans.result)
-	if !slices.EqualFunc(kept, offered, grant.same) {
+	confirmed := granted(again, ans.result)
+	if !slices.EqualFunc(confirmed, offered, grant.same) {
 		leave() // refuse waits for the releases
-		return refuse(kept)
+		return refuse(confirmed)
 	}
 	// To the caller, this is the grant and no renewal.
 	ans.result.Rev, ans.result.Replayed, ans.result.Renewed = res.Rev, res.Replayed, res.Renewed
-	for i := range kept {
-		kept[i].res.Renewed = offered[i].res.Renewed
+	for i := range confirmed {
+		confirmed[i].res.Renewed = offered[i].res.Renewed
 	}
 	ans.leases = l.adopt(work, again, ans)
 	return ans, nil
@@ -152,16 +155,16 @@ func (l *Loop) overSince(ctx context.Context, res *boardpb.Result, offered []gra
 	return nil, err
 }
 
-// lapsed tells a refusal which says that a lease has ended while its loop lives.
+// lapsed tells whether a refusal says that a lease has ended, although its loop lives.
 func lapsed(res *boardpb.Result) bool {
 	_, err := refusal(res)
 	_, over := overBy(err)
 	return over && !errors.Is(err, ErrLoopEnded)
 }
 
-// mayBeInUse tells that somebody may work under a grant of cmd, so that it must not be given back. If the board
-// recalls an answer for several keys, it does not say which of them the loop held before, and an attached handle
-// cannot know. Those that are new then lapse unconfirmed.
+// mayBeInUse tells whether somebody may work under a grant of cmd, so that it must not be given back.
+// recalled means that the board has repeated a remembered answer. For several keys, such an answer does not say which
+// of them the loop held before, and an attached Loop cannot know. The new ones among them then run out unconfirmed.
 func (l *Loop) mayBeInUse(cmd *boardpb.Command, g grant, recalled bool) bool {
 	if g.res.Renewed || l.Held(g.key, g.res.Generation) != nil {
 		return true

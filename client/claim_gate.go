@@ -8,14 +8,16 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// claimGate keeps a loop's claims of a key apart from its release of a grant that nobody awaited. The board answers
-// a second claim with the same generation, so a release that crossed it would end the lease under its new holder.
+// claimGate keeps a loop from claiming a key while it gives back an unwanted grant of that key, and the other way round.
+// A grant is unwanted if its caller left before it arrived. The board answers the loop's second claim with the same
+// generation, so a release that overlapped that claim would end the lease of the new caller.
 type claimGate struct {
 	mu      sync.Mutex
 	inside  map[string]gateSide // for each key, the sum of the sides of the calls that are in flight
 	changed chan struct{}       // nil unless a call waits
 }
 
+// gateSide is the kind of a call. The two have opposite signs, so one sum tells which kind is in flight, and how many.
 type gateSide int
 
 const (

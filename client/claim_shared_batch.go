@@ -16,8 +16,9 @@ import (
 
 // Claims of the next item, alone or with a completion, share a commit when the loops of one Board make many at
 // once. A few calls are in flight, and those that arrive meanwhile go together as soon as one is answered.
+// They go as one work batch, in which each call is a WorkStep.
 const (
-	// fewCalls may be in flight, alone or as steps, before further calls gather. So a small worker never waits,
+	// fewCalls may be in flight, alone or in batches, before further calls gather. So a small worker never waits,
 	// and a large one has one batch in flight, which costs the least.
 	fewCalls = 4
 	// maxSharedCalls go at once, so that the client and the nodes work at the same time for a very large worker.
@@ -41,7 +42,7 @@ const (
 	stepClaimNextField = 5
 )
 
-// appendStep encodes a command that mayShare as one of WorkBatch.steps.
+// appendStep encodes a command as one of WorkBatch.steps. The command must be one that mayShare accepts.
 func appendStep(b []byte, cmd *boardpb.Command) ([]byte, error) {
 	field, op := protowire.Number(stepCompleteField), proto.Message(cmd.GetComplete())
 	if next := cmd.GetClaimNext(); next != nil {
@@ -55,7 +56,7 @@ func appendStep(b []byte, cmd *boardpb.Command) ([]byte, error) {
 	return proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(b, op)
 }
 
-// sharing gathers the calls of one Board.
+// sharing gathers the calls of one Board into batches, and counts the calls in flight to decide when a batch goes.
 type sharing struct {
 	mu        sync.Mutex
 	inFlight  int       // calls
@@ -65,24 +66,24 @@ type sharing struct {
 	buffers   sync.Pool // of *[]byte, for the steps of a batch
 }
 
-// flight is some calls that were counted as in flight together.
+// flight stands for calls that were counted as in flight together. In a later era, they no longer count.
 type flight struct {
 	era   uint64
 	calls int
 }
 
-// sharedBatch is one work_batch for the calls of several loops. Its identity is a key and not a seq, so
-// that no loop's end or floor decides about the steps of the others.
+// sharedBatch is one work_batch for the calls of several loops. It goes under an idempotency key and not under a loop's
+// sequence number, so that the end of one loop cannot decide about the calls of the others.
 type sharedBatch struct {
-	encoded *[]byte // the steps; a caller that leaves may change its result afterwards
+	encoded *[]byte // the steps, encoded at once, because a caller that has left may change its result's bytes
 	steps   int
 	timer   *time.Timer
 	waiting sync.WaitGroup // the callers in await
 
-	reports     []*boardpb.AttemptReport // that ride on the steps
+	reports     []*boardpb.AttemptReport // the logs and counts that came with the calls
 	reportBytes int
 
-	tried chan struct{} // closed once a call's usual time has brought an answer or none
+	tried chan struct{} // closed once the batch has an answer, or has had none for a call's usual time
 	lost  error         // set before tried closes, if the outcome is unknown
 	// shutOut is made with lost, and closed if the nodes refuse this client. A new token may mend that, so
 	// the batch goes on asking, but its callers do not wait for one.
@@ -91,11 +92,11 @@ type sharedBatch struct {
 	settled chan struct{} // closed once ans and err are final
 	ans     answer
 	err     error
-	alone   *flight // if set, the only step goes alone, and its caller lands this
+	alone   *flight // set if the batch has only one call; its caller then sends it alone, and passes this to callsEnded
 }
 
-// mayShare tells whether a command can be a step of a shared batch without its caller noticing. It must be one that
-// the client would send again after its caller has left, because a batch is.
+// mayShare tells whether a command can join a shared batch without its caller noticing. A batch is sent again even after
+// its callers have left, so only commands qualify for which the client does that anyway.
 func (l *Loop) mayShare(ctx context.Context, cmd *boardpb.Command) bool {
 	if cmd.GetClaimNext() == nil && !isSmallCompleteAndClaim(cmd.GetComplete()) {
 		return false
@@ -116,7 +117,7 @@ func isSmallCompleteAndClaim(op *boardpb.Complete) bool {
 	return op.GetNext() != nil && len(op.Result) <= maxSharedResult && len(op.Attachments) == 0
 }
 
-// submitShared is submit for a command that mayShare.
+// submitShared is submit for a command that mayShare accepts.
 func (l *Loop) submitShared(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	batch, i, own := l.b.join(cmd)
 	if batch == nil {
@@ -183,7 +184,8 @@ func (s *sharedBatch) await(ctx context.Context) error {
 	return unanswered(boardpb.Proposed_PROPOSED_UNKNOWN, ctx.Err(), "the call ended before its answer came: %v", ctx.Err())
 }
 
-// join makes a command step i of the batch that gathers. Without a batch, the caller sends it alone and then calls callsEnded.
+// join adds a command to the batch that is gathering, at the index i. If it returns no batch, the caller sends
+// the command alone, and then passes own to callsEnded.
 func (b *Board) join(cmd *boardpb.Command) (batch *sharedBatch, i int, own flight) {
 	s := &b.sharing
 	s.mu.Lock()
@@ -245,7 +247,7 @@ func (s *sharing) countInFlight(calls int) flight {
 	return flight{s.era, calls}
 }
 
-// callsEnded gives the places of calls that have ended to those that have gathered. Those do not wait for fewer than they are.
+// callsEnded stops counting some calls. It sends the gathered batch once few calls are in flight, or fewer than that batch has.
 func (b *Board) callsEnded(f flight) {
 	s := &b.sharing
 	s.mu.Lock()

@@ -9,21 +9,23 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// This file decides how a claim waits: on the board while that has room for it, and otherwise by polling.
+
 const (
 	// maxWaitsPerPattern is how many claims of one handle wait on the board for the same pattern.
 	// It leaves half of the board's places to others.
 	maxWaitsPerPattern = 512
 	pollEvery          = time.Second
-	// pollSpacing slows polling down when many lines poll, to about 500 commands a second.
+	// pollSpacing slows polling down when claims poll for many different patterns, to about 500 commands a second.
 	pollSpacing = 2 * time.Millisecond
 )
 
-// waitLine is the claims of one Board that wait for the same thing. Those that find no place on the
+// waitLine stands for the claims of one Board that wait for the same pattern or keys. Those that cannot wait on the
 // board queue here, and only the first of them polls, so idle workers cost the cluster little.
 type waitLine struct {
-	onBoard turn // has maxWaitsPerPattern places
-	polling turn
-	members int // guarded by waitLines.mu
+	onBoard turn // a semaphore with maxWaitsPerPattern places
+	polling turn // held by the one claim that polls
+	members int  // guarded by waitLines.mu
 }
 
 type waitLines struct {
@@ -74,8 +76,8 @@ func (l *Loop) search(ctx, work context.Context, cmd *boardpb.Command) (answer, 
 	}
 }
 
-// claimWithin is the path of every claim. It waits only if a claim that does not wait has shown that
-// this can help, because the grant to a waiting claim takes another commit to confirm.
+// claimWithin is the path of every claim. It first claims without waiting, because the grant to a waiting claim takes
+// another commit to confirm. It waits only if that answer shows that waiting can help.
 func (l *Loop) claimWithin(ctx, work context.Context, cmd *boardpb.Command, wait time.Duration) (answer, error) {
 	if wait > 0 && stringFrom(ctx, identityKey) != "" { // only one claim may go under the caller's key
 		return l.waitOnBoard(ctx, work, cmd, wait)

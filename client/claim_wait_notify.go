@@ -35,8 +35,9 @@ func (a *awaited) begin(inTheWay *boardpb.Result) {
 	}
 }
 
-// unlessDeleted gives a grant back and refuses the claim, if it waited for a blocked item and got the key
-// without one. The board does so only while the claim waits there, and only from feature level 3 on.
+// unlessDeleted handles a claim that waited for a blocked item which was deleted meanwhile. The board may then grant the
+// bare key, as if it were a lock. unlessDeleted gives that grant back and refuses the claim. The board refuses it by itself
+// only while the claim waits there, and only from feature level 3 on.
 func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
 	first, res := a.first.Load(), ans.result
 	key := first.GetKey()

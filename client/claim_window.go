@@ -23,15 +23,15 @@ type claimWindow struct {
 	mu      sync.Mutex
 	grown   int // beyond leastClaimWindow
 	used    int
-	failing bool // the last call got no answer
-	line    []*windowWaiter
+	failing bool            // the last call got no answer
+	line    []*windowWaiter // the calls that wait for room, in the order of arrival
 }
 
 const (
 	leastClaimWindow = 512 << 10
 	mostClaimWindow  = 64 << 20
 	lightClaim       = 2 << 10         // bytes below which a call does not count
-	claimTransitTime = 2 * time.Second // that the window aims at
+	claimTransitTime = 2 * time.Second // a call that takes longer shrinks the window
 )
 
 type windowWaiter struct {

@@ -9,7 +9,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// followCluster starts what a new client does by itself about the cluster's nodes.
+// followCluster starts a new client's background work on the list of nodes: it saves their addresses in the login,
+// and tells Config.OnMembers of changes.
 func (c *Client) followCluster() {
 	r := c.routes
 	r.beginAtFoundNode()
@@ -29,8 +30,8 @@ func (c *Client) memberEndpoints(ctx context.Context, local bool) ([]string, err
 	return members.Endpoints, err
 }
 
-// settleLogin forgets the saved login if the caller has replaced its endpoints or token. Otherwise the client also finds
-// the nodes that other programs have saved there.
+// settleLogin detaches a Config from its saved login if the caller has replaced the endpoints or the token. Otherwise
+// it lets the client find the nodes that other programs have saved in that login.
 func (c *Config) settleLogin() {
 	login := c.login
 	if login == nil || !slices.Equal(c.Endpoints, login.Endpoints) || c.Token+c.TokenFile != "" {
@@ -40,7 +41,8 @@ func (c *Config) settleLogin() {
 	}
 }
 
-// noteMembers passes on a list that the router has taken, if it differs from the last. Called with r.mu held.
+// noteMembers passes a new list of members on to the saved login and to Config.OnMembers, if any address has changed.
+// Called with r.mu held.
 func (r *router) noteMembers(list *wirepb.MembersResponse) {
 	r.clusterID.Store(list.ClusterId)
 	if announcesMembers(list.Members[0]) {

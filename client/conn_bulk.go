@@ -32,7 +32,7 @@ func (e *endpoint) bulk() (*bulkLink, error) {
 	link := &bulkLink{}
 	conn, err := e.dial(&link.meter, func(error, bool) {}, grpc.WithIdleTimeout(time.Minute),
 		grpc.WithReadBufferSize(256<<10), grpc.WithWriteBufferSize(256<<10),
-		grpc.WithDefaultCallOptions(grpc.MaxRetryRPCBufferSize(0))) // see attempt
+		grpc.WithDefaultCallOptions(grpc.MaxRetryRPCBufferSize(0))) // endpoint.attempt says why
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ var (
 	errTransferStalled = fmt.Errorf("moved no data for %v", transferStall)
 )
 
-// leg is the part of a transfer that one node carries.
+// leg is one try of an upload or download on one node. A transfer has several if a node fails.
 type leg struct {
 	*bulkLink
 	ep       *endpoint
@@ -68,8 +68,8 @@ type leg struct {
 	flowing  bool // the node had accepted an upload, and did not hang before the end
 
 	mu             sync.Mutex
-	quiet, stalled time.Duration
-	busy           bool // with a message, so the node is not to blame for the time
+	quiet, stalled time.Duration // for how long nothing has arrived, and no data has moved
+	busy           bool          // the client is handling a message, so that time does not count against the node
 }
 
 // watch ends the leg if its node hangs. It counts ticks, so a pause of this process is not held against the node.

@@ -12,6 +12,8 @@ import (
 	"raftboard/internal/network/transfer"
 )
 
+// This file finds an endpoint whose connection stands, bounds how long that may take, and tells Config.OnState what it meets.
+
 // headStart is how long the chosen endpoint connects alone before the others are tried beside it.
 const headStart = 250 * time.Millisecond
 
@@ -144,9 +146,9 @@ const (
 	reportedSilent // its connection stands, so its next answer is the news that it is back
 )
 
-// reserveReport puts the start or end of a session in line for Config.OnState, and returns the function that delivers it.
-// Reserve before waking calls, so that neither their next session nor Close can overtake the report.
-// Deliver after waking them, because OnState may need a lock that a caller holds.
+// reserveReport fixes the place of a session's start or end among the calls of Config.OnState, and returns the function that
+// makes that call. Reserve before you wake the session's callers, so that neither their next session nor Close is reported first.
+// Call the function after waking them, because OnState may need a lock that one of them holds.
 func (e *endpoint) reserveReport(kind StateKind) func(cause error) {
 	if e.c.cfg.OnState == nil || e.c.ctx.Err() != nil {
 		return func(error) {}

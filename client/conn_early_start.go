@@ -17,7 +17,7 @@ import (
 // HTTP/2 lets a client send calls before it has the server's settings, but gRPC waits a round trip for them.
 // So gRPC is handed empty settings at once, and takes the real ones for an update.
 
-// transportCredentials start an endpoint's first connection early if the client has a token and shows no certificate.
+// transportCredentials let an endpoint's first connection start early, if the client has a token and shows no certificate.
 // A server refuses a certificate only after the handshake, and the outcome of a write sent by then would be unknown.
 func (e *endpoint) transportCredentials(failed func(error)) credentials.TransportCredentials {
 	if e.c.cfg.TLS == nil {
@@ -50,7 +50,7 @@ func (e *endpoint) transportCredentials(failed func(error)) credentials.Transpor
 
 type earlyStart struct {
 	credentials.TransportCredentials
-	waits *atomic.Bool
+	waits *atomic.Bool // connections must wait for the server's settings, as usual
 }
 
 func (e earlyStart) Clone() credentials.TransportCredentials { return e }
@@ -70,12 +70,13 @@ const (
 	settingsAck   = "\x00\x00\x00\x04\x01\x00\x00\x00\x00"
 )
 
-// earlyConn reads empty settings first. It drops their acknowledgement, which a strict server would take for an error.
+// earlyConn gives its reader empty settings before what the server sends. It drops gRPC's acknowledgement of them,
+// which a strict server would take for an error.
 type earlyConn struct {
 	net.Conn
 	incoming io.Reader
 
-	dropped bool
+	dropped bool   // the acknowledgement has been dropped, so the rest passes unchanged
 	passing int    // bytes until the next frame
 	header  []byte // as much of that frame's header as was written
 }

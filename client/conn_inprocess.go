@@ -29,11 +29,11 @@ func InProcess(node inprocess.Conn) *Client {
 	return c
 }
 
-// callInProcess is Client.call for a single node. It rides out an election, waits for its turn as
-// inprocess.Pace says, and leaves every other reason to wait or to go elsewhere to the gateway's caller.
+// callInProcess is Client.call for a client inside a node. It retries during an election, and waits while inprocess.Pace
+// holds the call back. Every other reason to wait or to try another node is left to the gateway's caller.
 func (c *Client) callInProcess(ctx context.Context, req request) (answer, error) {
-	left := c.cfg.NoLeader       // waiting for a turn does not use it up
-	var searchTime time.Duration // that each try has besides
+	left := c.cfg.NoLeader       // the time for all tries, without the waits in inprocess.Pace
+	var searchTime time.Duration // extra time for each try of a long read
 	if isLongRead(req.read) {
 		req.held, searchTime = false, gatewaySearchTime-left
 	} else if req.held {
@@ -43,8 +43,8 @@ func (c *Client) callInProcess(ctx context.Context, req request) (answer, error)
 		return answer{}, unanswered(boardpb.Proposed_PROPOSED_NO, err, "the request ended before this call began")
 	}
 	cmd, uncertain := req.apply.GetCommand(), false
-	var lost string         // what the last try that may have been done was answered
-	var delay time.Duration // by which left was extended
+	var lost string         // the message of the last try whose outcome is unknown
+	var delay time.Duration // extra time for an election among distant nodes, which is granted once
 	for n := 0; ; n++ {
 		var ans answer
 		var until time.Time

@@ -9,7 +9,7 @@ import (
 )
 
 // express is a second connection to a node, which opens when calls on the first wait behind large values. It carries the
-// renewals, which would come too late there, and it shows that a node is alive while it silently receives an upload.
+// renewals of leases, which would come too late on the first. It also shows that a node is alive while that node only receives.
 type express struct {
 	meter transfer.Meter
 

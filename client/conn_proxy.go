@@ -7,9 +7,11 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// outOfReach tells that an endpoint which the client has learned failed, and is still not connected. Behind a proxy or
-// a mapped port that lasts for ever, so the endpoint only connects in the background. If calls went on trying it, they
-// would never return to a proxy that has a longer pause after an outage. Called with router.mu held.
+// This file has what the client does differently when a proxy stands between it and the nodes.
+
+// outOfReach tells whether an endpoint that the client has learned from the cluster has failed, and is still not connected.
+// Behind a proxy or a mapped port it never will be, so calls skip it, and it connects only in the background. Otherwise calls
+// would keep trying it, and never return to the proxy, whose pause after an outage is longer. Called with router.mu held.
 func (e *endpoint) outOfReach() bool {
 	if e.configured || e.health.failures == 0 || e.connected() {
 		return false
@@ -45,8 +47,8 @@ func withoutErrorPage(message string) string {
 	return message
 }
 
-// heardWatch is told of each message of a watch. Behind a proxy it may come from another node than the session's, and is
-// no sign of that one's progress.
+// heardWatch is called for each message of a watch. Behind a proxy, the watch and the session may reach different nodes,
+// so the message's bytes must not count as progress of the session.
 func (e *endpoint) heardWatch(message proto.Message) {
 	const framing = 64 // of gRPC, HTTP/2 and TLS
 	if e.proxied.Load() {

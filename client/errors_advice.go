@@ -8,7 +8,8 @@ import (
 	"raftboard/internal/errors/hint"
 )
 
-// adviseOnRefusal gives a strict client the next step for two refusals of a first write, whose own hints name none.
+// adviseOnRefusal adds advice to two refusals that a new program often meets: an undeclared namespace, and a misused version.
+// The board's own hints do not say what to do about them. Only a strict client gets this advice.
 func adviseOnRefusal(err error) {
 	refused, ok := errors.AsType[*Error](err)
 	if !ok {

@@ -15,7 +15,8 @@ const (
 	exportSumBytes   = len(`,"sum":"00000000"}`)
 )
 
-// splitExportLine returns the members of a line. If it has the form in which an entry is written, its value comes apart.
+// splitExportLine returns the JSON members of one line of an export. If the line is an entry in the form that Export writes,
+// its value is returned separately and is not among the members.
 func splitExportLine(text []byte) (members map[string]json.RawMessage, value []byte, err error) {
 	before, quoted, found := bytes.Cut(text[:max(len(text)-exportSumBytes, 0)], []byte(exportValueStart))
 	if found && bytes.HasPrefix(before, []byte(`{"entry":`)) {

@@ -17,6 +17,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file downloads the input files of a job, and handles transfers that fail through no fault of the item, as when
+// the store is down. Such a failure is called blameless. It postpones the item, and uses no attempt.
+
 // HasAttachments tells whether the item or the results of its prerequisites may have files. It asks nobody.
 func (l *Lease) HasAttachments() bool { return l.claimed.GetHasAttachments() }
 
@@ -89,8 +92,8 @@ func (l *Lease) downloadInput(ctx context.Context, row *wirepb.AttachmentsRow, f
 // timeToPostpone is how long before its time limit an attempt stops waiting for its files.
 const timeToPostpone = 2 * time.Second
 
-// moveFiles repeats move while it fails through no fault of the item, until it has got no further for as long as patience.
-// That time begins anew with each failure that waitsOut accepts.
+// moveFiles calls move again after each blameless failure, and gives up when the files have made no progress for
+// the time patience. That time begins anew with each failure for which waitsOut returns true.
 func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut func(error) bool, opts TransferOptions, move func(context.Context, TransferOptions) error) error {
 	ctx, stop := context.WithCancel(work)
 	defer stop()
@@ -114,7 +117,8 @@ func (l *Lease) moveFiles(work context.Context, patience time.Duration, waitsOut
 	if deadline, has := work.Deadline(); has {
 		left = min(left, time.Until(deadline))
 	}
-	// A sound transfer that is too slow must meet the time limit, or its item would come back for ever.
+	// Shortly before the time limit, a failing or stalled transfer is stopped, which postpones the item. One that is only
+	// too slow must run into the limit and use an attempt, or its item would come back for ever.
 	defer time.AfterFunc(left-min(timeToPostpone, left/4), func() {
 		if failed.Load() || time.Since(*movedAt.Load()) > min(transferSilence, max(left/2, time.Second)) {
 			stop()
@@ -158,7 +162,8 @@ type blamelessError struct{ error }
 
 func (e blamelessError) Unwrap() error { return e.error }
 
-// blameless leaves out a full board unless a transfer has met it, because any write can.
+// blameless tells whether an error says nothing against the item. A full board counts only if moveFiles has marked it,
+// because any write of the job can meet a full board.
 func blameless(err error) bool {
 	if _, permanent := errors.AsType[permanentError](err); permanent || err == nil {
 		return false
@@ -176,15 +181,16 @@ type fileOutage struct {
 	wasted       time.Duration // by the attempts that it has ended
 }
 
-// lasts tells whether attempts have waited in vain, and the last of their items is still postponed.
+// lasts tells whether the outage has already cost attempts leastPatience, and its latest item is still postponed.
 func (o *fileOutage) lasts() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.wasted >= leastPatience && time.Now().Before(o.until)
 }
 
-// add counts an attempt, and says for how long to postpone its item. That outlasts all such attempts so far, or the
-// items would take turns at the head of the queue, and the worker would never reach those without files.
+// add counts an attempt that the outage has ended, and says for how long to postpone its item. The delay grows with the
+// time that such attempts have taken. Otherwise the postponed items would take turns at the head of the queue,
+// and the worker would never reach the items without files.
 func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -198,7 +204,7 @@ func (o *fileOutage) add(grantedAt time.Time) (delay time.Duration, begins bool)
 	return delay, begins
 }
 
-// postponeIfBlameless makes a blameless failure postpone its item, unless the work function has decided otherwise.
+// postponeIfBlameless wraps a blameless failure so that it postpones its item, unless the work function has decided otherwise.
 func (w *worker) postponeIfBlameless(lease *Lease, err error) error {
 	if _, postpones := errors.AsType[retryAfterError](err); postpones || !blameless(err) || errors.Is(err, ErrStopWork) {
 		return err

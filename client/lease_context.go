@@ -45,14 +45,14 @@ func (l *Lease) lostChannel() chan struct{} {
 	return l.lost
 }
 
-// workWatch lets the leases of a loop go when the context of their work ends. Leases under the same
-// context share one, so a chain of completions and claims watches it only once.
+// workWatch stops renewing a loop's leases when the context with which they were claimed ends. Leases with the same
+// context share one workWatch, so a worker that claims item after item registers with that context only once.
 type workWatch struct {
 	leases int // guarded by Loop.mu
 	stop   func() bool
 }
 
-// follow is called with l.mu held.
+// follow adds a lease to the workWatch of its context. It is called with l.mu held.
 func (l *Loop) follow(lease *Lease) {
 	done := lease.work.Done()
 	if done == nil {
@@ -71,7 +71,7 @@ func (l *Loop) newWorkWatch(work context.Context) *workWatch {
 	l.watches[work.Done()] = f
 	f.stop = context.AfterFunc(work, func() {
 		l.mu.Lock()
-		l.forget(work, f) // a later grant under this context gets a new one, which lets it go at once
+		l.forget(work, f) // a later lease with this context gets a new workWatch, which fires at once
 		held := l.held()
 		l.mu.Unlock()
 		for _, lease := range held {
@@ -83,7 +83,7 @@ func (l *Loop) newWorkWatch(work context.Context) *workWatch {
 	return f
 }
 
-// unfollow is called with l.mu held.
+// unfollow undoes follow, and stops a workWatch that has no lease left. It is called with l.mu held.
 func (l *Loop) unfollow(lease *Lease) {
 	f := lease.watch
 	if f == nil {

@@ -43,7 +43,7 @@ func (l *Loop) Add(ctx context.Context, lease *boardpb.LeaseRef, name string, am
 	return err
 }
 
-// refuseCount remembers a refusal for failureKind, and returns it.
+// refuseCount returns the refusal of a count, and remembers it so that failureKind reports a later failure as a crash.
 func (l *Lease) refuseCount(refusal error) error {
 	l.openLog().NoteRefusedCount()
 	return refusal

@@ -8,10 +8,12 @@ import (
 	"raftboard/internal/worker/diskname"
 )
 
-// otherDiskDelay applies where the board cannot keep the item from its holder: outside a worker, and below feature level 6.
+// otherDiskDelay postpones an item whose files this disk cannot hold. It applies only where the board cannot pass the item
+// to other workers instead: for a holder that is no worker, and below feature level 6.
 const otherDiskDelay = time.Minute
 
-// otherDiskError is a refusal of the names of an item's own files, which a worker on another machine may be able to hold.
+// otherDiskError says that this disk cannot hold the names of an item's files, as with Makefile and makefile on a Mac.
+// A worker on another machine may be able to.
 type otherDiskError struct {
 	refusal error
 	cause   *diskname.Error
@@ -23,7 +25,7 @@ func (e otherDiskError) Error() string {
 
 func (e otherDiskError) Unwrap() error { return e.refusal }
 
-// forOtherDisks marks such a refusal, and returns any other error as it is.
+// forOtherDisks turns a refusal of such names into an otherDiskError, and returns any other error as it is.
 func forOtherDisks(err error) error {
 	if cause, is := errors.AsType[*diskname.Error](err); is && !cause.InTheWay() {
 		return otherDiskError{err, cause}

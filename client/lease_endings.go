@@ -18,7 +18,7 @@ const (
 	endingsEvery = time.Second
 	// endingsAfter is the age below which a lease is not asked about, so that short jobs cost no read.
 	endingsAfter = endingsEvery / 2
-	// endingsPatience lets a read give up on one silent node and ask another.
+	// endingsPatience bounds one read. It is long enough to give up on one silent node and ask another.
 	endingsPatience = firstTry + time.Second
 )
 

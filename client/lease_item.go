@@ -12,8 +12,8 @@ import (
 
 // Input returns the value with which the item was posted, or nil if it was not posted. The value is JSON,
 // so decode it with json.Unmarshal. It is the same as Value, unless a checkpoint or an earlier result has
-// replaced that. Input then reads the posted version, and returns ErrCompacted if the board gave it up below
-// feature level 3. For an item that was posted below feature level 2, the board does not know that version,
+// replaced that. Input then reads the posted version, and returns ErrCompacted if the board dropped it while it
+// was below feature level 3. For an item that was posted below feature level 2, the board does not know that version,
 // and Input is Value.
 func (l *Lease) Input(ctx context.Context) ([]byte, error) {
 	return l.loop.b.InputOf(ctx, l.claimed)
@@ -48,7 +48,7 @@ func (l *Lease) Needs() []*boardpb.Need { return l.claimed.GetNeeds() }
 func (l *Lease) InputNotes() *boardpb.InputNotes { return l.claimed.GetInputNotes() }
 
 // Retried tells who sent the item back, with which note, and what its earlier result was. It is nil
-// if nobody did. The note is another's text, so fence it before a model reads it.
+// if nobody did. The note is another's text, so quote it before a model reads it.
 func (l *Lease) Retried() *boardpb.Retried { return l.claimed.GetRetried() }
 
 // Attempt is the number of this attempt, from 1. Unlike Attempts, it starts again when a done item

@@ -12,6 +12,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A job may succeed while its output files cannot be stored. The client then keeps that output on this machine,
+// and a later attempt uploads it instead of running the job again.
+
 // KeepOptions are the options of [Lease.UploadResult] and [Lease.UploadKept].
 type KeepOptions struct {
 	TransferOptions
@@ -67,7 +70,8 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		return done, false, nil
 	}
 	out.Generation = l.Generation()
-	_ = place.Write(out) // an item lists only its last few attempts, so without this the job may run again after a long outage
+	// An item lists only its last few attempts. With the old generation, continues would fail after a long outage.
+	_ = place.Write(out)
 	if changed, err := l.prerequisitesChanged(ctx, out); survivable(err) || ctx.Err() != nil {
 		return done, true, l.reportKeptOutput(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
 	} else if changed || err != nil { // what cannot be checked may have changed
@@ -91,7 +95,8 @@ func (l *Lease) keptAt(opts KeepOptions) kept.Place {
 	return kept.PlaceOf(l.loop.b.name, l.loop.b.Incarnation(), l.Key(), opts.Kind)
 }
 
-// reportKeptOutput uses the progress, because an attempt that is postponed has no reason of its own.
+// reportKeptOutput adds the place of the kept output to an error. It also puts it into the attempt's progress,
+// because a postponed attempt has no reason of its own.
 func (l *Lease) reportKeptOutput(place kept.Place, cause error) error {
 	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Files())
 	_ = l.Progress(where, nil) // the error says it too
@@ -99,7 +104,7 @@ func (l *Lease) reportKeptOutput(place kept.Place, cause error) error {
 	return &kept.Error{Cause: cause, Where: where}
 }
 
-// task changes with what a job is given.
+// taskHash stands for what the job is given: its input, the note of a retry, and the results of its prerequisites.
 func (l *Lease) taskHash() string {
 	parts := []string{fmt.Sprint(cmp.Or(l.claimed.GetPostedVersion(), l.version)), l.Retried().GetNote()}
 	for _, need := range l.Needs() {
@@ -108,7 +113,8 @@ func (l *Lease) taskHash() string {
 	return kept.Hash(parts...)
 }
 
-// continues tells whether the item lists an attempt, and nobody has completed, cancelled or fenced it since.
+// continues tells whether the item lists the attempt of this generation, and has not been completed, cancelled or
+// released by force since.
 func (l *Lease) continues(generation uint64) bool {
 	for _, p := range l.previous {
 		switch p.EndedBy {

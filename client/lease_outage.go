@@ -8,15 +8,17 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// expiredLocally tells that only this client's clock has ended the lease. After an outage, the board still counts it.
+// expiredLocally tells whether the lease has run out only by this client's clock, because no renewal was answered.
+// After an outage, the board may still accept it.
 func (l *Lease) expiredLocally() bool {
 	e := l.Ended()
 	return e.OwnClock && e.Cause == boardpb.EndedBy_ENDED_BY_EXPIRED
 }
 
-// FinishContext is for handing in work that is over, by steps that the board fences. It ends with ctx, and when the
-// lease is lost. But if the lease has only run out because no node answered, it goes on, even if ctx is the lease's own
-// context. It then renews the lease until the board refuses, or until the worker stops while the cluster is still down.
+// FinishContext is a context for handing in finished work, with writes that the board refuses once the lease is over.
+// It ends with ctx, and when the lease is lost. But if the lease has only run out because no node answered, it goes on,
+// even if ctx is the lease's own context. The client then renews the lease until the board refuses, or until the
+// worker stops while the cluster is still down.
 func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	detached, release := context.WithoutCancel(ctx), func() {}
 	if deadline, has := ctx.Deadline(); has {
@@ -42,7 +44,7 @@ func (l *Lease) FinishContext(ctx context.Context) (context.Context, context.Can
 	return finishing, func() { unhook(); stop(nil); release() }
 }
 
-// renewExpiredLocally returns once the lease must count as lost.
+// renewExpiredLocally keeps renewing a lease that has run out only by this client's clock. It returns once the lease must count as lost.
 func (l *Lease) renewExpiredLocally(ctx context.Context) error {
 	for w := l.loop.worker; l.expiredLocally(); {
 		err := l.renewAlone(ctx)
@@ -57,7 +59,7 @@ func (l *Lease) renewExpiredLocally(ctx context.Context) error {
 	return lossError(l.Ended().Cause)
 }
 
-// lossIn is nil if a renewal was accepted, or may be at the next try.
+// lossIn returns the loss of the lease that a renewal's error shows. It is nil if the renewal was accepted, or a later one may be.
 func lossIn(err error) error {
 	if _, over := overBy(err); over || err != nil && !survivable(err) {
 		return lossError(resultOf(err).GetYourLease().GetCause())

@@ -15,7 +15,7 @@ import (
 const leastPatience = 10 * time.Second
 
 // UploadDir is [Board.UploadDir] for the files of a result; put them into Done.Attachments. While the store is down, or
-// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless others have just done so.
+// the board has no room, it tries again for as long as the attempt had run, and at least 10 s unless other attempts have just waited in vain.
 // Under [Board.Work] it waits for as long as the cluster is down, and without UntilEmpty also until the cluster has a store.
 //
 // Its error postpones the item, as that of [Lease.Download] does. It is Permanent if the cluster cannot take such files,
@@ -24,7 +24,7 @@ func (l *Lease) UploadDir(ctx context.Context, dir string, opts TransferOptions)
 	return l.uploadOutputs(ctx, dir, opts, func() bool { return false })
 }
 
-// uploadOutputs also waits for the store while cannotKeep is true.
+// uploadOutputs is UploadDir. While cannotKeep returns true, this machine has no room to keep the output, so it waits for the store.
 func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOptions, cannotKeep func() bool) ([]*boardpb.Attachment, error) {
 	found, files, err := listFiles(dir)
 	if err == nil && len(files) > 0 {
@@ -56,7 +56,8 @@ func (l *Lease) uploadOutputs(ctx context.Context, dir string, opts TransferOpti
 	return files, nil
 }
 
-// outputWait keeps a worker's slot with a finished job for as long as a further job would only be wasted too.
+// outputWait decides whether a finished job goes on waiting to upload its files. It waits as long as the worker's
+// next job could not store its files either, so that no more work is wasted.
 type outputWait struct {
 	lease             *Lease
 	cannotKeep        func() bool

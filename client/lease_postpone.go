@@ -64,11 +64,13 @@ func ParseRetryAfter(header string, otherwise time.Duration) time.Duration {
 	return otherwise
 }
 
+// retryAfterError is the error of RetryAfter and PauseWorker.
 type retryAfterError struct {
 	delay, pause time.Duration // of the item, and of its worker
 	cause        error
 }
 
+// request words what this error itself asks for, and not what its cause does.
 func (e retryAfterError) request() string {
 	if inner, _ := errors.AsType[retryAfterError](e.cause); e.pause != inner.pause {
 		return leaseinfo.WorkerRests + e.pause.String()
@@ -88,6 +90,7 @@ func (e retryAfterError) Error() string {
 
 func (e retryAfterError) Unwrap() error { return e.cause }
 
+// postpone ends an attempt with the delay or pause that its function asked for. If the board refuses that, the attempt fails.
 func (w *worker) postpone(lease *Lease, later retryAfterError, cause error) Attempt {
 	err := w.insistWithReason(lease, cause, func(ctx context.Context, reason string) (*boardpb.Result, error) {
 		reason = strings.TrimSuffix(strings.TrimSuffix(reason, later.request()), "; ") // the board adds the time itself

@@ -10,13 +10,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// lateAnswers keeps the tries of a call open after the call has moved on.
+// lateAnswers lets a renewal use the answer to a try that the call has already given up on. Such a try stays open
+// in the background, and passes its answer to accept.
 type lateAnswers struct {
 	within time.Duration // how long each try stays open
 	accept func(answer)
 	open   concurrent.Set // the routes on which a try is open
 }
 
+// route is one of the two connections to a node.
 type route struct {
 	to      *endpoint
 	express bool
@@ -25,11 +27,11 @@ type route struct {
 var errAnsweredLate = errors.New("an earlier try was answered")
 
 // renew sends a keepalive or a heartbeat, and passes every answer to accept. Tries are short, so
-// that a dead node costs little of a lease. But a slow node does renew, so an answer that comes
-// within useful still counts, from the time its try was sent, even after renew has returned.
+// that a dead node costs little of a lease. But a slow node does renew, so an answer that is late by less
+// than useful is still accepted, even after renew has returned. It counts from the time when its try was sent.
 //
-// The command has no identity. It can run twice without harm, and it must not wait for room in the
-// window of its loop.
+// The command has no idempotency key or sequence number. It can run twice without harm, and it must not wait behind
+// the other commands of its loop.
 func (b *Board) renew(ctx context.Context, cmd *boardpb.Command, useful time.Duration, accept func(answer) error) error {
 	b.address(ctx, cmd)
 	seen, err := b.beginCall()
@@ -72,7 +74,7 @@ func (e *endpoint) tryAndListen(ctx context.Context, d time.Duration, req reques
 	via, link := route{e, e.expressFor(req) != nil}, e.meter.Begin(0)
 	defer link.End()
 	listen := func() {
-		// The context ends before the try does, so that the node is not blamed a second time.
+		// The context ends before the try does, so that the node's silence is not recorded as a second failure.
 		open := d + req.late.within
 		ctx, cancel := context.WithTimeout(e.c.ctx, open)
 		defer cancel()
@@ -129,8 +131,9 @@ func (b *Board) renewAll(ctx context.Context, part []renewal, useful time.Durati
 	return ok
 }
 
-// needsHeartbeat tells whether a lease must be renewed by itself now: it is in doubt, or it was
-// granted above the floor or claimed again after being let go, and half an interval has passed.
+// needsHeartbeat tells whether a lease needs a renewal of its own now. It does if it may have ended unnoticed. It also does if
+// a keepalive with this floor does not cover it, as when it is newer or was claimed again after being let go, and a sixth
+// of its duration has passed.
 func (l *Lease) needsHeartbeat(floor uint64) bool {
 	return l.inDoubt.Load() || !l.coveredBy(floor) && time.Until(l.Deadline()) <= l.Duration()*5/6
 }

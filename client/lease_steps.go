@@ -56,6 +56,7 @@ func (l *Loop) jobStep(ctx context.Context, ref *boardpb.LeaseRef, name string) 
 	return jobStep{l.stepAttempt(ctx, ref), l, ref, name, nil, gate}
 }
 
+// jobStep is one call of Step.
 type jobStep struct {
 	steps.Attempt
 	loop  *Loop
@@ -67,6 +68,8 @@ type jobStep struct {
 
 type stepFunc = func(context.Context) ([]byte, error)
 
+// run returns the stored result of the step, or runs fn and stores its result. If calls of one name overlap, none may be stored,
+// because a later attempt could not tell whose result it finds.
 func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
 	if err := s.gate.Enter(ctx); err != nil {
 		return nil, fmt.Errorf("the step %q did not begin: %w", s.name, err)
@@ -91,7 +94,7 @@ func (s jobStep) run(ctx context.Context, fn stepFunc) ([]byte, error) {
 	return result, s.forget(ctx) // the value may have arrived after that call had removed the name
 }
 
-// stepSource says what a call's result has to do with the board.
+// stepSource says whether the board has a call's result, and since when.
 type stepSource int
 
 const (
@@ -149,6 +152,7 @@ func (s jobStep) lookUp(ctx context.Context, use steps.Use) (*boardpb.JobStep, e
 	return stored.Steps[0].Step, nil
 }
 
+// reuse returns a stored result. It warns of a result that this very attempt has stored, because the name is then used twice.
 func (s jobStep) reuse(ctx context.Context, stored *boardpb.JobStep, use steps.Use) ([]byte, error) {
 	if use == steps.First && stored.Generation == s.ref.GetGeneration() { // a process with another ledger has stored it
 		use = steps.Repeat
@@ -228,7 +232,7 @@ func (s jobStep) send(ctx context.Context, op *boardpb.StoreSteps) error {
 	})
 }
 
-// insist repeats a call until ctx ends, while its refusal may pass.
+// insist repeats a call until ctx ends, as long as it fails for a temporary reason, such as an outage or a full board.
 func (s jobStep) insist(ctx context.Context, call func() error) error {
 	for n, w := 0, s.loop.worker; ; n++ {
 		err := call()
@@ -257,7 +261,7 @@ func (s jobStep) insist(ctx context.Context, call func() error) error {
 	}
 }
 
-// notStored says why, and what the worker is to do about it.
+// notStored explains why a result was not stored. It marks the error to park the item or stop the worker, if another attempt cannot help.
 func (s jobStep) notStored(cause error) error {
 	if r := resultOf(cause); errors.Is(cause, ErrTooLarge) {
 		cause = &Error{Result: &boardpb.Result{Code: r.Code, Key: r.Key, Got: r.Got, Limit: r.Limit, Message: r.Message,

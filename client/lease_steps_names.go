@@ -11,6 +11,9 @@ import (
 	"raftboard/internal/worker/steps"
 )
 
+// The board finds a step by its name alone, so a name that an attempt uses twice would get the wrong result.
+// Each attempt therefore has a ledger of the names that it has used. This file keeps the ledgers, and handles such repeats.
+
 // stepLedger makes the ledger at its first use, so that a job without steps pays nothing for it.
 func (l *Lease) stepLedger() *steps.Memory {
 	if l.steps.Load() == nil {
@@ -40,7 +43,8 @@ func (l *Lease) warn(text string) {
 	l.loop.worker.warn(l.Key() + ": " + text)
 }
 
-// stepAttempt is for a lease that another process holds. If that is raftboard work, it says whether it is strict.
+// stepAttempt describes an attempt whose lease another process holds. If that process is raftboard work, the
+// environment says whether the worker is strict.
 func (l *Loop) stepAttempt(ctx context.Context, ref *boardpb.LeaseRef) steps.Attempt {
 	if attempt, given := steps.AttemptIn(ctx); given {
 		return attempt
@@ -101,7 +105,7 @@ func (s jobStep) park(ctx context.Context, cause error) error {
 	}))
 }
 
-// forget removes a value that several calls could take for their own in a later attempt.
+// forget removes the stored result of a name whose calls have overlapped. In a later attempt, each would take it for its own.
 func (s jobStep) forget(ctx context.Context) error {
 	if err := s.send(ctx, &boardpb.StoreSteps{Steps: []*boardpb.StepValue{{Name: s.name}}}); err != nil {
 		return fmt.Errorf("the step %q shares its name, and its stored result could not be removed: %w", s.name, err)

@@ -10,6 +10,9 @@ import (
 	"raftboard/internal/worker/steps"
 )
 
+// A step usually begins with a read, which looks for its stored result and checks the lease. This file tells when that
+// read can be left out: the item came without steps, only this process stores any, and the board has just confirmed the lease.
+
 // confirmedFor is how long a grant or a stored step stands in for a read that shows that the lease holds.
 const confirmedFor = 100 * time.Millisecond
 

@@ -32,7 +32,7 @@ func timeToEnd(grant *boardpb.Result) time.Duration {
 	return min(timeLeft(grant), cmp.Or(time.Duration(grant.TimeLimitInMs)*time.Millisecond, math.MaxInt64))
 }
 
-// setLimit follows the board when the holder has claimed its key again.
+// setLimit takes over the new time limit after the holder has claimed its key again.
 func (l *Lease) setLimit(limit time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

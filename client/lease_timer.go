@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Most leases end within wakeCheck of their grant, and a timer for each would be a good part of what an item costs
-// the client. So one timer of the board makes the first check of all that need none sooner.
+// The client checks each lease's deadline with a timer. Most leases end within wakeCheck of their grant, and a timer for
+// each would be a good part of what an item costs. So new leases share one timer of their Board, and only those that
+// outlive it get their own.
 
 // setTimer has expire run after d. Called with l.mu held.
 func (l *Lease) setTimer(d time.Duration) {
@@ -18,7 +19,8 @@ func (l *Lease) setTimer(d time.Duration) {
 	}
 }
 
-// schedule follows a change of the deadline or the limit. Called with l.mu held.
+// schedule adjusts the timer to a new deadline or time limit. A lease gets a timer of its own only if it must be checked
+// before the board's timer fires. Called with l.mu held.
 func (l *Lease) schedule() {
 	if d := l.nextCheck(); d < wakeCheck || l.timer != nil {
 		l.setTimer(d)

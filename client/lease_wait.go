@@ -59,7 +59,7 @@ func (l *Loop) Sleep(ctx context.Context, lease *boardpb.LeaseRef, name string, 
 	return jobWait{l.jobStep(ctx, lease, name)}.sleep(ctx, d)
 }
 
-// jobWait is one call of WaitFor or Sleep. It meets outages and a full board as a step does.
+// jobWait is one call of WaitFor or Sleep. It handles outages and a full board as a step does.
 type jobWait struct{ jobStep }
 
 func (w jobWait) forItems(ctx context.Context, items []string, opts WaitOptions) (got *Waited, err error) {
@@ -129,9 +129,10 @@ func (w jobWait) check(ctx context.Context) error {
 	return w.lease.stepLedger().Failure()
 }
 
-// isInherited tells the loop of the worker that has started this process.
+// isInherited tells whether this is the loop of the worker that has started this process.
 func (l *Loop) isInherited() bool { return l.id == os.Getenv("RAFTBOARD_LOOP") }
 
+// ask sends the wait to the board, which either suspends the job or answers that the wait is over.
 func (w jobWait) ask(ctx context.Context, op *boardpb.WaitFor) (suspended bool, err error) {
 	op.Key, op.Generation, op.Name = w.ref.GetKey(), w.ref.GetGeneration(), w.name
 	// A renewal may find the lease gone, and end ctx, before the answer says why.
@@ -196,7 +197,7 @@ func (l *Lease) waitingAt(name string) Attempt {
 	return Attempt{Key: l.Key(), Number: l.Attempt(), Outcome: AttemptWaiting, Wait: name}
 }
 
-// notBegun says why, and what the worker is to do about it.
+// notBegun explains why a wait did not begin. It marks the error to park the item or stop the worker, if another attempt cannot help.
 func (w jobWait) notBegun(cause error) error {
 	err := fmt.Errorf("the wait %q did not begin: %w", w.name, cause)
 	if featureWaits.refusedWith(CodeOf(cause)) {

@@ -26,7 +26,7 @@ type Waited struct {
 	Failed  []*wirepb.AwaitedRow // the items that are not done
 }
 
-// marksNamed is how many doubtful results of one wait get a warning of their own.
+// marksNamed is how many outdated or invalidated results of one wait get a warning of their own.
 const marksNamed = 10
 
 // results reads a wait that is over.

@@ -22,7 +22,7 @@ func (k *Lock) warnIfShared() {
 	}
 }
 
-// warnIfLost tells that user that work may have gone on without its lock, because Unlock returns no error for that.
+// warnIfLost tells the user of a strict client that work may have gone on without its lock. Unlock returns no error for that.
 func (k *Lock) warnIfLost() {
 	if k.loop.c.cfg.Strict && errors.Is(context.Cause(k.ctx), ErrLost) {
 		slog.Warn("raftboard: a lock was lost before it was unlocked; stop the work when Lock.Context ends", "paths", k.Paths())

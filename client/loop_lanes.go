@@ -26,12 +26,12 @@ type lane struct {
 	// unanswered is set for good once a request got no answer. That request may still arrive, and
 	// only the lane's record on the board keeps it from running.
 	unanswered bool
-	crowded    map[string]bool // the boards that asked for the lane to be forgotten
+	crowded    map[string]bool // the boards that have asked the client to free the lane when it closes
 }
 
 // lanes hands out the idempotency keys of one Client.
 type lanes struct {
-	writing turn // has a place for each write that may hold a lane
+	writing turn // a semaphore that bounds the writes in flight, and so the number of lanes
 
 	mu     sync.Mutex
 	free   []*lane

@@ -7,7 +7,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// PlanArchive reads the next digested messages that can be archived (operator). It changes nothing.
+// PlanArchive reads the next messages that have a digest and so can be archived (operator). It changes nothing.
 // Pass the answer's Step as the next query's After; an answer without a Step ends the plan.
 func (b *Board) PlanArchive(ctx context.Context, q *wirepb.ArchiveQuery, opts ReadOptions) (*wirepb.ArchiveAnswer, Read, error) {
 	if q == nil {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Turns only spare conflicts. The version of each write keeps the value right, so a caller can do without its turn.
+// The callers of Mutate in one process take turns on each key, so that they do not conflict with each other. That only saves
+// retries. The version check of each write keeps the value right, so a caller that waits too long goes on without its turn.
 const (
 	// longestTurn keeps a slow function, or one that mutates its own key, from holding up the others.
 	longestTurn = 5 * time.Second
@@ -18,7 +19,7 @@ const (
 // mutateLines belongs to the process, because callers conflict just as much through several clients.
 var mutateLines keyLines
 
-// keyLines has a line for each key that is being mutated now.
+// keyLines has a queue of callers for each key that is being mutated now.
 type keyLines struct {
 	mu    sync.Mutex
 	lines map[boardKey]*keyLine

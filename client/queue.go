@@ -35,8 +35,9 @@ func (b *Board) QueueWithSums(ctx context.Context, pattern string, opts ReadOpti
 	return queue, at, err
 }
 
-// QueueWithFeeders is Queue, and also counts the unfinished items whose completion makes triggers post items of the pattern.
-// A wait passes 0 at first, and then Feeders.PostedBefore of the last answer, so that later items cannot prolong it.
+// QueueWithFeeders is Queue, and also counts the feeders: unfinished items whose completion makes triggers post items of the pattern.
+// A caller that polls passes 0 as postedBefore at first, and then Feeders.PostedBefore of the last answer, so that later
+// items cannot prolong its wait.
 func (b *Board) QueueWithFeeders(ctx context.Context, pattern string, postedBefore uint64, opts ReadOptions) (*wirepb.QueueAnswer, Read, error) {
 	own := cmp.Or(b.itemIn(ctx, jobKey{}), b.itemIn(ctx, underItemKey{}))
 	queue, at, err := b.readQueue(ctx, &wirepb.QueueQuery{Pattern: pattern, Feeders: &wirepb.FeedersQuery{PostedBefore: postedBefore, UnderItem: own}}, opts)

@@ -89,7 +89,7 @@ func (a ownAnswer) changed() error {
 		hint.New("read it again: {get $key}", a.key))
 }
 
-// afterRace is for an item that has changed during the call. A copy of this call may have been quicker.
+// afterRace handles an item that has changed during the call. If it is done now, a repeat of this call may have answered it.
 func (a ownAnswer) afterRace(ctx context.Context, read *boardpb.Lease) (*boardpb.Result, error) {
 	item, _, err := a.readItem(ctx)
 	if err != nil {
@@ -142,6 +142,7 @@ func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
 	return waits.GetUnawaited(), err
 }
 
+// give claims and completes the item in one transaction. The completion must name the generation that the claim is going to get.
 func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, generation uint64) (res *boardpb.Result, err error) {
 	unchanged := &boardpb.Guard{Test: &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: a.key, Version: version}}}
 	txn := &boardpb.Txn{Guards: []*boardpb.Guard{unchanged}, Ops: []*boardpb.TxnOp{

@@ -34,8 +34,8 @@ type PostAllOptions struct {
 	// Measured learns how well the list fits, before PostAll refuses one that does not. Its error stops
 	// PostAll too. With WaitForRoom nothing is measured.
 	Measured func(Fit) error
-	// Ready gets each batch before it is sent, with the indexes of its items. It returns one or more of the first
-	// ones, with the files that it has uploaded for them. Those that are not posted then come again.
+	// Ready gets each batch before it is sent, with the indexes of its items, so that it can upload and attach their files.
+	// It returns the first items of the batch, at least one. The items that are not posted then come again in the next batch.
 	Ready func(batch []*boardpb.Item, indexes []int) ([]*boardpb.Item, error)
 	// Progress gets the totals after each batch.
 	Progress func(Posted)

@@ -7,6 +7,9 @@ import (
 	"raftboard/internal/keys/keyset"
 )
 
+// An item can come after a pattern, which means after every item that matches it. PostAll must post those first,
+// so this file finds the matches within a list.
+
 func isPattern(entry string) bool { return strings.Contains(entry, "*") }
 
 // afterMatches gives, for each pattern in the after lists, the indexes of the keys that it waits for, in ascending
@@ -23,7 +26,7 @@ func afterMatches(keys *keyset.Set, after func(int) []string) map[string][]int {
 	if len(waiting) == 0 {
 		return nil
 	}
-	// A list may have a last step for each of thousands of groups, so no pattern may try every key.
+	// A list may have a final item for each of thousands of groups, so no pattern may try every key.
 	// Each tries only those that share the rarest of its literal parts.
 	parts := map[string][]int{}
 	for pattern := range waiting {

@@ -14,6 +14,8 @@ import (
 	"raftboard/internal/keys/keyset"
 )
 
+// This file prepares a list for PostAll: it checks the items, puts prerequisites first, and cuts the list into batches.
+
 // The board's limits for items and for one Enqueue.
 const (
 	maxItemNeeds      = 1024 // and as many after entries
@@ -226,7 +228,8 @@ func (l *backlog) refuseCycle(cycle []int, name func(int) string) error {
 		Hint:    "remove one of these " + edges}}}
 }
 
-// id leaves out priorities and delays, so that a second run with other ones still resumes the first.
+// id is the hash under which the board records how far the list has got. It leaves out priorities and delays, so that
+// a second run with other ones still resumes the first.
 func (l *backlog) id() (string, error) {
 	h := sha256.New()
 	var record []byte

@@ -46,7 +46,7 @@ func (b *Board) findParent(ctx context.Context) (*Loop, *posts.Job, error) {
 	return nil, nil, refusePostTo("child", elsewhere, "use the job's own board, or post it as an ordinary item")
 }
 
-// admitPost keeps a wait of the posting job from suspending it before leave is called.
+// admitPost registers a post of a job, so that no wait suspends the job in the middle of it. Call leave after the post.
 func (c *Client) admitPost(ctx context.Context) (leave func(), _ error) {
 	var gate *steps.Gate
 	if item, _ := ctx.Value(jobKey{}).(underItem); item.lease != nil {

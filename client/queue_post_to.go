@@ -105,14 +105,14 @@ func refusePostTo(field, message, hint string) error {
 type namedPost struct {
 	b     *Board
 	queue string
-	first itemname.Name
+	first itemname.Name // of the first item; the others follow from it
 
 	child         bool
 	enclosingStep string // of the job, if the items are children
 
 	loop   *Loop // that holds the lease; nil outside a job
 	lease  *boardpb.LeaseRef
-	step   string // that records the post, or ""
+	step   string // the name of the job's step that records the post, or ""
 	posted bool   // the step says that the board has taken the items
 }
 
@@ -131,7 +131,8 @@ func (b *Board) beginPost(ctx context.Context, to string, count int, opts PostTo
 
 func (p *namedPost) key(index int) string { return p.first.Keys(p.queue)(index) }
 
-// nameInDoubt tells a caller who got no answer which key to look for. Under an idempotency key, an earlier try may have had another.
+// nameInDoubt adds the first key to the error of a post whose outcome is unknown, so that the caller can look for it.
+// It adds none under an idempotency key, because an earlier call may have posted the items under other keys.
 func (p *namedPost) nameInDoubt(ctx context.Context, err error) error {
 	failed, is := errors.AsType[*Error](err)
 	inDoubt := is && failed.Result.GetProposed() == boardpb.Proposed_PROPOSED_UNKNOWN
@@ -161,8 +162,9 @@ func (p *namedPost) enqueue(ctx context.Context, items []*boardpb.Item) (*boardp
 	return requireOK(p.b.Enqueue(ctx, op))
 }
 
-// replay is for an idempotency key that the board knows with other names. It finds those and sends the items under them.
-// The board then gives its first answer again, or still refuses the key if more than the names differ.
+// replay handles a repeat of PostTo under the caller's idempotency key. The repeat has generated new names, so the board has
+// refused it as another command. replay looks up the names of the first call, and sends the items under those.
+// The board then gives its first answer again, or still refuses the idempotency key if more than the names differ.
 func (p *namedPost) replay(ctx context.Context, items []*boardpb.Item, reused error) (*boardpb.Result, error) {
 	// Cancelling a command that does not wait changes nothing, and returns what the board remembers of its answer.
 	recall := &boardpb.WaitCancel{IdempotencyKey: stringFrom(ctx, identityKey)}

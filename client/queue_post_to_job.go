@@ -14,6 +14,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// PostTo generates keys, so a job that runs again would post its items twice. To prevent that, a post from a job records
+// its first generated name as a step of the job's item, where later attempts find it.
+
 // postRecord is the value of a post's step. It is stored before the post, so that a crash cannot lose the name,
 // and again afterwards, so that an item which was done and removed is not taken for one that never arrived.
 type postRecord struct {
@@ -95,8 +98,8 @@ func isDoneUnder(item *wirepb.GetAnswer, lease *boardpb.LeaseRef) bool {
 	return item.GetLease().GetGeneration() == lease.Generation && item.GetLease().GetState() == boardpb.LeaseState_LEASE_STATE_DONE
 }
 
-// leaveDoneJob takes the lease off a post that was refused because its job did not wait for it, and tells whether it did.
-// No later attempt would make up for that post.
+// leaveDoneJob handles a post that was refused because its job had completed without waiting for it. No later attempt would
+// make up for that post, so it becomes an ordinary one, without the lease. leaveDoneJob tells whether that was the case.
 func (p *namedPost) leaveDoneJob(ctx context.Context, refused error) bool {
 	if p.loop == nil || refused == nil || resultOf(refused).Proposed == boardpb.Proposed_PROPOSED_UNKNOWN {
 		return false
@@ -126,7 +129,7 @@ func (p *namedPost) loadOrStore(ctx context.Context) error {
 	return refused
 }
 
-// load also finds out whether the lease still stands.
+// load reads the record of an earlier attempt's post, if there is one. The read fails if the lease is over.
 func (p *namedPost) load(ctx context.Context) (found bool, _ error) {
 	stored, _, err := p.loop.b.Steps(ctx, &wirepb.StepsQuery{Key: p.lease.Key, Generation: p.lease.Generation, Names: []string{p.step}}, ReadOptions{})
 	if len(stored.GetSteps()) == 0 {
@@ -150,7 +153,7 @@ func (p *namedPost) store(ctx context.Context) error {
 	return err
 }
 
-// repeatChildren tells the board that this run has come to a post which an earlier one has made.
+// repeatChildren tells the board that this attempt has reached a post of children which an earlier attempt has made.
 func (p *namedPost) repeatChildren(ctx context.Context, count int) error {
 	if !p.child {
 		return nil

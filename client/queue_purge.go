@@ -14,7 +14,7 @@ type PurgeOptions struct {
 	OlderThan   time.Duration // since the item ended, or since the result was written
 	KeepResults bool          // leave results and partial work that have keys of their own
 	DryRun      bool          // only count
-	Progress    func(Purged)  // gets the totals after each step
+	Progress    func(Purged)  // gets the totals after each command
 }
 
 // Purged counts what Purge removed, or would remove.
@@ -28,8 +28,8 @@ type Purged struct {
 // Purge removes the finished items of a pattern for good. A pattern of owned keys removes those
 // keys alone, even ones that were written for no item; only an operator may do that.
 //
-// Purge works in bounded steps, so other writes go on meanwhile. After an error, Purged counts the
-// steps that were acknowledged, and a second call removes the rest.
+// Purge works in several bounded commands, so other writes go on meanwhile. After an error, Purged counts the
+// commands that were acknowledged, and a second call removes the rest.
 //
 // The caller must be an orchestrator or an operator, and the cluster must be at feature level 2.
 func (b *Board) Purge(ctx context.Context, pattern string, opts PurgeOptions) (Purged, error) {

@@ -36,7 +36,7 @@ func (b *Board) Results(ctx context.Context, pattern string, opts ReadOptions) i
 	}
 }
 
-// WaitForQueue asks instead of watching, because an item that the caller may not even read can leave the queue stuck.
+// WaitForQueue polls instead of watching, because an item that the caller may not even read can leave the queue stuck.
 const (
 	firstQueuePoll = 20 * time.Millisecond
 	lastQueuePoll  = 500 * time.Millisecond
@@ -46,9 +46,9 @@ const (
 
 // WaitForQueue waits until no item of a pattern can finish unless somebody steers it, and the queue is not open.
 // All items are then done, unless the answer counts parked, cancelled or blocked ones. It also waits for the items
-// that triggers owe, and for the feeders that exist now and can run; the answer counts the other feeders. A pattern
-// without items or feeders ends the wait at once. It goes on through outages. If ctx ends first, it returns the
-// context's error with the last answer, which may be nil.
+// that triggers have yet to post, and for the feeders that exist now and can run; see [Board.QueueWithFeeders].
+// The answer counts the other feeders. A pattern without items or feeders ends the wait at once.
+// The wait goes on through outages. If ctx ends first, it returns the context's error with the last answer, which may be nil.
 func (b *Board) WaitForQueue(ctx context.Context, pattern string) (*wirepb.QueueAnswer, error) {
 	return b.WaitForQueueFunc(ctx, pattern, func(*wirepb.QueueAnswer) {})
 }

@@ -62,6 +62,7 @@ func lookUp[V any](in map[completion]V, e *boardpb.Event) (V, bool) {
 	return v, found
 }
 
+// follower is one run of FollowResults. It lists the done items, and then reads the result of each completion that a watch reports.
 type follower struct {
 	b       *Board
 	pattern string

@@ -9,14 +9,14 @@ import (
 )
 
 // Find ranks what the board holds by some words: appended entries, current values, inputs, results, messages and
-// shared files. The snippets are others' text, so fence them before a model reads them. It needs nodes of 0.4.0.
+// shared files. The snippets are others' text, so quote them before a model reads them. It needs nodes of 0.4.0.
 func (b *Board) Find(ctx context.Context, q *wirepb.FindQuery, opts ReadOptions) (*wirepb.FindAnswer, Read, error) {
 	resp, at, err := b.read(ctx, opts, &wirepb.ReadRequest{Query: &wirepb.ReadRequest_Find{Find: cmp.Or(q, &wirepb.FindQuery{})}})
 	return resp.GetFind(), at, err
 }
 
-// isLongRead tells a search, which waits for its turn at the node, or a read that walks a whole board. One try gets all
-// its time, because a second one would lose the turn and the work.
+// isLongRead tells whether a read is a search, which may queue at the node, or walks a whole board. Such a read gets all
+// its time in one try, because a second try would lose its place in that queue and the work done so far.
 func isLongRead(req *wirepb.ReadRequest) bool {
 	return req.GetFind() != nil || req.GetView().GetAbout() != "" || req.GetStats().GetRoom()
 }

@@ -11,6 +11,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file estimates whether a list of items fits on its board and into the cluster's memory budget and disk budget,
+// so that PostAll can refuse a list before it has posted a part of it.
+
 // What the board counts beside the texts of a version, a lease, a need and a file.
 const (
 	versionOverhead    = 128
@@ -34,7 +37,8 @@ type Fit struct {
 	OverBudget bool    // they do not fit into one of the two budgets
 	OverDisk   bool    // that one is the disk budget
 
-	// With OverBudget, this board takes most of that budget among those that the caller may see. It is "" if all are empty.
+	// With OverBudget, LargestBoard is the board that takes most of that budget, among those that the caller may see.
+	// It is "" if all are empty.
 	LargestBoard string
 }
 
@@ -113,7 +117,8 @@ func (c *Client) largestBoard(ctx context.Context, onDisk bool) (name string) {
 	return name
 }
 
-// measure errs on the side of fitting: the board refuses by itself what this lets through.
+// measure compares the unsent items with the room that is left. In doubt it lets them pass, because the board itself
+// refuses what does not fit.
 func (b *Board) measure(ctx context.Context, board *wirepb.DescribeAnswer, list *backlog, unsent []int) (Fit, error) {
 	fit := Fit{BoardBytes: board.GetHead().GetLiveBytes(),
 		BoardLimit: cmp.Or(board.GetHead().GetSettings().GetMaxBoardBytes(), boardpb.DefaultBoardBytes)}

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+// A node announces new members on its open sessions. This file keeps one session open while the client makes no calls.
+
 // The pauses before an idle client opens a session. A client in use has opened its own by then.
 const (
 	idleFirstPause = time.Second
@@ -26,7 +28,8 @@ func (r *router) stayConnected() {
 	}
 }
 
-// keepSession leaves the health of the endpoints alone, so that it never changes where a call goes.
+// keepSession opens a session whenever the client has none. It records no failure of an endpoint, so that it never
+// changes where a call goes.
 func (r *router) keepSession() {
 	defer r.staying.Store(false)
 	var last *session
@@ -93,7 +96,8 @@ func (s *session) wasAnswered() bool {
 	return s.heard
 }
 
-// staysRefused keeps an idle client from showing a revoked token to the nodes again and again.
+// staysRefused tells whether the nodes have refused this session, and the client has no new token. An idle client
+// must not show them a revoked token again and again.
 func (s *session) staysRefused() bool {
 	if s == nil {
 		return false

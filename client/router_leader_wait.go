@@ -5,16 +5,17 @@ import "time"
 // majorityKnownAfter is how soon a node notices that it no longer reaches a majority.
 const majorityKnownAfter = 3 * time.Second
 
-// leaderWait ends a call after Config.NoLeader if nobody leads, and lets one go on whose leader is only slow.
-// The two look alike until the leader's lease has run out, so one try ends early enough for its answer to decide.
+// leaderWait decides how long one call waits for a leader. It ends the call after Config.NoLeader if nobody leads,
+// and lets it go on if the leader is only slow. The two cases look alike until the leader's lease has run out. So one try,
+// the deciding try, is shortened to end with that time, and its answer shows which case it is.
 type leaderWait struct {
-	usual, limit time.Duration // limit is the usual Config.NoLeader plus the delay of a far election
+	usual, limit time.Duration // usual is Config.NoLeader; limit adds the extra time of an election among distant nodes
 	start        time.Time
 	electing     string        // the last node that asked for more than the usual time
 	leaderless   bool          // the call ends when its time is up, because the last try found no leader
 	toldNoLeader bool          // the last node that answered knew no leader
 	shortened    bool          // the deciding try has begun
-	owed         time.Duration // the deciding try's full time, which the next try gets
+	owed         time.Duration // the time that the deciding try would have had, which the next try gets
 }
 
 func (w *leaderWait) left() time.Duration { return w.limit - time.Since(w.start) }
@@ -48,7 +49,7 @@ func (w *leaderWait) fitTry(d time.Duration, req request, until time.Time) (try,
 // note records a failed try. elected says that the client has heard of a new leader meanwhile.
 func (w *leaderWait) note(ans answer, v verdict, elected bool) {
 	w.start = w.start.Add(ans.excused)
-	// An early answer may come from a node that has yet to notice the loss of its majority. One that is cut off
+	// An early answer may come from a node that has yet to notice the loss of its majority. A node that is cut off
 	// says nothing about the others.
 	late := time.Since(w.start) >= min(w.usual*3/4, majorityKnownAfter)
 	asksForTime := ans.electionDelay > 0 && late

@@ -12,6 +12,9 @@ import (
 	"raftboard/internal/network/samecluster"
 )
 
+// Beside the endpoints of its Config, a client uses those that it learns from the cluster or from Config.FindNodes.
+// This file decides which of them are safe to use.
+
 // findAgain bounds how often Config.FindNodes is asked while endpoints fail.
 const findAgain = 100 * time.Millisecond
 
@@ -59,7 +62,7 @@ func (r *router) mayLearn(addr string) bool {
 	return usable(addr) && !foreignLoopback
 }
 
-// leavesMachine looks at the connection, because a host name may stand for this machine.
+// leavesMachine tells whether a connection goes to another machine. The address alone cannot tell, because a host name may stand for this one.
 func leavesMachine(addr string, conn net.Conn) bool {
 	remote, _ := conn.RemoteAddr().(*net.TCPAddr)
 	local, _ := conn.LocalAddr().(*net.TCPAddr)

@@ -9,8 +9,8 @@ import (
 // majoritySearch ends the retries of an operator's call when the cluster has lost its majority.
 // One node's word is not enough for that, because it may be the one that is cut off.
 type majoritySearch struct {
-	advice  *Error      // of a node that reaches no majority
-	useless []*endpoint // they gave that advice, are no members, or could not be reached
+	advice  *Error      // the refusal of a node that reaches no majority, which says what to do
+	useless []*endpoint // the endpoints that gave that refusal, are no members, or could not be reached
 }
 
 // note records a failed try. err is nil if the endpoint was silent.

@@ -6,11 +6,11 @@ import (
 )
 
 // A leader that hangs or has lost its power closes no connection, and the cluster replaces it long before a try is over.
-// So while the leader owes an answer and says nothing, the client asks the other nodes who leads. It leaves only
-// once they name a successor: a leader that is merely slow gets no call twice.
+// So while the leader owes an answer and says nothing, the client asks other nodes, the witnesses, who leads.
+// It gives up the session only once they name a successor, so a leader that is merely slow gets no call twice.
 const (
 	quietAfter = 250 * time.Millisecond
-	askEvery   = 30 * time.Millisecond // at first; later each pause is the askSlower-th part of the silence
+	askEvery   = 30 * time.Millisecond // at first; later each pause is the length of the silence divided by askSlower
 	askSlower  = 12
 )
 
@@ -24,8 +24,8 @@ func (s *session) watchQuiet() {
 	}
 }
 
-// quietFor is for how long the node has owed an answer and said nothing. It owes none to a call that it may hold.
-// Called with s.mu held.
+// quietFor is for how long the node has owed an answer and said nothing. A call that may wait at the node, such as
+// a waiting claim, does not count. Called with s.mu held.
 func (s *session) quietFor() (quiet time.Duration, owes bool) {
 	now := time.Now()
 	for _, x := range s.pending {
@@ -46,7 +46,8 @@ func (s *session) crowded() bool {
 	return false
 }
 
-// lookOut runs on the session's timer for as long as the node owes an answer.
+// lookOut runs on the session's timer for as long as the node owes an answer. It opens the express connection if large
+// values hold calls up, and asks a witness if the node is quiet.
 func (s *session) lookOut() {
 	s.mu.Lock()
 	quiet, owes := s.quietFor()

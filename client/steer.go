@@ -30,7 +30,7 @@ type Selection struct {
 	UpToRev uint64
 	// DryRun only counts.
 	DryRun bool
-	// Progress gets the totals after each step.
+	// Progress gets the totals after each command.
 	Progress func(Steered)
 }
 
@@ -75,11 +75,10 @@ func (o CancelOptions) command(s *boardpb.Selection) *boardpb.Command {
 // Cancel withdraws the selected items that are not done. A holder loses its lease in the same commit, so
 // it can hand in no result.
 //
-// Cancel, Retry and Edit work in bounded steps, so other writes go on meanwhile. From feature level 4 on, the board
-// grants nothing between two steps, and takes them all even if ctx ends, unless a hook must see each.
-// After an error, Steered counts the steps
-// that were acknowledged, and a second call does whatever is left. An orchestrator or an operator may change
-// any item, and others only the items that they posted. The cluster must be at feature level 3.
+// Cancel, Retry and Edit work in bounded parts, so other writes go on meanwhile. From feature level 4 on, the board
+// grants nothing between two parts, and does them all even if ctx ends, unless a hook must see each.
+// After an error, Steered counts the parts that were acknowledged, and a second call does whatever is left.
+// An orchestrator or an operator may change any item, and others only the items that they posted. The cluster must be at feature level 3.
 func (b *Board) Cancel(ctx context.Context, items Selection, opts CancelOptions) (Steered, error) {
 	ctx = partway.Track(ctx)
 	total, err := b.cancelSelected(ctx, items, opts)
@@ -152,9 +151,9 @@ func (b *Board) Edit(ctx context.Context, items Selection, changes Changes) (Ste
 		}
 		return &boardpb.Command{Op: &boardpb.Command_EditItems{EditItems: op}}
 	}
-	// A dry run finds the cycle that only a later step would meet.
+	// A dry run finds the cycle that only a later command would meet.
 	if rewires := changes.Needs != nil || changes.After != nil; rewires && !items.DryRun {
-		// Its steps take the first idempotency keys, so a repeat passes it again, even if the item is held by then.
+		// The dry run takes the first idempotency keys. So a repeat of the call gets its answers again, even if the item is held by then.
 		trial, key := items, stringFrom(ctx, identityKey)
 		trial.DryRun, trial.Progress = true, func(Steered) { key = subkey.Next(key) }
 		if _, err := b.steer(ctx, trial, command); err != nil {
@@ -190,7 +189,7 @@ func (b *Board) checkLaterKeys(ctx context.Context, keys []string, command func(
 	return nil
 }
 
-// steer sends the steps of one operation. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
+// steer sends the commands of one Cancel, Retry or Edit. Their idempotency keys follow from the caller's, so a repeat gives the same totals.
 func (b *Board) steer(ctx context.Context, items Selection, command func(*boardpb.Selection) *boardpb.Command) (total Steered, err error) {
 	ctx = partway.Track(ctx)
 	from, upToRev, rest := "", items.UpToRev, withoutRepeats(items.Keys)

@@ -11,6 +11,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// The children of an item are the items that its job has posted with the option Child. This file cancels them with
+// their parents, and counts those that a cancel leaves behind.
+
 // ChildrenLeftKeys names up to ten of the items that ChildrenLeft counts.
 func (s Steered) ChildrenLeftKeys() []string {
 	return slices.DeleteFunc(s.childrenLeftKeys[:], func(key string) bool { return key == "" })
@@ -28,8 +31,8 @@ func (b *Board) cancelSelected(ctx context.Context, items Selection, opts Cancel
 	return total, err
 }
 
-// cancelChildren goes down from cancelled parents, so that no job can add to a list that has been read.
-// It returns the keys of all the children that it has met.
+// cancelChildren cancels the children of cancelled parents, then their children, and so on. A parent is cancelled before
+// its children are listed, so its job cannot add one afterwards. It returns the keys of all the children that it has met.
 func (b *Board) cancelChildren(ctx context.Context, parents []string, opts CancelOptions, total *Steered) ([]string, error) {
 	ctx = WithIdempotencyKey(ctx, "") // a repeat finds other children
 	met := map[string]bool{}

@@ -12,6 +12,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file has the two forms of the model's tool bb_read that read no key: the trace of a record, and a message.
+
 // tracedRows is one page of a trace.
 const tracedRows = 50
 

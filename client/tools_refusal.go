@@ -43,8 +43,8 @@ func (t toolbox) needsLoop(ctx context.Context, r *boardpb.Result) (*Observation
 			Hint:    "open one loop for each agent, and run all of its tool calls in that loop"}}
 }
 
-// forTheModel tells a refusal that the model's input caused from news about the cluster, the
-// loop or the credential, with which only the host can do something.
+// forTheModel tells whether the model's input has caused a refusal, so that the model should see it. The other refusals
+// concern the cluster, the loop or the credential, and only the program that hosts the model can act on them.
 func forTheModel(e *Error) bool {
 	switch e.Result.Code {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_READ_TIMEOUT, boardpb.Code_CODE_INTERNAL, boardpb.Code_CODE_RESET,

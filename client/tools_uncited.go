@@ -9,6 +9,8 @@ import (
 	"raftboard/internal/model/modeltext"
 )
 
+// A model often names a source in its text, and forgets to cite it. The tools that write then add a note to their answer.
+
 // text has all places where a model may name a source in words.
 func (in writeInput) text() string { return in.Content + " " + in.Summary + " " + in.Source }
 
@@ -23,14 +25,15 @@ func (t toolbox) uncited(ctx context.Context, w modeltext.Written) string {
 	})
 }
 
-// uncitedInItem is uncited for bb_append. If the board has kept an equal item instead, only the citations of that one count.
+// uncitedInItem is uncited for bb_append. If the board has dropped the entry as a duplicate, only the citations of the
+// earlier entry count.
 func (t toolbox) uncitedInItem(ctx context.Context, in writeInput, r *boardpb.Result) string {
 	w := modeltext.Written{Text: in.text(), Cites: in.Cites, Own: fmt.Sprintf("%s@%d", r.Key, r.Version), Mend: modeltext.AppendAgain}
 	if r.DuplicateOf != "" {
-		kept, _, _ := t.b.History(ctx, r.Key, 1, r.Version+1, ReadOptions{})
-		if len(kept.GetEntries()) > 0 {
+		earlier, _, _ := t.b.History(ctx, r.Key, 1, r.Version+1, ReadOptions{})
+		if len(earlier.GetEntries()) > 0 {
 			w.Text += " " + strings.Join(in.Cites, " ")
-			w.Cites = kept.Entries[0].Cites
+			w.Cites = earlier.Entries[0].Cites
 		}
 	}
 	return t.uncited(ctx, w)

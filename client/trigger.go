@@ -54,6 +54,7 @@ func (b *Board) TriggerWarning(ctx context.Context, name string) (string, error)
 // Depth is how many triggers in a row led to the item. It is 0 for ordinary work.
 func (l *Lease) Depth() int { return int(l.claimed.GetDepth()) }
 
+// The keys under which a context names an item: underItemKey for UnderItem, and jobKey for InJob.
 type (
 	underItemKey struct{}
 	jobKey       struct{}
@@ -72,14 +73,15 @@ func UnderItem(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, underItemKey{}, underItem{key: key})
 }
 
-// InJob says that the calls made with ctx come from the job of an item. A wait then leaves that item out of its feeders,
+// InJob says that the calls made with ctx come from the job of an item. A wait for a queue then does not wait for that item,
 // and whoever posted it may cancel what the job enqueues. The context of a [Lease] says so already. Unlike [UnderItem],
 // it is safe at every feature level.
 func InJob(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, jobKey{}, underItem{key: key})
 }
 
-// namesItsJob tells the commands for which the board must know the job: it notes an item's parent, and counts the rounds of a review.
+// namesItsJob tells whether the board must know which job sends a command. It uses that to note the parent of a
+// posted item, and to count the rounds of a review.
 func namesItsJob(cmd *boardpb.Command) bool {
 	switch cmd.Op.(type) {
 	case *boardpb.Command_Enqueue, *boardpb.Command_RetryItems, *boardpb.Command_Reopen, *boardpb.Command_Unpark:
@@ -102,7 +104,8 @@ func (b *Board) isSameBoard(other *Board) bool {
 	return other.name == b.name && (b.Incarnation() == "" || b.Incarnation() == other.Incarnation())
 }
 
-// underLeases names the shallowest of some items, as the board does for a loop that holds several.
+// underLeases returns the context of a job that holds these leases. For the depth of triggers it names the item with
+// the least depth, as the board does for a loop that holds several.
 func underLeases(ctx context.Context, leases ...*Lease) context.Context {
 	first := leases[0]
 	for _, l := range leases {

@@ -42,8 +42,7 @@ const (
 	AttemptWaiting   AttemptOutcome = "waiting"    // a wait or sleep has suspended the job, and the attempt does not count
 )
 
-// closingTime bounds the last word about an item whose work is over: long enough to sit
-// out an election several times over.
+// closingTime bounds the command that ends a lease after its work is over. It is long enough for several elections.
 const closingTime = time.Minute
 
 // Finish ends the work on an item as Board.Work does when its function returns done and failure. It
@@ -59,6 +58,8 @@ func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter
 	return ended.Outcome, res, err
 }
 
+// finishAttempt is Finish without sending the rest of the log. It borrows the code of Board.Work through a worker
+// that has stopped claiming.
 func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, retryAfter time.Duration) (ended Attempt, res *boardpb.Result, err error) {
 	l.finishing.Store(true)
 	defer l.finishing.Store(false)
@@ -69,8 +70,9 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	key := stringFrom(ctx, identityKey)
 	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
-		// The board remembers a refusal too, so the command that follows needs another key; FinishBatch uses those of
-		// subkey.Next. A reused key stays, because no item may be failed for that refusal.
+		// The board remembers a refusal too, so the command that follows needs another idempotency key. It branches off,
+		// because FinishBatch uses the keys of subkey.Next. If the key itself was refused as reused, it stays, so that
+		// the next command is refused too: the item must not be failed for the caller's mistake.
 		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
 			key = subkey.Branch(key, "refused")
 			w.working = WithIdempotencyKey(ctx, key)
@@ -116,7 +118,8 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	return w.complete(holding, lease, done)
 }
 
-// endIfCancelledOrOverdue ends an attempt that was cancelled or ran out of time. Its function's error then only adds words.
+// endIfCancelledOrOverdue ends an attempt that was cancelled or ran out of time. The function's error then cannot
+// change the outcome, and only adds to the reason.
 func (w *worker) endIfCancelledOrOverdue(lease *Lease, err error) (_ Attempt, over bool) {
 	switch e := lease.Ended(); {
 	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock: // the board may take another second
@@ -203,6 +206,7 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	return w.fail(lease, failkind.Check(fmt.Errorf("the board refused the result: %w", err)))
 }
 
+// fail ends an attempt as failed. It parks the item if the error is permanent or this was the last attempt.
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	var notParked error
 	last := w.isLast(lease)
@@ -277,7 +281,7 @@ func (w *worker) giveBack(lease *Lease, cause error) Attempt {
 	return lease.attemptWith(AttemptGivenBack, cause)
 }
 
-// insist repeats a command that ends a lease, while the lease lives and the refusal may pass.
+// insist repeats a command that ends a lease, as long as the lease lives and the command fails for a temporary reason.
 // Giving up earlier would throw finished work away.
 func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Result, error)) error {
 	for n := 0; ; n++ {

@@ -10,6 +10,8 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
+// This file decides when a worker parks an item: at once after a permanent error, or at the worker's limit of attempts.
+
 // Permanent marks the error of a work function that would fail in the same way again. Board.Work then
 // parks the item at once, whatever attempts it has left.
 func Permanent(err error) error {
@@ -73,7 +75,8 @@ func (w *worker) mayBeLast(lease *Lease) bool {
 	return w.opts.RetryFor > 0 || w.isLast(lease)
 }
 
-// ignoresClaimLimit tells whether the limit of the claim must not park the item of a release.
+// ignoresClaimLimit tells whether a release must not park its item, although the claim's attempt limit is reached.
+// A worker's limit is only for failures.
 func (l *Loop) ignoresClaimLimit(op *boardpb.Release) bool {
 	return op.IgnoreClaimLimit || l.onLastTry(op)
 }

@@ -44,8 +44,8 @@ func (w *worker) wanted() int {
 
 var errNoResult = errors.New("the work function returned no result for this item of its batch")
 
-// attemptBatch is attempt for the items of one claim. A retried item that came behind others waits for a call of its
-// own. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
+// attemptBatch works on the items of one claim. If a retried item came behind others, it gets a call of its own
+// after theirs. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
 func (w *worker) attemptBatch(leases []*Lease) {
 	if last := len(leases) - 1; last > 0 && endsInRetry(leases) {
 		defer w.attemptTogether(leases[last:]) // after a panic the worker has stopped, so this gives it back

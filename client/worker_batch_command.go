@@ -12,10 +12,13 @@ import (
 	"raftboard/internal/keys/subkey"
 )
 
+// A work batch is one command with many claims, completions, failures and releases. Each is a WorkStep, which this file
+// calls a step; it has nothing to do with Lease.Step. If the board refuses the batch as a whole, its steps go one by one.
+
 // MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.
 const MaxBatch = maxLeases
 
-// maxBatchBytes is a request, less the rest of a work_batch command.
+// maxBatchBytes is the room for the steps of a batch: the largest request, less the rest of the command.
 const maxBatchBytes = 1<<20 - 4<<10
 
 func checkBatchSize(n int) error {
@@ -47,7 +50,7 @@ func (b *Board) DoBatch(ctx context.Context, loop string, steps []*boardpb.WorkS
 	return results
 }
 
-// doPart answers steps that fit into one command, or the first of them if the others must stay unsent.
+// doPart sends steps that fit into one command. It returns fewer results than steps if it had to leave the rest unsent.
 func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps []*boardpb.WorkStep) (results []*boardpb.Result) {
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 		cmd.Loop = cmp.Or(cmd.Loop, loop)

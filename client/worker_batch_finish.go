@@ -66,18 +66,19 @@ func (l *Loop) sendFinishBatch(ctx context.Context, part []*boardpb.WorkStep, re
 	})
 }
 
-// A ticket is the place of one lease in the batch that together sends.
+// A ticket is the place of one lease in the batch that endInOneBatch sends. While a lease has one, Lease.submit puts
+// its command into the ticket instead of sending it, and waits for the answer there.
 type ticket struct {
-	taken    func()            // tells together that step is final
+	taken    func()            // tells endInOneBatch that step is final
 	step     *boardpb.WorkStep // nil if the item needs no command
-	report   *boardpb.Report   // that rides on it
+	report   *boardpb.Report   // the log and counts that go with the step
 	answered chan struct{}
 	ans      answer
 	err      error
 }
 
-// together runs end for all leases side by side, and sends the first command with which each ends its lease
-// as a step of one batch. So every item goes through the same code as a single one, and sends alone whatever
+// endInOneBatch runs end for all leases side by side. It collects the first command with which each ends its lease,
+// and sends those as one work batch. So every item goes through the same code as a single one, and sends alone whatever
 // has to follow, such as the failure after a refused result.
 func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
 	attempts, tickets := make([]Attempt, len(leases)), make([]ticket, len(leases))

@@ -8,9 +8,13 @@ import (
 	"raftboard/internal/system/concurrent"
 )
 
+// A worker has one slot for each job that may run at once, and each slot claims for itself. Of the idle slots, only one
+// waits on the board, and the others wait for its turn. The board may also pass a worker or a slot over: it then has ready
+// items, but leaves them to others, for example after failures, and says when to ask again.
+
 // next claims the next item or batch, and waits if no item is ready.
 func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
-	// The first answer tells the client how large the items are, and so how many claims the link can carry.
+	// Only one slot claims at first. Its answer shows how large the items are, and so how many claims the link can carry.
 	if !concurrent.Closed(w.started) {
 		select {
 		case w.first <- struct{}{}:
@@ -20,7 +24,8 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 			return nil, w.claiming.Err()
 		}
 	}
-	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch.
+	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch,
+	// so this slot then skips its first claim.
 	for yields := w.wanted() > 1 && len(w.waiting) > 0; w.claiming.Err() == nil; yields = false {
 		var pause claimPause
 		if !yields {
@@ -41,7 +46,7 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 		if w.opts.UntilEmpty {
 			concurrent.Notify(w.ranDry)
 		}
-		if pause.ofSlot { // a healthier slot needs the turn to wait
+		if pause.ofSlot { // leave the waiting on the board to a slot that is not passed over
 			return nil, w.b.c.rest(w.claiming, time.Until(pause.until))
 		}
 		select {

@@ -7,6 +7,9 @@ import (
 	"raftboard/internal/network/transfer"
 )
 
+// A worker that stops must still tell the board how its jobs have ended. The contexts here let such calls outlive
+// the worker's own context for a short time.
+
 // outlast returns a context that ends d after its parent, or d from now if the parent has ended.
 func outlast(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
@@ -49,7 +52,7 @@ type closingCalls struct {
 // closingSharedFor is how much of closingTime a call can lose by sharing its context.
 const closingSharedFor = 100 * time.Millisecond
 
-// closingContext is callContext(closingTime).
+// closingContext is callContext(closingTime), but shares one context among the calls of about the same time.
 func (w *worker) closingContext() (context.Context, context.CancelFunc) {
 	if w.noGrace.Load() || w.working.Err() != nil {
 		return w.callContext(closingTime)

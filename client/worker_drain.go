@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// A worker drains when it has been told to stop: it claims nothing more, and lets its running jobs finish.
+// WorkOptions.DrainTimeout bounds that time.
+
 // abortable tells whether the options can stop the functions while their leases live.
 func (w *worker) abortable() bool { return w.opts.Abort != nil || w.opts.DrainTimeout > 0 }
 

@@ -14,6 +14,9 @@ import (
 	"raftboard/internal/worker/workerlimit"
 )
 
+// This file gets the error of a job to the board. A failed attempt stores it as its reason, which is short. An error that
+// is too long for that, or whose attempt does not end as a failure, goes to the attempt's log or progress instead.
+
 const (
 	maxReason = 512     // bytes of valid UTF-8 that a failure may carry
 	maxCause  = 8 << 10 // bytes of an error or a stack in a log, so that the job's own output stays
@@ -70,7 +73,7 @@ func (c *Client) wordsOf(err error) string {
 	return text
 }
 
-// addsNothing tells an error that only repeats what the board knows. One that wraps these has words of its own.
+// addsNothing tells whether an error only repeats what the board knows. An error that wraps such a one has words of its own, and does add something.
 func addsNothing(err error) bool {
 	if later, ok := errors.AsType[retryAfterError](err); ok && later.cause == nil {
 		return err.Error() == later.Error()
@@ -78,7 +81,7 @@ func addsNothing(err error) bool {
 	return slices.Contains([]error{nil, context.Canceled, ErrLost, ErrItemCancelled, ErrTimeLimit, ErrWorkEnded, errNoResult}, err)
 }
 
-// logCause keeps an error that no reason carries whole.
+// logCause writes an error to the attempt's log, for a case in which the reason does not have all of it.
 func (l *Lease) logCause(err error) {
 	if !addsNothing(err) && l.sendsOutput() {
 		words := l.loop.c.wordsOf(err)
@@ -89,7 +92,7 @@ func (l *Lease) logCause(err error) {
 	}
 }
 
-// preserveCause is logCause for an error that no reason carries at all. Where there is no log, the progress has it.
+// preserveCause is logCause for an error that gets into no reason at all. If the attempt has no log, the error goes into its progress.
 func (l *Lease) preserveCause(err error) {
 	l.logCause(err)
 	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork} // the job's own progress says more
@@ -106,6 +109,7 @@ func (w *worker) needsLog(lease *Lease, err error) bool {
 	return w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil
 }
 
+// givesNoReason tells whether the attempt is going to end without a failure that has err as its reason.
 func (w *worker) givesNoReason(lease *Lease, err error) bool {
 	if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock {
 		return false // see overdueWith
@@ -117,7 +121,8 @@ func (w *worker) givesNoReason(lease *Lease, err error) bool {
 	return lease.Context().Err() != nil || w.working.Err() != nil // the lease has ended, or the work is aborted
 }
 
-// overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.
+// overdueWith is the failure of an attempt that ran out of time, and whose function returned err. It keeps only the
+// text of err, so that a Permanent or RetryAfter in err cannot park or postpone the item.
 func (l *Lease) overdueWith(err error) error {
 	switch {
 	case addsNothing(err), err.Error() == ErrTimeLimit.Error():

@@ -68,7 +68,7 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 	}
 }
 
-// generationAfter is that of the attempt which followed the one of a log, or 0.
+// generationAfter returns the generation of the attempt that followed the one whose log this is, or 0.
 func generationAfter(log *wirepb.LogsAnswer) uint64 {
 	for _, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation > log.Generation {

@@ -7,13 +7,13 @@ import (
 	"slices"
 )
 
-// noStoreError marks an attempt that a worker with UntilEmpty has postponed because the cluster has no store.
+// noStoreError marks an attempt that a worker with UntilEmpty has postponed because the cluster has no store for attachments.
 // Only a person can change that, so the worker finishes the other items and then stops.
 type noStoreError struct{ error }
 
 func (e noStoreError) Unwrap() error { return e.error }
 
-// noteNeedOfStore keeps track of the items whose last attempt has ended so. The caller holds w.mu.
+// noteNeedOfStore keeps track of the items whose last attempt has ended with a noStoreError. The caller holds w.mu.
 func (w *worker) noteNeedOfStore(a Attempt) {
 	refusal, needsStore := errors.AsType[noStoreError](a.Err)
 	if !needsStore || a.Outcome != AttemptPostponed {
@@ -26,7 +26,7 @@ func (w *worker) noteNeedOfStore(a Attempt) {
 	w.needStore[a.Key] = refusal.error
 }
 
-// restNeedsStore returns the worker's error once only those items are left, and the ones that they block.
+// restNeedsStore returns the error that stops the worker, once all remaining items need the store or are blocked. Until then it returns nil.
 func (w *worker) restNeedsStore(p WorkProgress) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

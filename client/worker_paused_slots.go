@@ -9,12 +9,13 @@ import (
 // slotWarningsPerMinute keeps the log short in an outage, when every slot pauses.
 const slotWarningsPerMinute = 3
 
-// pausedSlots decides which pauses of a worker's slots get a warning: the first of each slot since its last success.
+// pausedSlots warns when the board pauses a slot, which is one of the jobs that a worker may run at once.
+// Only the first pause of each slot since its last success gets a warning.
 type pausedSlots struct {
 	mu         sync.Mutex
 	paused     map[int]bool
 	minuteEnds time.Time
-	inMinute   int // so many slots have begun to pause
+	inMinute   int // how many slots have begun to pause in this minute
 }
 
 // notePause returns the warning, or "" if there is none.

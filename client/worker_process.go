@@ -14,6 +14,9 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
+// A worker describes itself to the board whenever it opens a loop: its host, its slot and its policy. The board uses that
+// to list workers, and to choose which of them gets an item.
+
 // ThisProcess names the host and the id of this process, for LoopOptions.Process.
 func ThisProcess() *boardpb.Process {
 	host, _ := os.Hostname() // the board takes an empty one
@@ -72,7 +75,8 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 // drainNoticeAfter spares the commits of a worker whose jobs end at once.
 const drainNoticeAfter = 200 * time.Millisecond
 
-// announceDrain tells the board when the worker stops claiming, so that no item waits for it.
+// announceDrain tells the board when the worker stops claiming, so that the board holds no item back for it.
+// It does so by opening and closing a loop whose policy says Draining.
 func (w *worker) announceDrain(ctx context.Context) {
 	select {
 	case <-w.claiming.Done():

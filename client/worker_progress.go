@@ -23,7 +23,7 @@ type WorkProgress struct {
 	Running   uint64
 	Elapsed   time.Duration
 	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
-	// The last report also has its feeders, for which no worker waits.
+	// The last report also counts the feeders of [Board.QueueWithFeeders], for which no worker waits.
 	Queue *wirepb.QueueAnswer
 }
 
@@ -171,13 +171,13 @@ func (e *StuckError) Error() string {
 		}
 		text += "; " + stranded
 	}
-	step := func(status boardpb.ItemStatus, format string) {
+	advise := func(status boardpb.ItemStatus, format string) {
 		if len(keys[status]) > 0 {
 			text += fmt.Sprintf(format, strings.Join(keys[status], ", "))
 		}
 	}
-	step(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry or unpark %s") // below feature level 3 there is only unpark
-	step(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
-	step(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
+	advise(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry or unpark %s") // below feature level 3 there is only unpark
+	advise(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
+	advise(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
 	return text
 }

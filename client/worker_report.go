@@ -17,6 +17,9 @@ import (
 	"raftboard/internal/worker/secrets"
 )
 
+// A report has the new output, progress and counts of attempts. Package joblog collects them, and this file sends them.
+// Where it can, it attaches a report to the command that ends the lease, which saves a commit.
+
 func (b *Board) reporter() *joblog.Reporter {
 	if b.reports.Load() == nil {
 		b.reports.CompareAndSwap(nil, joblog.NewReporter(b.reportLink()))
@@ -28,7 +31,7 @@ func (b *Board) reportLink() joblog.Link {
 	return joblog.Link{Send: b.sendReport, Secrets: b.c.secrets, Start: func(task func(context.Context)) { b.c.start(func() { task(b.c.ctx) }) }}
 }
 
-// secrets does not call Config.TokenFunc, which may be slow, but knows what that gave to the last session.
+// secrets lists the texts to mask. It does not call Config.TokenFunc, which may be slow, but knows the token of the last session.
 func (c *Client) secrets() secrets.List {
 	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current() // what the file held before stays a secret
 	used, _ := c.usedToken.Load().(string)
@@ -49,8 +52,8 @@ func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardp
 	return ans.result, err
 }
 
-// submitLast sends a command that ends the lease, with the rest of the log. That rides only if the cluster
-// is known to take it, so that no result is ever refused for its log. The counts never arrive later than the result.
+// submitLast sends a command that ends the lease, with the rest of the log. It attaches the log only if the cluster
+// is known to accept one, so that no result is ever refused for its log. The counts never arrive later than the result.
 func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	log := l.log.Load()
 	if log == nil {
@@ -70,7 +73,7 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	return ans, err
 }
 
-// attachReport puts as much of a report on a command as can ride. It sends counts ahead that cannot.
+// attachReport puts a report on a command if the cluster accepts that and both fit. Otherwise it sends the report's counts ahead.
 func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
 	if report == nil {
 		return nil
@@ -144,7 +147,7 @@ func (l *Lease) endLog() {
 	}
 }
 
-// flushLogs sends what could not ride on the ends of some leases, because the process may exit next. A worker leaves that to
+// flushLogs sends what is left of the logs of ended leases, because the process may exit next. A worker leaves that to
 // its next report. If the board does not answer, the attempts have ended all the same, and the client keeps trying.
 func (l *Loop) flushLogs(ctx context.Context, leases ...*Lease) {
 	var logs []*joblog.Log

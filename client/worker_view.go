@@ -8,6 +8,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// strictJobKey finds the lease in the context of a strict worker's job, so that Board.View knows which job asks.
 type strictJobKey struct{}
 
 func (w *worker) withStrictJob(ctx context.Context, lease *Lease) context.Context {

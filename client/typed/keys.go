@@ -49,7 +49,7 @@ func Get[T any](ctx context.Context, b *Board, keyOrRef string) (Entry[T], error
 	return entry, err
 }
 
-// entry gives only the entry and its mark for a ref.
+// entry reads a key or a ref. For a ref, the answer has only the entry and its mark, which says whether it was invalidated.
 func (b *Board) entry(ctx context.Context, keyOrRef string) (*wirepb.GetAnswer, error) {
 	key, number, _ := strings.Cut(keyOrRef, "@")
 	version, err := strconv.ParseUint(number, 10, 63)
@@ -124,7 +124,7 @@ type SearchOptions struct {
 type Hit struct {
 	Ref, Key, Author, Source string
 
-	Snippet    string // the best passage; somebody else wrote it, so fence it before a model reads it
+	Snippet    string // the best passage; somebody else wrote it, so quote it before a model reads it
 	Score      float64
 	Warning    string // set if it was invalidated, or rests on something that was
 	Superseded bool   // a later value or message has replaced it

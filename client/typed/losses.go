@@ -7,6 +7,8 @@ import (
 	"raftboard/client/typed/internal/roundtrip"
 )
 
+// encoding/json drops some parts of a value without an error, such as unexported fields. This file reports such losses.
+
 func notKept(what string, loss *roundtrip.Loss) error {
 	return fmt.Errorf("JSON does not keep all of %s: %w", what, loss)
 }

@@ -14,6 +14,8 @@ import (
 	"raftboard/internal/errors/nextstep"
 )
 
+// This file rewrites the hints of refused keys, so that they name this package's functions and the command that adds a namespace.
+
 // keyUse is the mode that a call expects of a key, and the command that writes such a key.
 type keyUse struct{ mode, verb string }
 

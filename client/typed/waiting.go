@@ -15,6 +15,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// This file logs why a call waits for long or finds less than its caller may expect, so that a program does not seem to hang.
+
 const (
 	defaultQuietWait = 10 * time.Second
 	waitNoteEvery    = time.Minute

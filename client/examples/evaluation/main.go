@@ -40,8 +40,8 @@ func host(ctx context.Context, h *harness.Host) (harness.Verdict, error) {
 	defer server.Close()
 	defer server.CloseClientConnections() // Close would wait for the requests that hang
 	r.url = server.URL
-	for _, step := range []func(context.Context) error{r.begin, r.interrupt, r.retry, r.finish} {
-		if err := step(ctx); err != nil {
+	for _, stage := range []func(context.Context) error{r.begin, r.interrupt, r.retry, r.finish} {
+		if err := stage(ctx); err != nil {
 			return harness.Verdict{}, err
 		}
 	}
@@ -49,7 +49,7 @@ func host(ctx context.Context, h *harness.Host) (harness.Verdict, error) {
 	return judge(ctx, h)
 }
 
-// run is one evaluation. Its methods are the steps.
+// run is one evaluation. Its methods are the stages.
 type run struct {
 	h        *harness.Host
 	provider *provider

@@ -31,7 +31,7 @@ func main() {
 	harness.Main(harness.Example{Name: "research", Member: member, Host: host, Dir: "docs"})
 }
 
-// run is one piece of research. Its methods are the steps.
+// run is one piece of research. Its methods are the stages.
 type run struct {
 	h        *harness.Host
 	passages []passage // what the host finds when it reads the files alone
@@ -42,8 +42,8 @@ type run struct {
 
 func host(ctx context.Context, h *harness.Host) (harness.Verdict, error) {
 	r := &run{h: h}
-	for _, step := range []func(context.Context) error{r.prepare, r.scout, r.summarize, r.review, r.repair} {
-		if err := step(ctx); err != nil {
+	for _, stage := range []func(context.Context) error{r.prepare, r.scout, r.summarize, r.review, r.repair} {
+		if err := stage(ctx); err != nil {
 			return harness.Verdict{}, err
 		}
 	}

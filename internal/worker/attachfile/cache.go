@@ -18,7 +18,8 @@ const (
 	diskShare = 4   // the cache takes at most this fraction of the free space
 )
 
-// Cache is ready for use. A nil one keeps nothing.
+// Cache keeps downloaded files by their SHA-256, and drops the least recently used when it is full.
+// The zero value is ready for use, and a nil Cache keeps nothing.
 type Cache struct {
 	mu      sync.Mutex
 	entries []*entry // the one that was used last is at the end
@@ -32,8 +33,8 @@ type entry struct {
 	file   *os.File      // nil until a download has succeeded
 }
 
-// Fill writes a content to the empty file out, which must be readable too. Download does that if the cache cannot,
-// and must check the hash. Callers that want the same content meanwhile wait for it.
+// Fill writes the content with this hash to the empty file out, which must be readable too. If the cache lacks it, Fill calls
+// download, which must write to out and check the hash. Callers that want the same content meanwhile wait for it.
 func (c *Cache) Fill(ctx context.Context, out *os.File, sha256 string, size uint64, download func() error) error {
 	e := c.use(sha256, size)
 	if e == nil {
@@ -120,7 +121,8 @@ func (c *Cache) Clear() {
 	}
 }
 
-// namelessCopy returns nil if the disk does not take one. That only costs another download.
+// namelessCopy copies a file to one that is open but already removed, so that it goes with the process.
+// It returns nil if that fails, which only costs another download.
 func namelessCopy(from *os.File) *os.File {
 	temp, err := os.OpenRoot(os.TempDir()) // on Windows, only a file that a Root has opened can be removed while it is open
 	if err != nil {

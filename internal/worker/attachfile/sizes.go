@@ -9,7 +9,8 @@ import (
 	"raftboard/internal/format/units"
 )
 
-// CheckSizes refuses files that are too large for one version, beside those that it keeps. Otherwise it returns nil.
+// CheckSizes refuses files that are too large for one version of a key, together with the attachments that this version
+// keeps from the last. Otherwise it returns nil.
 func CheckSizes(settings *boardpb.BoardSettings, files []File, kept ...*boardpb.Attachment) *boardpb.Result {
 	total := uint64(0)
 	for _, f := range kept {

@@ -22,7 +22,7 @@ type File struct {
 	Path, Name string
 	Size       uint64
 
-	dir, below string // if it was found in a directory: the path of its content, without links
+	dir, below string // if Walk found it in a directory: that directory, and the path from there with links resolved
 }
 
 // Open cannot leave the directory in which the file was found, whatever has been put there since. It does not wait
@@ -40,8 +40,9 @@ func (f File) Open() (*os.File, error) {
 	return root.OpenFile(f.below, readNow, 0)
 }
 
-// Walk returns a file under the name top, or the files of a directory below that name, which may be "". A link inside
-// the directory stands for its target if that is inside too. Any other could send a file that nobody meant to share.
+// Walk lists what to attach for the path local. A file gets the name top, and the files of a directory get names below top,
+// which may be "". A link in the directory stands for its target if that is inside too. Any other link is refused,
+// because it could send a file that nobody meant to share. asError turns a refusal into the caller's kind of error.
 func Walk(local, top string, asError func(*boardpb.Result) error) ([]File, error) {
 	w, first := &walker{top: top, asError: asError}, File{Path: local, Name: top}
 	info, err := os.Stat(local)

@@ -89,6 +89,7 @@ func clash(name, other string) error {
 	return &Error{boardpb.DiskLimit_DISK_LIMIT_UNICODE, name, other}
 }
 
+// takesForOne tries out, in a temporary directory, whether the disk treats two names as the same.
 func (s *Set) takesForOne(name, other string) (bool, error) {
 	if err := os.MkdirAll(s.dir, 0o777); err != nil {
 		return false, err

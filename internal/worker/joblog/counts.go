@@ -37,7 +37,7 @@ func (l *Log) Take(total *boardpb.Count) error {
 	return l.changeCounts(func(t Tally) { t[total.Name] = total })
 }
 
-// Doubt is [Tally.Doubt], but speaks only once for each name.
+// Doubt is [Tally.Doubt], but returns a warning only once for each name.
 func (l *Log) Doubt(name string, total float64, amidSteps bool) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,7 +9,10 @@ import (
 	"raftboard/internal/fsm/logtail"
 )
 
-// Log is what one attempt has to tell. It is safe for concurrent use.
+// Log holds the output, progress and counts of one attempt until the board has them. It is safe for concurrent use.
+//
+// Each change raises changes, and delivered follows when the board acknowledges a report. While the two differ, the Reporter
+// lists the log. Progress, counts and the link to a shared log are called the details.
 type Log struct {
 	r          *Reporter
 	owner      any
@@ -19,23 +22,23 @@ type Log struct {
 	mu sync.Mutex
 	output
 	printedAt    time.Time
-	cause        string
-	pendingCause string // a cause that waits for the board to say whether it keeps output
+	cause        string // why the attempt has ended, as Explain has logged it
+	pendingCause string // a cause that goes into the progress if the board turns out to keep no output
 	ended        bool
-	offered      bool // the board may have some of the output
-	lastSent     bool
-	behindAt     uint64 // the bytes printed when a report last had no room for all; 0: the last one had
+	offered      bool   // the board may have some of the output
+	lastSent     bool   // the board knows that the output is complete
+	behindAt     uint64 // how many bytes were printed when a report last had to leave some out; 0 if the last report had all
 
 	barTimer *time.Timer // runs while the state of a progress bar is held back
-	barBytes int         // of the states that the log has got
-	redrawn  bool        // since the last report
+	barBytes int         // how much the states of progress bars have added to the log
+	redrawn  bool        // a progress bar has changed since the last report
 
 	fromStdout, completed bool // with both, the board has standard output as the result
 
 	// The details are sent whole, and the board keeps those that arrive last.
 	progress   *string
 	counts     Tally
-	shares     *Log
+	shares     *Log   // the log of the batch, which readers see instead of this one
 	details    uint64 // counts their changes
 	newDetails bool
 
@@ -47,7 +50,7 @@ type Log struct {
 	refusal            *boardpb.Result
 }
 
-// changed is called with l.mu held.
+// changed makes sure that the Reporter lists the log. It is called with l.mu held.
 func (l *Log) changed() {
 	if l.changes++; l.waitsSince.IsZero() {
 		l.waitsSince = time.Now()
@@ -73,7 +76,8 @@ func (l *Log) print(stdout bool, p []byte) {
 	}
 	l.stream(stdout).bars.Write(p, func(final []byte) { l.write(stdout, final) })
 	if l.redrawn = l.holdsBars(); l.redrawn && l.barTimer == nil {
-		// The board cannot take a state back. So the pause doubles with each KiB, and a week of them fills half a log.
+		// A state of a bar stays in the log once it is sent. So the pause between two doubles with each KiB of them,
+		// and even a week of redrawing fills only half a log.
 		l.barTimer = time.AfterFunc(interval<<min(l.barBytes>>10, 20), func() {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -116,8 +120,8 @@ func (l *Log) Explain(cause string) {
 	l.print(false, []byte(line))
 }
 
-// Keep puts a cause in front of the progress, which every board stores. If the cause is logged too, that
-// happens only on a board that keeps no output.
+// Keep makes sure that the board gets the cause of the attempt's end, by putting it in front of the progress, which every
+// board stores. If the cause is in the output too, as logged says, that happens only on a board that keeps no output.
 func (l *Log) Keep(cause string, logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -127,7 +131,8 @@ func (l *Log) Keep(cause string, logged bool) {
 	l.detailsChanged()
 }
 
-// settleCause tells whether it has changed the progress. It is called with l.mu held.
+// settleCause moves the pending cause into the progress if logs are off, and otherwise drops it.
+// It tells whether it has changed the progress. It is called with l.mu held.
 func (l *Log) settleCause(logsOff bool) bool {
 	text := l.pendingCause
 	l.pendingCause = ""
@@ -234,12 +239,12 @@ func (l *Log) end() {
 type parcel struct {
 	log              *Log
 	report           *boardpb.AttemptReport // nil if there is nothing to tell
-	changes, details uint64
-	partial          bool
+	changes, details uint64                 // the log's counters when the report was made
+	partial          bool                   // some output had to wait for the next report
 }
 
-// pack makes a report with at most room bytes of the output, which was masked after so many changes.
-// It is called with l.mu held.
+// pack makes a report with at most room bytes of output. completes says that it goes with the item's completion,
+// and changes is the value of l.changes when the output was masked. It is called with l.mu held.
 func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	p := parcel{log: l, changes: changes}
 	isCompleted := completes || l.completed
@@ -280,7 +285,7 @@ func (l *Log) pack(room int, completes bool, changes uint64) parcel {
 	return p
 }
 
-// returned notes whether a parcel is done with, or must be sent again. It is called with l.mu held.
+// returned notes the answer to a parcel. Unless done is true, its content is sent again. It is called with l.mu held.
 func (l *Log) returned(p parcel, done bool) {
 	if p.details != 0 && (!done || p.details != l.details) { // it may also have overtaken newer details
 		l.newDetails = true

@@ -9,21 +9,22 @@ import (
 	"raftboard/internal/worker/secrets"
 )
 
-// output is the end of what an attempt has printed.
+// output is the end of what an attempt has printed. New bytes wait in the raw buffer of their stream. Before a report,
+// mask hides the secrets in them, and moves them to tail.
 type output struct {
 	stdout, stderr stream
 	margin         int               // the length of the longest secret
-	turns          []turn            // the order of the bytes that are not masked yet
+	turns          []turn            // how the two streams alternate in the bytes that are not masked yet
 	tail           []*boardpb.Output // masked
 }
 
-// stream has two kinds of offsets, because a mask is shorter than its secret.
+// stream is standard output or standard error. It has two kinds of offsets, because a mask is shorter than its secret.
 type stream struct {
 	raw            []byte // ends at written, and begins early enough to show a secret that reaches past taken
-	written, taken uint64 // in the bytes of the job
-	end, sent      uint64 // in the bytes of the board
+	written, taken uint64 // how many bytes the job has printed, and how many of them are masked
+	end, sent      uint64 // how many bytes there are after masking, and how many of them the board has
 	midLine        bool
-	bars           redraw.Filter // comes before all of these
+	bars           redraw.Filter // holds back the states of progress bars before they reach raw
 }
 
 // turn says how far one stream had got when the other went on.

@@ -26,7 +26,8 @@ const (
 	mostReportBytes                    = boardpb.MaxReportBytes - 2*boardpb.LogTailBytes // so that one more log always fits
 	leastShare                         = 256
 
-	// Of the ended attempts that wait, the older ones keep only their last words, and the oldest nothing, unless they have counts.
+	// These bound the ended attempts whose logs are still unsent. Beyond maxEndedBytes, the older ones keep only lastWords bytes
+	// of each stream. Beyond maxEnded attempts, the oldest are dropped, unless they have counts.
 	maxEndedBytes, lastWords, maxEnded = 8 << 20, 512, 8192
 )
 
@@ -42,7 +43,7 @@ type Link struct {
 type Reporter struct {
 	link        Link
 	sending     chan struct{} // has one place, and guards reportBytes
-	reportBytes int
+	reportBytes int           // how much output the next report may have
 
 	mu      sync.Mutex // taken after that of a Log
 	waiting map[*Log]bool
@@ -82,7 +83,8 @@ func (r *Reporter) remove(l *Log) {
 	delete(r.waiting, l)
 }
 
-// room returns bytes, or 0 while the board keeps no output. That lapses, because no completion's answer tells of a change.
+// room returns bytes, or 0 if the board has lately said that it keeps no output. That knowledge expires, because
+// the answer to a completion would not tell of a change.
 func (r *Reporter) room(bytes int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,7 +132,7 @@ func (r *Reporter) Flush(ctx context.Context, logs ...*Log) error {
 	return nil
 }
 
-// round sends one report, if any log is due. With goals, those are due that have not delivered so many changes.
+// round sends one report, if any log is due. Flush passes goals: a log is then due until it has delivered that many changes.
 func (r *Reporter) round(ctx context.Context, goals map[*Log]uint64) (anyDue bool, _ error) {
 	select {
 	case r.sending <- struct{}{}:

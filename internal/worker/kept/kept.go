@@ -108,6 +108,7 @@ func makeLinksRelative(dir string) {
 	})
 }
 
+// list returns a hash of the names and sizes of the files below dir, and their total size.
 func list(dir string) (hash string, bytes int64) {
 	var files []string
 	_ = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {

@@ -12,7 +12,8 @@ const (
 	Abandoned = "abandoned" // no worker writes it: the attempt ended in one of the first three stages
 )
 
-// Note is what a worker says of one attempt. Whoever reads it must treat every field as another's text.
+// Note is what a worker says of one attempt. To land is to get the attempt's commit onto the target branch.
+// Whoever reads a Note must treat every field as untrusted text.
 type Note struct {
 	Branch       string   `json:"branch"`
 	Stage        string   `json:"stage"`
@@ -24,7 +25,8 @@ type Note struct {
 	Problem      string   `json:"problem,omitempty"`
 	Ignored      []string `json:"ignored,omitempty"` // new files that Git ignores, in brief
 
-	// With parallel checks, the items behind this one build on Proposed, or pass it if it stands aside. Until then they wait.
+	// With parallel checks, the items that are to land after this one build on the commit Proposed, or go ahead of this item
+	// if Aside is set. Until one of the two is set, they wait.
 	Proposed string `json:"proposed,omitempty"`
 	Aside    bool   `json:"aside,omitempty"`
 
@@ -43,10 +45,10 @@ type Work struct {
 
 	Form      string   `json:"form,omitempty"`       // of finished work that is no plain commit
 	Ignored   []string `json:"ignored,omitempty"`    // of finished work, as in Note
-	Deaths    int      `json:"deaths,omitempty"`     // of workers that held it and ran no command
+	Deaths    int      `json:"deaths,omitempty"`     // how many workers have died while they held it and ran no command
 	Unpushed  bool     `json:"unpushed,omitempty"`   // only its worker's clone has it
 	Refused   bool     `json:"refused,omitempty"`    // by a commit hook that also refuses a commit without it
-	Unusable  int      `json:"unusable,omitempty"`   // for so many attempts in a row
+	Unusable  int      `json:"unusable,omitempty"`   // how many attempts in a row could not use it
 	LostRaces int      `json:"lost_races,omitempty"` // conflicts with other items
 	TakesTurn bool     `json:"takes_turn,omitempty"` // the attempt first reserves the files of the work
 }

@@ -11,7 +11,8 @@ import (
 	"raftboard/internal/fsm/leaseinfo"
 )
 
-// Counter numbers the equal posts of an attempt that runs in this process. The zero value is ready.
+// Counter numbers the equal posts of an attempt that runs in this process, and knows in which step each is made.
+// The zero value is ready.
 type Counter struct {
 	mu    sync.Mutex
 	calls map[string]int
@@ -69,8 +70,9 @@ func (c *Counter) Step(ctx context.Context) string {
 	return cmp.Or(c.steps[id], StepIn(ctx))
 }
 
-// StepOfChildren is for [Job.Step]. A goroutine that a step has started cannot be told from any other, so while a step
-// runs, the board must not count on the job to repeat the post.
+// StepOfChildren is Step for [Job.Step]. The board needs it to know whether a later attempt repeats a post of children.
+// A goroutine that a step has started cannot be told from any other. So while any step runs, a post outside a known
+// step gets leaseinfo.OwnCheckpoint, which says that later attempts may skip it.
 func (c *Counter) StepOfChildren(ctx context.Context) string {
 	step := c.Step(ctx)
 	c.mu.Lock()
@@ -81,7 +83,7 @@ func (c *Counter) StepOfChildren(ctx context.Context) string {
 	return step
 }
 
-// Call is for [Job.Call].
+// Call implements [Job.Call]. It numbers the posts that have the same digest and step.
 func (c *Counter) Call(ctx context.Context, digest string) (string, error) {
 	step := c.Step(ctx)
 	c.mu.Lock()

@@ -25,7 +25,8 @@ type Job struct {
 	Incarnation string // of that board, if the post may be going to another cluster
 	Lease       *boardpb.LeaseRef
 	Loop        string // that got the lease
-	// Call tells the next post with a digest from the attempt's other ones. Without it, posts are not recorded.
+	// Call returns an id for the next post with a digest, which differs from that of every other post of the attempt.
+	// If Call is nil, posts are not recorded.
 	Call func(ctx context.Context, digest string) (string, error)
 	// Step names the step in which the caller runs, or returns "".
 	Step func(ctx context.Context) string
@@ -44,10 +45,12 @@ func JobIn(ctx context.Context) *Job {
 	return job
 }
 
-// handleParts is a constant: the key, the generation and the ids in a lease's handle. The package of handles imports the client.
+// handleParts is a constant: it splits a lease's handle into the key, the generation and the ids. The package that makes
+// handles imports the client, so it cannot be used here.
 var handleParts = lazyregexp.New(`^(.+)\.(\d+)\.([a-z2-7]{29})$`)
 
-// Inherited returns the job that a worker has started this process for, or nil. A batch has none until it names one.
+// Inherited returns the job that a worker has started this process for, or nil. In a batch there is none, and inBatch is true,
+// until the job sets RAFTBOARD_LEASE to the lease of one item.
 func Inherited() (job *Job, inBatch bool) {
 	handle := os.Getenv("RAFTBOARD_LEASE")
 	parts := handleParts.FindStringSubmatch(handle)

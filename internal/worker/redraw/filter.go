@@ -14,10 +14,10 @@ var windowsNewline = []byte("\r\n") // constant: shared, so that such lines make
 // Filter passes output on unchanged until the cursor moves back. It then holds the rows that may be drawn again.
 type Filter struct {
 	rows  [][]byte
-	row   int    // that has the cursor
-	lines int    // that have ended since it last moved up
+	row   int    // the index of the row that has the cursor
+	lines int    // how many lines have ended since the cursor last moved up
 	back  bool   // the next text replaces its row
-	cut   []byte // the start of an escape sequence
+	cut   []byte // the start of an escape sequence whose rest has not come yet
 }
 
 // Last returns a text with only the last state of each row.
@@ -62,7 +62,7 @@ func (f *Filter) Write(p []byte, emit func([]byte)) {
 	}
 }
 
-// controlLength measures the control character or escape sequence that p begins with. It exceeds p if that is cut.
+// controlLength measures the control character or escape sequence that p begins with. If p ends within it, the length exceeds len(p).
 func controlLength(p []byte) int {
 	if p[0] != '\x1b' {
 		return 1
@@ -94,6 +94,7 @@ func (f *Filter) print(text []byte, visible bool, emit func([]byte)) {
 	}
 }
 
+// obey moves the cursor as a terminal would for one control character or ANSI escape sequence.
 func (f *Filter) obey(code []byte, emit func([]byte)) {
 	n := 0
 	for _, digit := range bytes.Trim(code, "\x1b[ABEF") {

@@ -13,6 +13,7 @@ import (
 
 const noReason = "no reason was given"
 
+// hasEnded tells whether the wait is over, because the item is done, parked or cancelled, or does not exist.
 func hasEnded(item *wirepb.ItemResult) bool {
 	switch item.GetStatus() {
 	case boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_PARKED, boardpb.ItemStatus_ITEM_STATUS_CANCELLED:
@@ -43,6 +44,7 @@ func (w *waiter) failureOf(item *wirepb.ItemResult) error {
 	return nil
 }
 
+// setAside is the error for an item that is parked or cancelled.
 func (w *waiter) setAside(status boardpb.ItemStatus, reason string) error {
 	message := fmt.Sprintf("%s is %s: %s", w.key, status.Word(), cmp.Or(reason, noReason))
 	failure := w.refusal(boardpb.Code_CODE_WRONG_STATE, status.Word(), message, howToRetry(w.key, status))
@@ -57,7 +59,7 @@ func howToRetry(key string, status boardpb.ItemStatus) *boardpb.Wording {
 	return hint.New("see its attempts: {why $key}; try it again: {retry $key}", key)
 }
 
-// afterRemoval returns the result that the watch has seen, if there is one.
+// afterRemoval handles an item that was removed before it was read. It returns the result if the watch has seen it.
 func (w *waiter) afterRemoval() (*wirepb.ItemResult, error) {
 	ended, written := w.history.ended, w.history.written
 	if ended.GetKind() != boardpb.Kind_KIND_COMPLETE {

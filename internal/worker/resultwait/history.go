@@ -19,9 +19,10 @@ const watchLag = time.Second
 var watchedKinds = []boardpb.Kind{boardpb.Kind_KIND_SET, boardpb.Kind_KIND_INVALIDATE, boardpb.Kind_KIND_COMPLETE,
 	boardpb.Kind_KIND_PARK, boardpb.Kind_KIND_CANCEL, boardpb.Kind_KIND_REOPEN, boardpb.Kind_KIND_DELETE}
 
-// history is what has happened to the caller's item, up to its removal.
+// history is what the events say has happened to the caller's item, up to its removal. A key can be posted again
+// after its item was removed, so a read alone does not show whose item it has found.
 type history struct {
-	through uint64         // no removal is missing up to this revision
+	through uint64         // the events up to this revision have been seen, or are known to have no removal
 	ended   *boardpb.Event // it was completed, parked or cancelled
 	removed *boardpb.Event
 	written client.Message // its newest value, because keep_done can remove a result before it is read

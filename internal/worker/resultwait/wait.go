@@ -14,8 +14,8 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// lookEvery paces the reads that no event has asked for. They find a parked prerequisite,
-// and the result if the watch's node lags or has no room for it.
+// lookEvery is how often the item is read even without an event. Such a read finds a parked prerequisite, and finds
+// the result if the watch lags or its node has no room for another watch.
 const lookEvery = 3 * time.Second
 
 // Options are those of [For]. The zero value waits in silence until the context ends.
@@ -25,7 +25,7 @@ type Options struct {
 	InJob        bool           // the caller holds a worker's slot
 	FailInOutage bool           // the caller would rather ask another node
 
-	// Waiting hears once of each kind of hindrance, after a few seconds. Field names the kind.
+	// Waiting is called once for each kind of reason why the item does not start, after a few seconds. Field names the kind.
 	Waiting func(*boardpb.Result)
 }
 

@@ -8,8 +8,8 @@ import (
 // Gate keeps the waits of an attempt apart from its steps and posts, so that suspending cuts none of them off.
 // Its zero value is open.
 //
-// A wait shuts it only at a moment when nothing runs. Go cannot tell whether a goroutine works for a running step,
-// so holding a call back any earlier could keep that step from ever ending.
+// A wait shuts the gate only at a moment when no step or post runs, and until then new ones may still enter. A running
+// step may itself be waiting for such a call, on a goroutine that Go cannot tell from any other, and would then never end.
 type Gate struct {
 	mu      sync.Mutex
 	changed chan struct{} // nil while nobody listens

@@ -32,7 +32,7 @@ func WaitInBatch(name string) error {
 	return Final(fmt.Errorf("the wait %q would suspend a whole batch; use a worker that takes one item at a time", name))
 }
 
-// WaitRepeated refuses a wait with which a loop would spin.
+// WaitRepeated refuses a second wait of the same name. It would return at once, so a loop in the job would spin.
 func WaitRepeated(name string) error {
 	return Final(fmt.Errorf("the wait %q is already over in this attempt; put the index of the loop in its name, or postpone the item to poll", name))
 }

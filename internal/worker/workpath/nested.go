@@ -7,7 +7,11 @@ import (
 	"strings"
 )
 
-// countFrom climbs from the nearest top of a path to the one that it counts from, for a caller in the directory base.
+// A path is named from the top directory of its Git work tree. When one work tree lies inside another, this file chooses
+// which top counts. Resolve states the rules.
+
+// countFrom returns the top from which the absolute path full is named, for a caller in the directory base.
+// It begins at top, the nearest one, and climbs outwards.
 func countFrom(top, base, full string) string {
 	home, inTree := topOf(base)
 	if inTree {
@@ -57,6 +61,7 @@ func isSubmodule(outer, top string) bool {
 	return strings.Contains(gitDir(top), ".git/modules/") && !isLinked(top)
 }
 
+// isLinked tells whether `git worktree add` has made this work tree.
 func isLinked(top string) bool { return path.Base(path.Dir(gitDir(top))) == "worktrees" }
 
 // gitDir is where a .git file points, with slashes. It is empty for a .git directory.

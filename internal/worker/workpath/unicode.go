@@ -33,8 +33,8 @@ func composed(path string) string {
 	return path
 }
 
-// Spellings is Composed for finding or ending locks. While the list is shorter than most, it adds the forms in which
-// a client of version 0.3.0 may have locked the same files.
+// Spellings is Composed for finding or ending locks. It adds the other forms in which a client of version 0.3.0 may have
+// locked the same files, as long as the list has fewer than most paths.
 func Spellings(paths []string, most int) []string {
 	all := Composed(paths)
 	for i, path := range paths {

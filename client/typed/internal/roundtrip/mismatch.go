@@ -32,6 +32,7 @@ func Mismatched[T any](text []byte) *Mismatch {
 	return mismatchIn(value, reflect.TypeFor[T](), true)
 }
 
+// mismatchIn compares decoded JSON with a type. whole says that value is all that the input has.
 func mismatchIn(value any, t reflect.Type, whole bool) (found *Mismatch) {
 	if t = pointedAt(t); decodesItself(t) {
 		return nil
@@ -89,6 +90,7 @@ func mismatchInStruct(object map[string]any, t reflect.Type, whole bool) (found 
 
 var separators = strings.NewReplacer("_", "", "-", "") // constant: what two spellings of one name may differ by
 
+// graver prefers a certain mismatch, and otherwise the first. Either may be nil.
 func graver(first, second *Mismatch) *Mismatch {
 	secondIsCertain := second != nil && second.Certain
 	if first == nil || secondIsCertain && !first.Certain {

@@ -7,7 +7,7 @@ import (
 )
 
 // remembering is a value that has the JSON from which it was decoded, as the answers in the SDKs of OpenAI and Anthropic do.
-// Encoding such a value anew garbles its unions, such as the arguments of a tool call.
+// This file calls it an answer. Encoding it anew garbles its unions, such as the arguments of a tool call.
 type remembering interface{ RawJSON() string }
 
 // Original returns the JSON from which a value was decoded. It returns nil if the value does not have it, or has changed since.

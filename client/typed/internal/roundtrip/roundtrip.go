@@ -32,6 +32,7 @@ func Dropped(value any) *Loss {
 // maxDepth ends the walk in a cycle that the encoder has not followed.
 const maxDepth = 1000
 
+// walk compares a value with its decoded copy, part by part.
 type walk struct {
 	decoded bool // otherwise, both sides are the same value
 	// Inside a type that decodes itself, what is hidden and which type an interface holds are its own business.
