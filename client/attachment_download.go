@@ -36,17 +36,17 @@ func (b *Board) DownloadRange(ctx context.Context, ref, name string, offset, len
 	return (&download{b: b, ref: ref, name: name, w: w, offset: uint64(offset), left: uint64(length)}).run(ctx)
 }
 
-// download is what outlasts the legs of one file.
+// download is the state of one file's download. It outlasts a change of the node, so the next node goes on at offset.
 type download struct {
 	b         *Board
 	ref, name string
 	w         io.Writer
 	opts      TransferOptions
 
-	offset, left uint64
+	offset, left uint64 // the next byte to fetch, and how many are still wanted
 	file         *boardpb.Attachment
 	sum          *transfer.Hasher // nil for a part of the file
-	whole        bool
+	whole        bool             // all wanted bytes have been written
 }
 
 func (d *download) request() *wirepb.DownloadRequest {
@@ -59,7 +59,7 @@ func (d *download) run(ctx context.Context) (*boardpb.Attachment, error) {
 		return nil, err
 	}
 	if node, inside := d.b.c.node.(inprocess.Transfers); !inside {
-		err = d.b.carry(ctx, d.b.c.downloads, d.try)
+		err = d.b.runTransfer(ctx, d.b.c.downloads, d.try)
 	} else if res := node.Download(ctx, d.request(), func(m *wirepb.DownloadResponse) error {
 		if err == nil {
 			err = d.take(m)
@@ -101,6 +101,7 @@ func (d *download) try(ctx context.Context, g *leg) error {
 	return err
 }
 
+// take checks one message of a node, and writes its data. A node's first message describes the file.
 func (d *download) take(m *wirepb.DownloadResponse) error {
 	switch {
 	case d.whole, m.Attachment == nil && len(m.Data) == 0:
@@ -118,7 +119,7 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	if d.sum != nil {
 		d.sum.Add(m.Data)
 	}
-	if d.file == nil || n > d.left || n == d.left && d.sum != nil && d.sum.Sum() != d.file.Sha256 {
+	if d.isDamaged(n) {
 		damaged := refuseFile(boardpb.Code_CODE_ATTACHMENT_LOST, "upload the same content again to repair it",
 			"the file %q of %s is damaged: it does not match its SHA-256", d.name, d.ref)
 		damaged.Result.Field = "damaged"
@@ -132,6 +133,15 @@ func (d *download) take(m *wirepb.DownloadResponse) error {
 	d.offset, d.left, d.whole = d.offset+n, d.left-n, n == d.left
 	d.opts.progress(d.name, int64(d.offset), int64(d.file.Size))
 	return nil
+}
+
+// isDamaged tells whether n more bytes, which are in the sum already, show that this is not the announced file.
+func (d *download) isDamaged(n uint64) bool {
+	if d.file == nil || n > d.left {
+		return true
+	}
+	endsWholeFile := n == d.left && d.sum != nil
+	return endsWholeFile && d.sum.Sum() != d.file.Sha256
 }
 
 func replacedFile(ref, name string) error {

@@ -17,6 +17,9 @@ import (
 	"raftboard/internal/errors/errcode"
 )
 
+// This file has what uploads and downloads share: the limit on parallel transfers, and the retries on other nodes.
+// One try on one node is called a leg; see conn_bulk.go.
+
 // TransferOptions are the options of uploads and downloads.
 type TransferOptions struct {
 	// OnProgress hears how many bytes of a file have arrived. The number never falls, and it reaches total once, when the
@@ -73,26 +76,26 @@ func eachFile(ctx context.Context, files []*boardpb.Attachment, opts TransferOpt
 	return context.Cause(ctx)
 }
 
-// carry runs a transfer of this board, once it has one of the places.
-func (b *Board) carry(ctx context.Context, places turn, try func(context.Context, *leg) error) error {
+// runTransfer runs a transfer of this board once there is a free place in places, which bounds the parallel transfers.
+func (b *Board) runTransfer(ctx context.Context, places turn, try func(context.Context, *leg) error) error {
 	if err := places.take(ctx); err != nil {
 		return err
 	}
 	defer places.give()
-	err := b.c.carry(ctx, try)
+	err := b.c.runTransfer(ctx, try)
 	if errors.Is(err, ErrReset) {
 		b.wasReset()
 	}
 	return err
 }
 
-// carry runs try on one node after the other, until it succeeds, is refused, or has got nowhere for Config.Timeout.
-func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) error) error {
+// runTransfer runs try on one node after the other, until it succeeds, is refused, or has got nowhere for Config.Timeout.
+func (c *Client) runTransfer(ctx context.Context, try func(context.Context, *leg) error) error {
 	if c.node != nil {
 		return errors.New("this transfer needs a gRPC connection")
 	}
-	var unable error // why the nodes in asked cannot do it, although they are well
-	asked := map[*endpoint]int{}
+	var unable error             // why the nodes in asked cannot do it, although they are well
+	asked := map[*endpoint]int{} // how often each node has said that it cannot use the store
 	var failingSince time.Time
 	limits := c.withCallLimits
 	for failures, waits, repeats := 0, 0, 0; ; {
@@ -124,15 +127,14 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 		case errors.Is(err, ErrLimitRequests), errors.Is(err, ErrRateLimited):
 			_ = c.rest(ctx, backoff(waits, 50*time.Millisecond, 2*time.Second))
 			failures, waits = 0, waits+1
-		case g.flowing && repeats < leastTries && errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down":
+		case g.flowing && repeats < leastTries && isStoreDown(err):
 			_ = c.rest(ctx, backoff(repeats, 200*time.Millisecond, time.Second)) // the node keeps no copy of a part, so it cannot repeat one
 			repeats++
-		case errors.Is(err, ErrStoreUnavailable), errors.Is(err, ErrNotActive):
+		case errors.Is(err, ErrStoreUnavailable), featureAttachments.missingIn(err):
 			if len(asked) == 0 {
 				c.routes.refresh(ep) // a new client knows only the nodes of its Config
 			}
-			// A node that has lost its mount explains why the others miss it. Setup is needed only if all nodes say so.
-			if unable == nil || errcode.NeedsSetup(resultOf(unable)) || resultOf(unable).Field == "not_shared" && !errcode.NeedsSetup(resultOf(err)) {
+			if unable == nil || explainsBetter(resultOf(err), resultOf(unable)) {
 				unable = err
 			}
 			asked[ep]++
@@ -155,14 +157,25 @@ func (c *Client) carry(ctx context.Context, try func(context.Context, *leg) erro
 	}
 }
 
-// notYetAsked is Client.connected for a node that has not refused a transfer, or nil if there is none. A proxy
-// stands for several nodes.
+func isStoreDown(err error) bool {
+	return errors.Is(err, ErrStoreUnavailable) && resultOf(err).Field == "down"
+}
+
+// explainsBetter tells whether the caller should get a later node's refusal instead of an earlier one. Setup is needed only
+// if all nodes say so. A node that has lost its mount explains why the others find the store not shared.
+func explainsBetter(later, earlier *boardpb.Result) bool {
+	return errcode.NeedsSetup(earlier) || earlier.Field == "not_shared" && !errcode.NeedsSetup(later)
+}
+
+// notYetAsked connects to a node that has not refused this transfer, or returns nil if there is none. A proxy
+// stands for several nodes, so it is asked up to leastTries times.
 func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endpoint {
 	for _, ep := range c.routes.healthyBesides(nil) {
 		c.routes.mu.Lock()
 		hopeless := ep.outOfReach()
 		c.routes.mu.Unlock()
-		if hopeless || asked[ep] >= leastTries || asked[ep] > 0 && !ep.proxied.Load() {
+		askedEnough := asked[ep] >= leastTries || asked[ep] > 0 && !ep.proxied.Load()
+		if hopeless || askedEnough {
 			continue
 		}
 		if err := ep.connect(ctx); err == nil && ep.enter() == nil {
@@ -174,6 +187,7 @@ func (c *Client) notYetAsked(ctx context.Context, asked map[*endpoint]int) *endp
 	return nil
 }
 
+// run calls try on the node's connection for files, and ends it if the node hangs.
 func (g *leg) run(ctx context.Context, try func(context.Context, *leg) error) (err error) {
 	e := g.ep
 	if g.bulkLink, err = e.bulk(); err != nil {

@@ -19,7 +19,8 @@ type seenRev struct {
 	rev         uint64
 }
 
-// beginCall returns the revision that the answer must reach, or the error of a handle that has seen one fall.
+// beginCall returns the revision that the answer to a new call must reach. It returns an error if this handle
+// has already seen the revision go back.
 func (b *Board) beginCall() (seenRev, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -29,18 +30,21 @@ func (b *Board) beginCall() (seenRev, error) {
 	return seenRev{b.incarnation, b.rev}, nil
 }
 
-// checkResult compares the answer to a command. A repeat and the end of a wait may name an earlier commit.
+// checkResult checks that the answer to a command is not behind seen. A replayed answer and the end of a wait may name an earlier commit.
 func (b *Board) checkResult(seen seenRev, cmd *boardpb.Command, res *boardpb.Result) error {
-	if res.Rev == 0 || res.Replayed || res.Code == boardpb.Code_CODE_RESET || waitOf(cmd) > 0 {
+	mayBeEarlier := res.Replayed || waitOf(cmd) > 0
+	if res.Rev == 0 || res.Code == boardpb.Code_CODE_RESET || mayBeEarlier {
 		return nil
 	}
 	return b.checkRev(seen, cmd.Incarnation, res.Rev)
 }
 
-// checkRead compares the answer to a read. Only a linearizable read of the present must show the newest revision.
-// A diff shows the revision at which it ends.
+// checkRead checks that the answer to a read is not behind seen. Only a linearizable read of the present must show
+// the newest revision. A diff shows the revision at which it ends.
 func (b *Board) checkRead(seen seenRev, opts ReadOptions, got *wirepb.ReadResponse) error {
-	if opts.Consistency == AtLeast || opts.Consistency == Stale || opts.AtRev != 0 || got.GetDiff() != nil {
+	mayLag := opts.Consistency == AtLeast || opts.Consistency == Stale
+	ofThePast := opts.AtRev != 0 || got.GetDiff() != nil
+	if mayLag || ofThePast {
 		return nil
 	}
 	return b.checkRev(seen, got.Incarnation, got.Rev)
@@ -51,7 +55,9 @@ func (w *Watch) explainRefusal(err error) error {
 	w.mu.Lock()
 	resumed := w.confirmed
 	w.mu.Unlock()
-	if e, ok := errors.AsType[*Error](err); ok && resumed && e.Result.Field == "from_rev" && errors.Is(err, ErrBadRequest) {
+	e, refused := errors.AsType[*Error](err)
+	refusesFromRev := refused && e.Result.Field == "from_rev" && errors.Is(err, ErrBadRequest)
+	if resumed && refusesFromRev {
 		if fell := w.b.checkRev(seenRev{w.b.Incarnation(), w.next - 1}, e.Result.Incarnation, e.Result.Rev); fell != nil {
 			return fell
 		}

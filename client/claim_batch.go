@@ -21,8 +21,8 @@ func (l *Loop) ClaimBatch(ctx context.Context, pattern string, n int, opts Claim
 	return l.claimUpTo(ctx, ctx, opts, batchClaim{op: opts.next(pattern), size: n, retriesAlone: opts.RetriesAlone})
 }
 
-// claimBatch is the claim of a worker. Only the last of its items can be a retried one, and that has others before
-// it only if the claims had to go one by one.
+// claimBatch claims up to n items for a worker. A batch ends at an item that has had an attempt. Such an item
+// usually comes alone, and follows others only if each item needed a command of its own.
 func (l *Loop) claimBatch(ctx, work context.Context, opts ClaimOptions, op *boardpb.ClaimNext, n int) ([]*Lease, *boardpb.Result, error) {
 	return l.claimUpTo(ctx, work, opts, batchClaim{op: op, size: n, retriesAlone: true})
 }
@@ -40,7 +40,7 @@ func (c batchClaim) wantsMore(have []*Lease) bool {
 
 func endsInRetry(leases []*Lease) bool { return len(leases) > 0 && leases[len(leases)-1].Attempt() > 1 }
 
-// steps asks for as many of the missing items as one command can.
+// steps returns the claims of one work batch, for as many of the missing items as fit into a command.
 func (c batchClaim) steps(have int) []*boardpb.WorkStep {
 	op := &boardpb.WorkStep_ClaimNext{ClaimNext: c.op}
 	steps := slices.Repeat([]*boardpb.WorkStep{{Op: op, Joins: c.retriesAlone}}, min(c.size-have, boardpb.MaxWorkSteps))
@@ -50,6 +50,8 @@ func (c batchClaim) steps(have int) []*boardpb.WorkStep {
 	return steps
 }
 
+// claimUpTo takes the items that are ready. If there are none, it waits for one, and then takes those that are ready by then.
+// ctx bounds the call, and work is the parent of the leases' contexts.
 func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchClaim) ([]*Lease, *boardpb.Result, error) {
 	if c.size == 1 {
 		return l.claimAny(ctx, work, opts, claimNextCommand(c.op))
@@ -64,7 +66,8 @@ func (l *Loop) claimUpTo(ctx, work context.Context, opts ClaimOptions, c batchCl
 	}
 	keys := keysFrom(ctx)
 	leases, res, err := l.claimReady(ctx, work, keys, c, nil)
-	if len(leases) == 0 && err == nil && opts.Wait > 0 && passes(res) {
+	nothingReady := len(leases) == 0 && err == nil
+	if nothingReady && opts.Wait > 0 && passes(res) {
 		leases, res, err = l.claimAny(keys.next(ctx), work, ClaimOptions{Wait: opts.Wait}, claimNextCommand(c.op))
 		if len(leases) == 0 {
 			return nil, res, err
@@ -86,7 +89,7 @@ func (l *Loop) claimReady(ctx, work context.Context, keys *keyChain, c batchClai
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) { return l.submit(ctx, work, cmd) }
 	for c.wantsMore(leases) {
 		steps := c.steps(len(leases))
-		ans, err := l.b.sendSteps(keys.next(ctx), steps, send)
+		ans, err := l.b.sendBatch(keys.next(ctx), steps, send)
 		if errors.Is(err, errOneByOne) {
 			break
 		}

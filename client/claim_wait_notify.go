@@ -35,13 +35,16 @@ func (a *awaited) begin(inTheWay *boardpb.Result) {
 	}
 }
 
-// unlessDeleted gives a grant back and refuses the claim, if it waited for a blocked item and got the key
-// without one. The board does so only while the claim waits there, and only from feature level 3 on.
+// unlessDeleted handles a claim that waited for a blocked item which was deleted meanwhile. The board may then grant the
+// bare key, as if it were a lock. unlessDeleted gives that grant back and refuses the claim. The board refuses it by itself
+// only while the claim waits there, and only from feature level 3 on.
 func (a *awaited) unlessDeleted(ctx context.Context, ans answer) answer {
 	first, res := a.first.Load(), ans.result
 	key := first.GetKey()
-	asLock := func(r *boardpb.Result) bool { return r.GetKey() == key && r.GetVersion() == 0 && !r.GetValueGone() }
-	if first.GetField() != "blocked" || res.GetOutcome() != boardpb.Outcome_OUTCOME_OK || !asLock(res) && !slices.ContainsFunc(res.Results, asLock) {
+	hasNoItem := func(r *boardpb.Result) bool { return r.GetKey() == key && r.GetVersion() == 0 && !r.GetValueGone() }
+	grantedAfterBlock := first.GetField() == "blocked" && res.GetOutcome() == boardpb.Outcome_OUTCOME_OK
+	itemIsGone := grantedAfterBlock && (hasNoItem(res) || slices.ContainsFunc(res.Results, hasNoItem))
+	if !itemIsGone {
 		return ans
 	}
 	for i, lease := range ans.leases {

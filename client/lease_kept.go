@@ -12,6 +12,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// A job may succeed while its output files cannot be stored. The client then keeps that output on this machine,
+// and a later attempt uploads it instead of running the job again.
+
 // KeepOptions are the options of [Lease.UploadResult] and [Lease.UploadKept].
 type KeepOptions struct {
 	TransferOptions
@@ -32,12 +35,12 @@ func (l *Lease) UploadResult(ctx context.Context, done Done, dir string, opts Ke
 		w.stop(fmt.Errorf("%w: %s is full of output that could not be stored, so remove what you do not need there", ErrStopWork, kept.Root()))
 	}
 	place := l.keptAt(opts)
-	out := kept.Output{Key: l.Key(), Task: l.task(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
+	out := kept.Output{Key: l.Key(), Task: l.taskHash(), BeganWallMs: l.claimed.GetWallMs(), Generation: l.Generation(),
 		After: l.record(l.Context()).GetAfter(), Result: done.Result, ResultsKey: done.ResultsKey, Cites: done.Cites}
 	if unkept := place.Keep(dir, out); unkept != nil {
 		return done, fmt.Errorf("%w; the output could not be kept on this machine either: %v", err, unkept)
 	}
-	return done, l.sayWhere(place, err)
+	return done, l.reportKeptOutput(place, err)
 }
 
 // UploadKept stores what [Lease.UploadResult] has kept of an earlier attempt on this machine. Call it before the work,
@@ -63,13 +66,14 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 	}
 	place := l.keptAt(opts)
 	out, found := place.Read()
-	if !found || out.Task != l.task() || !l.continues(out.Generation) {
+	if !found || out.Task != l.taskHash() || !l.continues(out.Generation) {
 		return done, false, nil
 	}
 	out.Generation = l.Generation()
-	_ = place.Write(out) // an item lists only its last few attempts, so without this the job may run again after a long outage
+	// An item lists only its last few attempts. With the old generation, continues would fail after a long outage.
+	_ = place.Write(out)
 	if changed, err := l.prerequisitesChanged(ctx, out); survivable(err) || ctx.Err() != nil {
-		return done, true, l.sayWhere(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
+		return done, true, l.reportKeptOutput(place, cmp.Or[error](context.Cause(ctx), blamelessError{err}))
 	} else if changed || err != nil { // what cannot be checked may have changed
 		return done, false, nil
 	}
@@ -84,23 +88,24 @@ func (l *Lease) uploadKept(ctx context.Context, opts KeepOptions) (done Done, fo
 		l.logCause(fmt.Errorf("the job runs again, because its earlier output still cannot be stored: %w", err))
 		return done, false, nil
 	}
-	return done, true, l.sayWhere(place, err)
+	return done, true, l.reportKeptOutput(place, err)
 }
 
 func (l *Lease) keptAt(opts KeepOptions) kept.Place {
 	return kept.PlaceOf(l.loop.b.name, l.loop.b.Incarnation(), l.Key(), opts.Kind)
 }
 
-// sayWhere uses the progress, because an attempt that is postponed has no reason of its own.
-func (l *Lease) sayWhere(place kept.Place, cause error) error {
+// reportKeptOutput adds the place of the kept output to an error. It also puts it into the attempt's progress,
+// because a postponed attempt has no reason of its own.
+func (l *Lease) reportKeptOutput(place kept.Place, cause error) error {
 	where := fmt.Sprintf("the output is kept on %s in %s", ThisProcess().Host, place.Files())
 	_ = l.Progress(where, nil) // the error says it too
 	l.keepsOutput.Store(true)
 	return &kept.Error{Cause: cause, Where: where}
 }
 
-// task changes with what a job is given.
-func (l *Lease) task() string {
+// taskHash stands for what the job is given: its input, the note of a retry, and the results of its prerequisites.
+func (l *Lease) taskHash() string {
 	parts := []string{fmt.Sprint(cmp.Or(l.claimed.GetPostedVersion(), l.version)), l.Retried().GetNote()}
 	for _, need := range l.Needs() {
 		parts = append(parts, need.Key, need.ResultRef)
@@ -108,7 +113,8 @@ func (l *Lease) task() string {
 	return kept.Hash(parts...)
 }
 
-// continues tells whether the item lists an attempt, and nobody has completed, cancelled or fenced it since.
+// continues tells whether the item lists the attempt of this generation, and has not been completed, cancelled or
+// released by force since.
 func (l *Lease) continues(generation uint64) bool {
 	for _, p := range l.previous {
 		switch p.EndedBy {

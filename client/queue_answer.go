@@ -89,7 +89,7 @@ func (a ownAnswer) changed() error {
 		hint.New("read it again: {get $key}", a.key))
 }
 
-// afterRace is for an item that has changed during the call. A copy of this call may have been quicker.
+// afterRace handles an item that has changed during the call. If it is done now, a repeat of this call may have answered it.
 func (a ownAnswer) afterRace(ctx context.Context, read *boardpb.Lease) (*boardpb.Result, error) {
 	item, _, err := a.readItem(ctx)
 	if err != nil {
@@ -136,12 +136,13 @@ func (a ownAnswer) checkItem(item *boardpb.Lease) error {
 // readUnawaited says why no job is going to use the answer, or returns nil.
 func (a ownAnswer) readUnawaited(ctx context.Context) (*boardpb.Result, error) {
 	waits, _, err := a.b.Waits(ctx, &wirepb.WaitsQuery{Key: a.key, Limit: 1}, ReadOptions{})
-	if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster that does not know the query has no waits
+	if featureWaitsQuery.missingIn(err) { // such a cluster has no waits
 		return nil, nil
 	}
 	return waits.GetUnawaited(), err
 }
 
+// give claims and completes the item in one transaction. The completion must name the generation that the claim is going to get.
 func (a ownAnswer) give(ctx context.Context, item *boardpb.Lease, version, generation uint64) (res *boardpb.Result, err error) {
 	unchanged := &boardpb.Guard{Test: &boardpb.Guard_Version{Version: &boardpb.VersionIs{Key: a.key, Version: version}}}
 	txn := &boardpb.Txn{Guards: []*boardpb.Guard{unchanged}, Ops: []*boardpb.TxnOp{

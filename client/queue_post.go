@@ -34,8 +34,8 @@ type PostAllOptions struct {
 	// Measured learns how well the list fits, before PostAll refuses one that does not. Its error stops
 	// PostAll too. With WaitForRoom nothing is measured.
 	Measured func(Fit) error
-	// Ready gets each batch before it is sent, with the indexes of its items. It returns one or more of the first
-	// ones, with the files that it has uploaded for them. Those that are not posted then come again.
+	// Ready gets each batch before it is sent, with the indexes of its items, so that it can upload and attach their files.
+	// It returns the first items of the batch, at least one. The items that are not posted then come again in the next batch.
 	Ready func(batch []*boardpb.Item, indexes []int) ([]*boardpb.Item, error)
 	// Progress gets the totals after each batch.
 	Progress func(Posted)
@@ -147,12 +147,12 @@ func (b *Board) PostFunc(ctx context.Context, count int, item func(index int) (*
 	if opts.Child {
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		err = post(ctx, holder.writes)
-		return total, ofAllSteps(ctx, err)
+		return total, ofAllCommands(ctx, err)
 	}
 	if opts.Afresh && opts.WaitForRoom == 0 && count <= maxEnqueueItems { // a loop would triple the commits of a short list
 		ctx = WithIdempotencyKey(partway.Track(ctx), "")
 		if err := post(ctx, b.writes); CodeOf(err) != boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
-			return total, ofAllSteps(ctx, err)
+			return total, ofAllCommands(ctx, err)
 		}
 	}
 	err = b.withLoop(ctx, "post", func(ctx context.Context, loop *Loop) error { return post(ctx, loop.writes) })
@@ -175,7 +175,7 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		}
 	}
 	unsent := list.order[min(sent, len(list.order)):]
-	belowLevel3 := board.GetRoom() == nil || board.Room.BudgetBytes == nil
+	belowLevel3 := isBelowLevel3(board)
 	for _, i := range unsent {
 		key := list.keys.Key(i)
 		if belowLevel3 && (len(list.after(i)) > 0 || list.assigned[i]) {
@@ -184,7 +184,10 @@ func (b *Board) checkBacklog(ctx context.Context, list *backlog, id string, opts
 		}
 		for n, need := range list.waits[i].entries {
 			after := n >= len(list.needs(i))
-			if _, listed := list.keys.Find(need); listed || found[need] || after && isPattern(need) {
+			if after && isPattern(need) { // a pattern need not match anything yet
+				continue
+			}
+			if _, listed := list.keys.Find(need); listed || found[need] {
 				continue
 			}
 			if found[need], err = b.hasItem(ctx, need); err != nil {

@@ -62,6 +62,7 @@ func lookUp[V any](in map[completion]V, e *boardpb.Event) (V, bool) {
 	return v, found
 }
 
+// follower is one run of FollowResults. It lists the done items, and then reads the result of each completion that a watch reports.
 type follower struct {
 	b       *Board
 	pattern string
@@ -151,7 +152,10 @@ func (f *follower) follow(ctx context.Context, watch *Watch, untilEmpty bool) er
 			return err
 		case untilEmpty && len(events) == 0:
 			_, err := f.count(ctx)
-			if err != nil && !f.outage(ctx, err) || err == nil && !MoreToCome(f.queue) {
+			if err == nil && !MoreToCome(f.queue) {
+				return nil
+			}
+			if err != nil && !f.outage(ctx, err) {
 				return err
 			}
 		}
@@ -173,7 +177,9 @@ func (f *follower) nextEvents(ctx context.Context, watch *Watch) (events []*boar
 		if f.nextRev = max(f.nextRev, m.Rev+1); m.Kind == MessageEvent {
 			events = append(events, m.Event)
 		}
-		if len(events) > 0 && len(watch.rest) == 0 && (len(watch.out) == 0 || len(events) >= maxResultsPage) {
+		endsRevision := len(watch.rest) == 0
+		enough := len(watch.out) == 0 || len(events) >= maxResultsPage // no more have arrived, or one read could not cover more
+		if len(events) > 0 && endsRevision && enough {
 			return events, nil
 		}
 	}
@@ -237,10 +243,10 @@ func (f *follower) read(ctx context.Context, events []*boardpb.Event) (map[compl
 		return nil
 	}
 	err := collect(&wirepb.ResultsQuery{Pattern: f.pattern, Keys: keys})
-	if !errors.Is(err, ErrBadRequest) {
+	if !featureResultsByKeys.missingIn(err) {
 		return items, err
 	}
-	for _, key := range keys { // an older node takes no list of keys
+	for _, key := range keys {
 		if err := collect(&wirepb.ResultsQuery{Pattern: key}); err != nil {
 			return nil, err
 		}

@@ -11,6 +11,9 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
+// The children of an item are the items that its job has posted with the option Child. This file cancels them with
+// their parents, and counts those that a cancel leaves behind.
+
 // ChildrenLeftKeys names up to ten of the items that ChildrenLeft counts.
 func (s Steered) ChildrenLeftKeys() []string {
 	return slices.DeleteFunc(s.childrenLeftKeys[:], func(key string) bool { return key == "" })
@@ -28,8 +31,8 @@ func (b *Board) cancelSelected(ctx context.Context, items Selection, opts Cancel
 	return total, err
 }
 
-// cancelChildren goes down from cancelled parents, so that no job can add to a list that has been read.
-// It returns the keys of all the children that it has met.
+// cancelChildren cancels the children of cancelled parents, then their children, and so on. A parent is cancelled before
+// its children are listed, so its job cannot add one afterwards. It returns the keys of all the children that it has met.
 func (b *Board) cancelChildren(ctx context.Context, parents []string, opts CancelOptions, total *Steered) ([]string, error) {
 	ctx = WithIdempotencyKey(ctx, "") // a repeat finds other children
 	met := map[string]bool{}
@@ -106,7 +109,7 @@ func (b *Board) leftBy(ctx context.Context, parents []string) ([]*wirepb.Awaited
 func (b *Board) listAwaited(ctx context.Context, list wirepb.WaitsQuery_List, key string) (rows []*wirepb.AwaitedRow, _ error) {
 	for after := ""; ; {
 		page, _, err := b.Waits(ctx, &wirepb.WaitsQuery{List: list, Key: key, After: after, WithoutValues: true, WithoutDone: true}, ReadOptions{})
-		if errors.Is(err, ErrNotActive) || errors.Is(err, ErrBadRequest) { // a cluster that does not know the query has no children
+		if featureWaitsQuery.missingIn(err) { // such a cluster has no children
 			return nil, nil
 		}
 		if rows, after = append(rows, page.GetItems()...), page.GetNext(); after == "" {

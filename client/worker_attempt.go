@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
@@ -43,8 +42,7 @@ const (
 	AttemptWaiting   AttemptOutcome = "waiting"    // a wait or sleep has suspended the job, and the attempt does not count
 )
 
-// closingTime bounds the last word about an item whose work is over: long enough to sit
-// out an election several times over.
+// closingTime bounds the command that ends a lease after its work is over. It is long enough for several elections.
 const closingTime = time.Minute
 
 // Finish ends the work on an item as Board.Work does when its function returns done and failure. It
@@ -60,6 +58,8 @@ func (l *Lease) Finish(ctx context.Context, done Done, failure error, retryAfter
 	return ended.Outcome, res, err
 }
 
+// finishAttempt is Finish without sending the rest of the log. It borrows the code of Board.Work through a worker
+// that has stopped claiming.
 func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, retryAfter time.Duration) (ended Attempt, res *boardpb.Result, err error) {
 	l.finishing.Store(true)
 	defer l.finishing.Store(false)
@@ -70,15 +70,16 @@ func (l *Lease) finishAttempt(ctx context.Context, done Done, failure error, ret
 	key := stringFrom(ctx, identityKey)
 	_, postpones := errors.AsType[retryAfterError](failure)
 	w.onAnswer = func(got *boardpb.Result, refused error) {
-		// The board remembers a refusal too, so the command that follows needs another key; FinishBatch uses those of
-		// subkey.Next. A reused key stays, because no item may be failed for that refusal.
+		// The board remembers a refusal too, so the command that follows needs another idempotency key. It branches off,
+		// because FinishBatch uses the keys of subkey.Next. If the key itself was refused as reused, it stays, so that
+		// the next command is refused too: the item must not be failed for the caller's mistake.
 		if key != "" && !errors.Is(refused, ErrRequestIDReused) {
 			key = subkey.Branch(key, "refused")
 			w.working = WithIdempotencyKey(ctx, key)
 		}
 		if refused == nil {
 			res = got
-		} else if err == nil && (postpones || !errors.Is(refused, ErrNotActive)) { // feature level 1 fails what it cannot park
+		} else if err == nil && (postpones || !featurePark.missingIn(refused)) { // an item that cannot be parked is failed, which is no error
 			err = refused
 		}
 	}
@@ -95,9 +96,9 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	if ended, waits := w.suspension(lease, err); waits { // its error is no failure to log
 		return ended, nil
 	}
-	err = w.excuse(lease, w.endSteps(lease, err))
+	err = w.postponeIfBlameless(lease, w.endSteps(lease, err))
 	if err != nil && w.givesNoReason(lease, err) {
-		lease.keepCause(err)
+		lease.preserveCause(err)
 	} else if w.needsLog(lease, err) {
 		lease.logCause(err)
 	}
@@ -107,18 +108,19 @@ func (w *worker) finish(holding context.Context, lease *Lease, done Done, err er
 	if ended := lease.elsewhere.Load(); ended != nil {
 		return *ended, nil
 	}
-	if ended, over := w.overruled(lease, err); over {
+	if ended, over := w.endIfCancelledOrOverdue(lease, err); over {
 		return ended, nil
 	}
 	if err != nil {
-		return w.settle(lease, err), nil
+		return w.endAfterError(lease, err), nil
 	}
 	lease.noteResult(done)
 	return w.complete(holding, lease, done)
 }
 
-// overruled ends an attempt that was cancelled or ran out of time. Its function's error then only adds words.
-func (w *worker) overruled(lease *Lease, err error) (_ Attempt, over bool) {
+// endIfCancelledOrOverdue ends an attempt that was cancelled or ran out of time. The function's error then cannot
+// change the outcome, and only adds to the reason.
+func (w *worker) endIfCancelledOrOverdue(lease *Lease, err error) (_ Attempt, over bool) {
 	switch e := lease.Ended(); {
 	case e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock: // the board may take another second
 		return w.fail(lease, lease.overdueWith(err)), true
@@ -128,13 +130,13 @@ func (w *worker) overruled(lease *Lease, err error) (_ Attempt, over bool) {
 	return Attempt{}, false
 }
 
-// settle ends a lease whose work function returned an error.
-func (w *worker) settle(lease *Lease, err error) Attempt {
+// endAfterError ends a lease whose work function returned an error.
+func (w *worker) endAfterError(lease *Lease, err error) Attempt {
 	later, postpones := errors.AsType[retryAfterError](err)
 	switch {
 	case errors.Is(err, ErrStopWork):
 		return w.giveBack(lease, err)
-	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.unheard() || !blameless(err)):
+	case errors.Is(context.Cause(lease.Context()), ErrLost) && (!lease.expiredLocally() || !blameless(err)):
 		if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_UNSPECIFIED && e.Refused == nil {
 			return w.lookUp(lease, err) // a renewal found it ended, perhaps by a process that the function started
 		}
@@ -166,7 +168,10 @@ func (w *worker) complete(holding context.Context, lease *Lease, done Done) (_ A
 		return res, err
 	}
 	err := w.insist(lease, send)
-	for errors.Is(err, ErrUnavailable) && lease.unheard() && w.claiming.Err() == nil && w.b.c.rest(w.claiming, 100*time.Millisecond) == nil {
+	for errors.Is(err, ErrUnavailable) && lease.expiredLocally() { // the board may still take the result once it is back
+		if w.claiming.Err() != nil || w.b.c.rest(w.claiming, 100*time.Millisecond) != nil {
+			break
+		}
 		err = w.insist(lease, send)
 	}
 	if err != nil {
@@ -187,11 +192,11 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	case lease.mayHaveEnded(err):
 		return w.lookUp(lease, err)
 	case blameless(err):
-		lease.keepCause(err)
-		return w.settle(lease, w.excuse(lease, err))
+		lease.preserveCause(err)
+		return w.endAfterError(lease, w.postponeIfBlameless(lease, err))
 	case errors.Is(err, ErrLimitBoardBytes):
 		w.stop(err)
-		lease.keepCause(err)
+		lease.preserveCause(err)
 		return w.giveBack(lease, err)
 	}
 	w.report(err)
@@ -201,6 +206,7 @@ func (w *worker) notCompleted(lease *Lease, err error) Attempt {
 	return w.fail(lease, failkind.Check(fmt.Errorf("the board refused the result: %w", err)))
 }
 
+// fail ends an attempt as failed. It parks the item if the error is permanent or this was the last attempt.
 func (w *worker) fail(lease *Lease, cause error) Attempt {
 	var notParked error
 	last := w.isLast(lease)
@@ -217,7 +223,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 	res, err := w.sendFailure(lease, cause, pause, false)
 	if err != nil {
 		if cause.Error() != lease.overdue().Error() { // the board says that itself
-			lease.keepCause(cause)
+			lease.preserveCause(cause)
 		}
 		return w.lookUp(lease, err)
 	}
@@ -225,7 +231,7 @@ func (w *worker) fail(lease *Lease, cause error) Attempt {
 		return lease.attemptWith(AttemptParked, cause)
 	}
 	w.warnOfEndlessRetries(lease)
-	if last && errors.Is(notParked, ErrNotActive) {
+	if last && featurePark.missingIn(notParked) {
 		err := &Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Key: lease.Key(),
 			Message: fmt.Sprintf("%s has used up its attempts, and a worker cannot park it below feature level 2", lease.Key()),
 			Hint:    "set max_attempts on its namespace, or raise the cluster's feature level"}}
@@ -275,7 +281,7 @@ func (w *worker) giveBack(lease *Lease, cause error) Attempt {
 	return lease.attemptWith(AttemptGivenBack, cause)
 }
 
-// insist repeats a command that ends a lease, while the lease lives and the refusal may pass.
+// insist repeats a command that ends a lease, as long as the lease lives and the command fails for a temporary reason.
 // Giving up earlier would throw finished work away.
 func (w *worker) insist(lease *Lease, send func(context.Context) (*boardpb.Result, error)) error {
 	for n := 0; ; n++ {
@@ -333,7 +339,7 @@ func (l *Lease) attemptIn(record *boardpb.Lease) (_ Attempt, known bool) {
 			if parked {
 				return l.attemptWith(AttemptParked, errors.New(record.Reason)), true
 			}
-			if strings.HasPrefix(p.Reason, "retry after ") || strings.HasPrefix(p.Reason, "the worker rests for ") { // these words of the board outlast the delay
+			if wasPostponed(p) {
 				return l.attemptWith(AttemptPostponed, errors.New(p.Reason)), true
 			}
 			return l.attemptWith(AttemptGivenBack, nil), true

@@ -1,18 +1,16 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/nextstep"
 	"raftboard/internal/fsm/leaseinfo"
-	"raftboard/internal/worker/workerlimit"
 )
+
+// This file decides when a worker parks an item: at once after a permanent error, or at the worker's limit of attempts.
 
 // Permanent marks the error of a work function that would fail in the same way again. Board.Work then
 // parks the item at once, whatever attempts it has left.
@@ -61,7 +59,7 @@ func resultTooLarge(lease *Lease, refused *Error) error {
 // limitToSend is the attempt limit of the worker's next claim. Below feature level 3 the cluster refuses
 // one, and the worker only parks what it fails itself. The level may rise while it runs.
 func (w *worker) limitToSend() uint32 {
-	if w.limitRefused.recent() {
+	if w.features.lacks(featureAttemptLimit) {
 		return 0
 	}
 	return w.opts.MaxAttempts
@@ -77,45 +75,10 @@ func (w *worker) mayBeLast(lease *Lease) bool {
 	return w.opts.RetryFor > 0 || w.isLast(lease)
 }
 
-// ignoresClaimLimit tells whether the limit of the claim must not park the item of a release.
+// ignoresClaimLimit tells whether a release must not park its item, although the claim's attempt limit is reached.
+// A worker's limit is only for failures.
 func (l *Loop) ignoresClaimLimit(op *boardpb.Release) bool {
 	return op.IgnoreClaimLimit || l.onLastTry(op)
-}
-
-// submitPastClaimLimit is submit for a command with such a release.
-func (l *Loop) submitPastClaimLimit(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
-	marked := proto.CloneOf(cmd)
-	for _, op := range workerlimit.Counted(marked) {
-		op.IgnoreClaimLimit = l.ignoresClaimLimit(op)
-	}
-	plain := proto.CloneOf(marked)
-	ans, err := l.submitAlone(ctx, work, marked)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	for _, op := range workerlimit.Counted(plain) {
-		if op.IgnoreClaimLimit {
-			if err := l.liftClaimLimit(ctx, op); err != nil {
-				return answer{}, err
-			}
-			op.IgnoreClaimLimit = false
-		}
-	}
-	return l.submitAlone(ctx, work, plain)
-}
-
-// liftClaimLimit prepares a release below feature level 5. It ignores a refusal, such as that of a lost lease, which the release will hear too.
-func (l *Loop) liftClaimLimit(ctx context.Context, op *boardpb.Release) error {
-	got, _, err := l.b.Get(ctx, op.Key, ReadOptions{})
-	if held := got.GetLease(); held.GetMaxAttempts() > 0 && held.Attempts >= held.MaxAttempts {
-		lift := workerlimit.Lift(&boardpb.LeaseRef{Key: op.Key, Generation: op.Generation}, held.DurationMs)
-		lift.Loop = l.id
-		_, err = l.b.submitKeyed(WithIdempotencyKey(ctx, ""), lift)
-	}
-	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrReadTimeout) || errors.Is(err, ErrLimitRequests) {
-		return err
-	}
-	return nil
 }
 
 func (l *Loop) onLastTry(op *boardpb.Release) bool {

@@ -44,8 +44,8 @@ func (w *worker) wanted() int {
 
 var errNoResult = errors.New("the work function returned no result for this item of its batch")
 
-// attemptBatch is attempt for the items of one claim. A retried item that came behind others waits for a call of its
-// own. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
+// attemptBatch works on the items of one claim. If a retried item came behind others, it gets a call of its own
+// after theirs. Giving it back would send it to the end of the queue, and at feature level 1 use up an attempt.
 func (w *worker) attemptBatch(leases []*Lease) {
 	if last := len(leases) - 1; last > 0 && endsInRetry(leases) {
 		defer w.attemptTogether(leases[last:]) // after a panic the worker has stopped, so this gives it back
@@ -148,10 +148,10 @@ func (w *worker) resultsFor(leases []*Lease, returned []ItemResult, failure erro
 
 // endAll ends the attempts at some items of one loop in one commit.
 func (w *worker) endAll(leases []*Lease, end func(i int) Attempt) []Attempt {
-	return together(leases, end, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+	return endInOneBatch(leases, end, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
 		ctx, cancel := w.closingContext()
 		defer cancel()
-		return leases[0].loop.finishSteps(ctx, part, report)
+		return leases[0].loop.sendFinishBatch(ctx, part, report)
 	})
 }
 

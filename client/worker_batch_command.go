@@ -12,11 +12,14 @@ import (
 	"raftboard/internal/keys/subkey"
 )
 
+// A work batch is one command with many claims, completions, failures and releases. Each is a WorkStep, which this file
+// calls a step; it has nothing to do with Lease.Step. If the board refuses the batch as a whole, its steps go one by one.
+
 // MaxBatch is the most items that ClaimBatch and WorkBatch take at once. A loop holds no more.
 const MaxBatch = maxLeases
 
-// maxStepsBytes is a request, less the rest of a work_batch command.
-const maxStepsBytes = 1<<20 - 4<<10
+// maxBatchBytes is the room for the steps of a batch: the largest request, less the rest of the command.
+const maxBatchBytes = 1<<20 - 4<<10
 
 func checkBatchSize(n int) error {
 	if n >= 1 && n <= MaxBatch {
@@ -47,13 +50,13 @@ func (b *Board) DoBatch(ctx context.Context, loop string, steps []*boardpb.WorkS
 	return results
 }
 
-// doPart answers steps that fit into one command, or the first of them if the others must stay unsent.
+// doPart sends steps that fit into one command. It returns fewer results than steps if it had to leave the rest unsent.
 func (b *Board) doPart(ctx context.Context, keys *keyChain, loop string, steps []*boardpb.WorkStep) (results []*boardpb.Result) {
 	send := func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 		cmd.Loop = cmp.Or(cmd.Loop, loop)
 		return b.submitKeyed(ctx, cmd)
 	}
-	ans, err := b.sendSteps(keys.next(ctx), steps, send)
+	ans, err := b.sendBatch(keys.next(ctx), steps, send)
 	metRetry := false
 	for i, step := range steps {
 		switch {
@@ -127,7 +130,7 @@ func (k *keyChain) next(ctx context.Context) context.Context {
 func firstPart(steps []*boardpb.WorkStep) []*boardpb.WorkStep {
 	size := 0
 	for n, step := range steps {
-		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxStepsBytes {
+		if size += proto.Size(step) + packedExtra; n == boardpb.MaxWorkSteps || n > 0 && size > maxBatchBytes {
 			return steps[:cutBeforeJoined(steps, n)]
 		}
 	}
@@ -146,9 +149,9 @@ func cutBeforeJoined(steps []*boardpb.WorkStep, cut int) int {
 // errOneByOne says that a batch did nothing, and that each step has to be sent as a command of its own.
 var errOneByOne = errors.New("the steps have to go one by one")
 
-// sendSteps sends steps that fit into one command. Without an error, the answer has a Result for each.
-func (b *Board) sendSteps(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
-	if b.notBatched.recent() && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
+// sendBatch sends steps that fit into one command. Without an error, the answer has a Result for each.
+func (b *Board) sendBatch(ctx context.Context, steps []*boardpb.WorkStep, send func(context.Context, *boardpb.Command) (answer, error)) (answer, error) {
+	if b.features.lacks(featureWorkBatch) && stringFrom(ctx, identityKey) == "" { // a retry must find the answer of its first try
 		return answer{}, errOneByOne
 	}
 	ans, err := send(ctx, &boardpb.Command{Op: &boardpb.Command_WorkBatch{WorkBatch: &boardpb.WorkBatch{Steps: steps}}})
@@ -170,8 +173,10 @@ func (b *Board) judgeBatch(ans answer, err error, n int) error {
 	case boardpb.Code_CODE_UNAVAILABLE, boardpb.Code_CODE_LIMIT_REQUESTS, boardpb.Code_CODE_REQUEST_ID_REUSED,
 		boardpb.Code_CODE_UNAUTHENTICATED, boardpb.Code_CODE_RESET:
 		return err
-	case boardpb.Code_CODE_NOT_ACTIVE, boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS:
-		b.notBatched.note()
+	}
+	// A batch may need an idempotency key where its operations alone do not, so that limit counts as a missing feature too.
+	if code := CodeOf(err); featureWorkBatch.refusedWith(code) || code == boardpb.Code_CODE_LIMIT_IDEMPOTENCY_KEYS {
+		b.features.noteMissing(featureWorkBatch)
 	}
 	return errOneByOne
 }

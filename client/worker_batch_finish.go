@@ -44,11 +44,11 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 		own[i] = keys.next(ctx)
 	}
 	refusals := make([]error, len(results))
-	attempts := together(leases, func(i int) (ended Attempt) {
+	attempts := endInOneBatch(leases, func(i int) (ended Attempt) {
 		ended, _, refusals[i] = leases[i].finishAttempt(own[i], results[i].Done, results[i].Err, leases[i].RetryAfter())
 		return ended
 	}, func(part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
-		ans, err := l.finishSteps(first, part, report)
+		ans, err := l.sendFinishBatch(first, part, report)
 		if first = keys.next(ctx); errors.Is(err, ErrRequestIDReused) {
 			cancel() // the results are not at fault, so no item may be failed for this refusal
 		}
@@ -58,32 +58,33 @@ func (l *Loop) FinishBatch(ctx context.Context, results []ItemResult) ([]Attempt
 	return attempts, cmp.Or(refusals...)
 }
 
-// finishSteps sends steps that claim nothing and fit into one command.
-func (l *Loop) finishSteps(ctx context.Context, part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
-	return l.b.sendSteps(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
+// sendFinishBatch sends steps that claim nothing and fit into one command.
+func (l *Loop) sendFinishBatch(ctx context.Context, part []*boardpb.WorkStep, report *boardpb.Report) (answer, error) {
+	return l.b.sendBatch(ctx, part, func(ctx context.Context, cmd *boardpb.Command) (answer, error) {
 		cmd.WithReport = report
 		return l.submit(ctx, ctx, cmd)
 	})
 }
 
-// A ticket is the place of one lease in the batch that together sends.
+// A ticket is the place of one lease in the batch that endInOneBatch sends. While a lease has one, Lease.submit puts
+// its command into the ticket instead of sending it, and waits for the answer there.
 type ticket struct {
-	taken    func()            // tells together that step is final
+	taken    func()            // tells endInOneBatch that step is final
 	step     *boardpb.WorkStep // nil if the item needs no command
-	report   *boardpb.Report   // that rides on it
+	report   *boardpb.Report   // the log and counts that go with the step
 	answered chan struct{}
 	ans      answer
 	err      error
 }
 
-// together runs end for all leases side by side, and sends the first command with which each ends its lease
-// as a step of one batch. So every item goes through the same code as a single one, and sends alone whatever
+// endInOneBatch runs end for all leases side by side. It collects the first command with which each ends its lease,
+// and sends those as one work batch. So every item goes through the same code as a single one, and sends alone whatever
 // has to follow, such as the failure after a refused result.
-func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
+func endInOneBatch(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.WorkStep, *boardpb.Report) (answer, error)) []Attempt {
 	attempts, tickets := make([]Attempt, len(leases)), make([]ticket, len(leases))
-	var boarding, running sync.WaitGroup
-	boarding.Add(len(leases))
-	taken := boarding.Done
+	var undecided, running sync.WaitGroup
+	undecided.Add(len(leases))
+	taken := undecided.Done
 	for i, lease := range leases {
 		tickets[i] = ticket{taken: taken, answered: make(chan struct{})}
 		if !lease.ticket.CompareAndSwap(nil, &tickets[i]) { // another batch ends it too, and waits for its own ticket
@@ -97,7 +98,7 @@ func together(leases []*Lease, end func(i int) Attempt, send func([]*boardpb.Wor
 			}
 		})
 	}
-	boarding.Wait()
+	undecided.Wait()
 	var steps []*boardpb.WorkStep
 	var waiting []*ticket
 	for i := range tickets {

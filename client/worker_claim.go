@@ -2,16 +2,19 @@ package client
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/system/concurrent"
 )
 
+// A worker has one slot for each job that may run at once, and each slot claims for itself. Of the idle slots, only one
+// waits on the board, and the others wait for its turn. The board may also pass a worker or a slot over: it then has ready
+// items, but leaves them to others, for example after failures, and says when to ask again.
+
 // next claims the next item or batch, and waits if no item is ready.
 func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
-	// The first answer tells the client how large the items are, and so how many claims the link can carry.
+	// Only one slot claims at first. Its answer shows how large the items are, and so how many claims the link can carry.
 	if !concurrent.Closed(w.started) {
 		select {
 		case w.first <- struct{}{}:
@@ -21,7 +24,8 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 			return nil, w.claiming.Err()
 		}
 	}
-	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch.
+	// A slot that waits on the board is granted one item, and then fills its batch. A claim in between would split that batch,
+	// so this slot then skips its first claim.
 	for yields := w.wanted() > 1 && len(w.waiting) > 0; w.claiming.Err() == nil; yields = false {
 		var pause claimPause
 		if !yields {
@@ -42,7 +46,7 @@ func (w *worker) next(holding context.Context, loop *Loop) ([]*Lease, error) {
 		if w.opts.UntilEmpty {
 			concurrent.Notify(w.ranDry)
 		}
-		if pause.ofSlot { // a healthier slot needs the turn to wait
+		if pause.ofSlot { // leave the waiting on the board to a slot that is not passed over
 			return nil, w.b.c.rest(w.claiming, time.Until(pause.until))
 		}
 		select {
@@ -99,8 +103,8 @@ const shortestPause, longestPause = 10 * time.Millisecond, 2 * time.Second
 func (w *worker) claim(ctx, holding context.Context, loop *Loop, wait time.Duration) (_ []*Lease, pause claimPause, _ error) {
 	op := w.claimOp()
 	leases, res, err := loop.claimBatch(ctx, holding, ClaimOptions{Wait: wait}, op, w.wanted())
-	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && errors.Is(err, ErrNotActive) { // a time limit has no fallback
-		w.limitRefused.note()
+	if op.MaxAttempts > 0 && op.TimeLimitMs == 0 && featureAttemptLimit.missingIn(err) { // a time limit has no fallback
+		w.features.noteMissing(featureAttemptLimit)
 		return w.claim(ctx, holding, loop, wait)
 	}
 	if res, err = lenient(res, err); !res.PassedOver() {

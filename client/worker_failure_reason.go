@@ -14,6 +14,9 @@ import (
 	"raftboard/internal/worker/workerlimit"
 )
 
+// This file gets the error of a job to the board. A failed attempt stores it as its reason, which is short. An error that
+// is too long for that, or whose attempt does not end as a failure, goes to the attempt's log or progress instead.
+
 const (
 	maxReason = 512     // bytes of valid UTF-8 that a failure may carry
 	maxCause  = 8 << 10 // bytes of an error or a stack in a log, so that the job's own output stays
@@ -70,7 +73,7 @@ func (c *Client) wordsOf(err error) string {
 	return text
 }
 
-// addsNothing tells an error that only repeats what the board knows. One that wraps these has words of its own.
+// addsNothing tells whether an error only repeats what the board knows. An error that wraps such a one has words of its own, and does add something.
 func addsNothing(err error) bool {
 	if later, ok := errors.AsType[retryAfterError](err); ok && later.cause == nil {
 		return err.Error() == later.Error()
@@ -78,7 +81,7 @@ func addsNothing(err error) bool {
 	return slices.Contains([]error{nil, context.Canceled, ErrLost, ErrItemCancelled, ErrTimeLimit, ErrWorkEnded, errNoResult}, err)
 }
 
-// logCause keeps an error that no reason carries whole.
+// logCause writes an error to the attempt's log, for a case in which the reason does not have all of it.
 func (l *Lease) logCause(err error) {
 	if !addsNothing(err) && l.sendsOutput() {
 		words := l.loop.c.wordsOf(err)
@@ -89,8 +92,8 @@ func (l *Lease) logCause(err error) {
 	}
 }
 
-// keepCause is logCause for an error that no reason carries at all. Where there is no log, the progress has it.
-func (l *Lease) keepCause(err error) {
+// preserveCause is logCause for an error that gets into no reason at all. If the attempt has no log, the error goes into its progress.
+func (l *Lease) preserveCause(err error) {
 	l.logCause(err)
 	known := []error{l.overdue(), ErrTimeLimit, ErrItemCancelled, ErrAborted, ErrStopWork} // the job's own progress says more
 	if !addsNothing(err) && !slices.ContainsFunc(known, func(e error) bool { return e.Error() == err.Error() }) {
@@ -100,18 +103,26 @@ func (l *Lease) keepCause(err error) {
 
 // needsLog tells whether a function's error will not become the reason of a failure, or not all of it.
 func (w *worker) needsLog(lease *Lease, err error) bool {
-	return !addsNothing(err) && lease.sendsOutput() && (w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil)
+	if addsNothing(err) || !lease.sendsOutput() {
+		return false
+	}
+	return w.givesNoReason(lease, err) || len(err.Error()) > maxReason && lease.Context().Err() == nil
 }
 
+// givesNoReason tells whether the attempt is going to end without a failure that has err as its reason.
 func (w *worker) givesNoReason(lease *Lease, err error) bool {
 	if e := lease.Ended(); e.Cause == boardpb.EndedBy_ENDED_BY_TIME_LIMIT && e.OwnClock {
 		return false // see overdueWith
 	}
 	_, postpones := errors.AsType[retryAfterError](err)
-	return postpones || blameless(err) || errors.Is(err, ErrStopWork) || lease.Context().Err() != nil || w.working.Err() != nil
+	if postpones || blameless(err) || errors.Is(err, ErrStopWork) { // the item is given back, not failed
+		return true
+	}
+	return lease.Context().Err() != nil || w.working.Err() != nil // the lease has ended, or the work is aborted
 }
 
-// overdueWith is the failure of an overdue attempt whose function returned err. That cannot park or postpone the item.
+// overdueWith is the failure of an attempt that ran out of time, and whose function returned err. It keeps only the
+// text of err, so that a Permanent or RetryAfter in err cannot park or postpone the item.
 func (l *Lease) overdueWith(err error) error {
 	switch {
 	case addsNothing(err), err.Error() == ErrTimeLimit.Error():
@@ -138,7 +149,11 @@ func (w *worker) logBatchCauses(leases []*Lease, results []ItemResult) {
 		carrier.logCause(cause)
 	}
 	for i := first + 1; i < len(leases); i++ {
-		if err := results[i].Err; err != nil && (shared != nil || logged && err.Error() == cause.Error()) {
+		err := results[i].Err
+		if err == nil {
+			continue
+		}
+		if shared != nil || logged && err.Error() == cause.Error() {
 			leases[i].openLog().Share(carrier.openLog())
 		}
 	}
@@ -158,7 +173,7 @@ func (w *worker) abandon(panicked any, leases ...*Lease) {
 	w.logBatchCauses(leases, slices.Repeat([]ItemResult{{Err: cause}}, len(leases)))
 	end := func(i int) Attempt {
 		defer leases[i].endLog()
-		if ended, over := w.overruled(leases[i], cause); over {
+		if ended, over := w.endIfCancelledOrOverdue(leases[i], cause); over {
 			return ended
 		}
 		if leases[i].Context().Err() != nil {

@@ -43,7 +43,8 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 		if err != nil && (!answered || !survivable(err)) {
 			return err
 		}
-		if err == nil && answered && q.Generation == 0 && len(got.Attempts) > 1 { // several began since the last look
+		awaitedFirstAttempt := answered && q.Generation == 0
+		if err == nil && awaitedFirstAttempt && len(got.Attempts) > 1 { // several began since the last read, so start at the oldest
 			q.Generation = got.Attempts[len(got.Attempts)-1].Generation
 			continue
 		}
@@ -67,7 +68,7 @@ func (b *Board) FollowLogs(ctx context.Context, q *wirepb.LogsQuery, each func(*
 	}
 }
 
-// generationAfter is that of the attempt which followed the one of a log, or 0.
+// generationAfter returns the generation of the attempt that followed the one whose log this is, or 0.
 func generationAfter(log *wirepb.LogsAnswer) uint64 {
 	for _, attempt := range slices.Backward(log.Attempts) {
 		if attempt.Generation > log.Generation {

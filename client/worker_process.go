@@ -7,11 +7,15 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode"
 
 	"google.golang.org/protobuf/proto"
 
 	boardpb "raftboard/fsm/pb"
 )
+
+// A worker describes itself to the board whenever it opens a loop: its host, its slot and its policy. The board uses that
+// to list workers, and to choose which of them gets an item.
 
 // ThisProcess names the host and the id of this process, for LoopOptions.Process.
 func ThisProcess() *boardpb.Process {
@@ -22,57 +26,19 @@ func ThisProcess() *boardpb.Process {
 // plainWord replaces the characters that the board does not take in the name of a host or a count.
 func plainWord(s string) string {
 	return strings.Map(func(c rune) rune {
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' {
+		if c <= unicode.MaxASCII && isWordCharacter(c) {
 			return c
 		}
 		return '-'
 	}, s)
 }
 
+func isWordCharacter(c rune) bool {
+	return unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune("._", c)
+}
+
 // Slot numbers the slots of a worker from 0, for instance to choose a GPU. Outside a worker it is that of LoopOptions.Process.
 func (l *Lease) Slot() int { return l.loop.slot }
-
-// submitOpen opens a loop with as much of its process as the cluster's feature level allows.
-func (b *Board) submitOpen(ctx context.Context, op *boardpb.LoopOpen, process *boardpb.Process) (answer, error) {
-	if process.GetPolicy() != nil {
-		required := process.Policy.RetryForMs != 0
-		if required || !b.noPolicy.recent() {
-			named := proto.CloneOf(op)
-			named.Process = process
-			ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
-			if required && ans.result.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-				return ans, err
-			}
-			if ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-				b.learnOfReports(ans.result)
-				return ans, err
-			}
-			b.noPolicy.note()
-		}
-		process = proto.CloneOf(process)
-		process.Policy = nil
-	}
-	if process != nil && !b.noReports.recent() {
-		named := proto.CloneOf(op)
-		named.Process = process
-		ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: named}})
-		if b.learnOfReports(ans.result); ans.result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
-			return ans, err
-		}
-	}
-	return b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_LoopOpen{LoopOpen: op}})
-}
-
-// submitFinishingLoop leaves finishes_work out if the cluster is below feature level 6, where no item passes a budget.
-func (b *Board) submitFinishingLoop(ctx context.Context, cmd *boardpb.Command) (answer, error) {
-	ans, err := b.resubmit(ctx, cmd)
-	if _, refused := refusal(ans.result); err != nil || !belowLevelOfField(refused) {
-		return ans, err
-	}
-	plain := proto.CloneOf(cmd)
-	plain.GetLoopOpen().Process.Policy.FinishesWork = false
-	return b.resubmit(ctx, plain)
-}
 
 func workerProcess(opts WorkOptions) *boardpb.Process {
 	p := proto.CloneOf(cmp.Or(opts.Loop.Process, ThisProcess()))
@@ -97,7 +63,7 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 	if err == nil {
 		loop.worker, loop.slot = w, slot
 	}
-	if w.opts.RideOut > 0 && w.b.noPolicy.recent() {
+	if w.opts.RideOut > 0 && w.b.features.lacks(featureWorkerPolicy) {
 		w.noRideOut.Do(func() {
 			w.report(&Error{Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE, Field: boardpb.FieldRidingOut,
 				Message: "the ride-out needs feature level 5, so an outage can park items; upgrade all nodes, and then restart this worker"}})
@@ -109,7 +75,8 @@ func (w *worker) openLoop(opts LoopOptions, slot int) (loop *Loop, err error) {
 // drainNoticeAfter spares the commits of a worker whose jobs end at once.
 const drainNoticeAfter = 200 * time.Millisecond
 
-// announceDrain tells the board when the worker stops claiming, so that no item waits for it.
+// announceDrain tells the board when the worker stops claiming, so that the board holds no item back for it.
+// It does so by opening and closing a loop whose policy says Draining.
 func (w *worker) announceDrain(ctx context.Context) {
 	select {
 	case <-w.claiming.Done():
@@ -117,7 +84,7 @@ func (w *worker) announceDrain(ctx context.Context) {
 	}
 	process := proto.CloneOf(w.process)
 	process.Policy.Draining = true
-	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.noPolicy.recent() {
+	for w.b.c.rest(ctx, drainNoticeAfter) == nil && !w.b.features.lacks(featureWorkerPolicy) {
 		call, cancel := outlast(ctx, time.Second) // a loop that is left open would keep the worker on the board
 		loop, err := w.b.OpenLoop(call, LoopOptions{Label: w.opts.Loop.Label, Process: process})
 		if err == nil {

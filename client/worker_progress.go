@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -24,7 +23,7 @@ type WorkProgress struct {
 	Running   uint64
 	Elapsed   time.Duration
 	// Queue is the state of the pattern's items across all workers, or nil if the board did not tell.
-	// The last report also has its feeders, for which no worker waits.
+	// The last report also counts the feeders of [Board.QueueWithFeeders], for which no worker waits.
 	Queue *wirepb.QueueAnswer
 }
 
@@ -109,7 +108,7 @@ func (w *worker) stopIfEmpty(p WorkProgress, err error) {
 	parked, stuck := p.Queue.GetCounts().GetParked(), p.Queue.GetStuck()
 	stranded := p.Queue.GetStranded()
 	switch {
-	case errors.Is(err, ErrBadRequest): // a claim has accepted the pattern, so the node does not know the query
+	case featureQueueCounts.missingIn(err): // a claim has accepted the pattern, so the node does not know the query
 		w.stop(&Error{cause: err, Result: &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE,
 			Message: "the leader is too old to tell when a queue is empty",
 			Hint:    "upgrade the nodes, or run the worker until it is stopped"}})
@@ -172,13 +171,13 @@ func (e *StuckError) Error() string {
 		}
 		text += "; " + stranded
 	}
-	step := func(status boardpb.ItemStatus, format string) {
+	advise := func(status boardpb.ItemStatus, format string) {
 		if len(keys[status]) > 0 {
 			text += fmt.Sprintf(format, strings.Join(keys[status], ", "))
 		}
 	}
-	step(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry or unpark %s") // below feature level 3 there is only unpark
-	step(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
-	step(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
+	advise(boardpb.ItemStatus_ITEM_STATUS_PARKED, "; fix and retry or unpark %s") // below feature level 3 there is only unpark
+	advise(boardpb.ItemStatus_ITEM_STATUS_CANCELLED, "; retry the cancelled %s, or cancel the dependents too")
+	advise(boardpb.ItemStatus_ITEM_STATUS_BLOCKED, "; no item matches an after pattern of %s, so post one or finish that queue")
 	return text
 }

@@ -17,6 +17,9 @@ import (
 	"raftboard/internal/worker/secrets"
 )
 
+// A report has the new output, progress and counts of attempts. Package joblog collects them, and this file sends them.
+// Where it can, it attaches a report to the command that ends the lease, which saves a commit.
+
 func (b *Board) reporter() *joblog.Reporter {
 	if b.reports.Load() == nil {
 		b.reports.CompareAndSwap(nil, joblog.NewReporter(b.reportLink()))
@@ -28,7 +31,7 @@ func (b *Board) reportLink() joblog.Link {
 	return joblog.Link{Send: b.sendReport, Secrets: b.c.secrets, Start: func(task func(context.Context)) { b.c.start(func() { task(b.c.ctx) }) }}
 }
 
-// secrets does not call Config.TokenFunc, which may be slow, but knows what that gave to the last session.
+// secrets lists the texts to mask. It does not call Config.TokenFunc, which may be slow, but knows the token of the last session.
 func (c *Client) secrets() secrets.List {
 	token, _ := tokens{text: c.cfg.Token, file: c.cfg.TokenFile}.current() // what the file held before stays a secret
 	used, _ := c.usedToken.Load().(string)
@@ -36,11 +39,11 @@ func (c *Client) secrets() secrets.List {
 }
 
 func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardpb.Result, error) {
-	if b.noReports.recent() {
+	if b.features.lacks(featureReports) {
 		return &boardpb.Result{Code: boardpb.Code_CODE_NOT_ACTIVE}, nil
 	}
 	ans, err := b.submit(ctx, &boardpb.Command{Op: &boardpb.Command_Report{Report: report}})
-	if b.learnOfReports(ans.result); err == nil {
+	if b.features.learnOfReports(ans.result); err == nil {
 		_, err = refusal(ans.result)
 	}
 	if refused, ok := errors.AsType[*Error](err); ok && !survivable(err) && !errors.Is(err, ErrUnauthenticated) {
@@ -49,17 +52,8 @@ func (b *Board) sendReport(ctx context.Context, report *boardpb.Report) (*boardp
 	return ans.result, err
 }
 
-// learnOfReports takes the answer to a command that needs feature level 4.
-func (b *Board) learnOfReports(res *boardpb.Result) {
-	if res.GetOutcome() == boardpb.Outcome_OUTCOME_OK {
-		b.takesReports.Store(true)
-	} else if res.GetCode() == boardpb.Code_CODE_NOT_ACTIVE {
-		b.noReports.note()
-	}
-}
-
-// submitLast sends a command that ends the lease, with the rest of the log. That rides only if the cluster
-// is known to take it, so that no result is ever refused for its log. The counts never arrive later than the result.
+// submitLast sends a command that ends the lease, with the rest of the log. It attaches the log only if the cluster
+// is known to accept one, so that no result is ever refused for its log. The counts never arrive later than the result.
 func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (answer, error) {
 	log := l.log.Load()
 	if log == nil {
@@ -70,7 +64,7 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	if report != nil {
 		whole = &boardpb.Report{Attempts: []*boardpb.AttemptReport{report}}
 	}
-	if err := l.loop.b.loadReport(ctx, cmd, whole); err != nil {
+	if err := l.loop.b.attachReport(ctx, cmd, whole); err != nil {
 		answered(false, false)
 		return answer{}, err
 	}
@@ -79,12 +73,12 @@ func (l *Lease) submitLast(ctx, work context.Context, cmd *boardpb.Command) (ans
 	return ans, err
 }
 
-// loadReport puts as much of a report on a command as can ride. It sends counts ahead that cannot.
-func (b *Board) loadReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
+// attachReport puts a report on a command if the cluster accepts that and both fit. Otherwise it sends the report's counts ahead.
+func (b *Board) attachReport(ctx context.Context, cmd *boardpb.Command, report *boardpb.Report) error {
 	if report == nil {
 		return nil
 	}
-	if b.takesReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxStepsBytes {
+	if b.features.hasReports.Load() && proto.Size(cmd)+proto.Size(report) <= maxBatchBytes {
 		cmd.WithReport = report
 		return nil
 	}
@@ -103,7 +97,7 @@ func fitWithCounts(tickets []*ticket) int {
 	}
 	used := 0
 	for i, t := range tickets {
-		if used += t.leastBytes(); used > maxStepsBytes {
+		if used += t.leastBytes(); used > maxBatchBytes {
 			return max(i, 1)
 		}
 	}
@@ -118,7 +112,7 @@ func (t *ticket) leastBytes() int {
 func reportOf(tickets []*ticket) *boardpb.Report {
 	var attempts []*boardpb.AttemptReport
 	room := sync.OnceValue(func() int {
-		left := maxStepsBytes
+		left := maxBatchBytes
 		for _, t := range tickets {
 			left -= t.leastBytes()
 		}
@@ -153,7 +147,7 @@ func (l *Lease) endLog() {
 	}
 }
 
-// flushLogs sends what could not ride on the ends of some leases, because the process may exit next. A worker leaves that to
+// flushLogs sends what is left of the logs of ended leases, because the process may exit next. A worker leaves that to
 // its next report. If the board does not answer, the attempts have ended all the same, and the client keeps trying.
 func (l *Loop) flushLogs(ctx context.Context, leases ...*Lease) {
 	var logs []*joblog.Log
