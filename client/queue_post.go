@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/errors/partway"
 	"raftboard/internal/system/concurrent"
@@ -276,6 +278,7 @@ func enqueueWhenRoom(ctx context.Context, w writes, op *boardpb.Enqueue, wait ti
 		if err := w.c.rest(ctx, min(left, backoff(try, 10*time.Millisecond, 5*time.Second))); err != nil {
 			return nil, 0, err
 		}
-		op = &boardpb.Enqueue{Items: op.Items[:(len(op.Items)+1)/2], SkipExisting: op.SkipExisting, Backlog: op.Backlog, Fence: op.Fence, Children: op.Children}
+		op = proto.CloneOf(op) // the connection may still hold the refused command
+		op.Items = op.Items[:(len(op.Items)+1)/2]
 	}
 }
