@@ -9,7 +9,8 @@ from dataclasses import replace
 from ._engine import backoff, linger, log
 from ._errors import Error, NotDone, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._records import Object
-from ._session import Session, post
+from ._request import post
+from ._session import Session
 from ._totals import Totals
 
 

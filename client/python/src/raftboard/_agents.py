@@ -10,8 +10,8 @@ from ._inbox import _Attempt, _job
 from ._jobagent import separate_job
 from ._lease import ItemGrant
 from ._records import Object, Result, SharedFile, encode
+from ._request import Request, get, post
 from ._search import SearchCalls
-from ._session import Request, get, post
 
 LONGEST_TOOL_WAIT = 3600.0
 

@@ -7,7 +7,7 @@ from ._client import Client
 from ._config import File
 from ._disk import Attach
 from ._records import Attachment, attachments_in
-from ._session import get
+from ._request import get
 from ._transfer import Progress, Transfer
 
 

@@ -13,8 +13,9 @@ from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_n
 from ._holding import Hold, failure_request
 from ._postponing import release_for
 from ._records import Object, decode, encode
+from ._request import Request, post
 from ._riding import send_with_reports
-from ._session import MAX_BODY_BYTES, Request, Session, post
+from ._session import MAX_BODY_BYTES, Session
 
 MAX_BATCH = 256
 FINISH = "claims/finish"

@@ -16,9 +16,9 @@ from ._phases import PhaseCalls
 from ._posting import PostCalls
 from ._records import Object, encode
 from ._refusals import refused
+from ._request import Request
 from ._results import ResultCalls
 from ._rules import RuleCalls
-from ._session import Request
 from ._steering import SteeringCalls
 from ._trace import TraceCalls
 from ._triggers import TriggerCalls

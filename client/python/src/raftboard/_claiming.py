@@ -22,7 +22,8 @@ from ._holding import Hold, failure_reason, is_posted, retry_delay, with_reason
 from ._postponing import release_for
 from ._presence import Slot
 from ._records import Object, millis
-from ._session import Request, Session, get, post
+from ._request import Request, get, post
+from ._session import Session
 from ._step_ending import ending_steps
 
 MAX_WAIT = 600.0  # Of one request.

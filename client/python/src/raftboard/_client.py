@@ -15,7 +15,8 @@ from ._guesses import Guiding
 from ._pin import cluster_of
 from ._records import Object, Result
 from ._refusals import checked
-from ._session import Request, Session
+from ._request import Request
+from ._session import Session
 from ._snippets import for_caller
 from ._transfer import Progress, Transfer, references
 from ._user_name import system_user

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from ._client import Client
 from ._errors import Error, Gone, RateLimited, Refused, Unavailable, UnknownOutcome
 from ._nested import warn_of_keys_below
-from ._session import get, post
+from ._request import get, post
 
 TXN_OPERATIONS = 64
 

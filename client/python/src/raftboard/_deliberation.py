@@ -6,7 +6,7 @@ from typing import Self
 
 from ._client import Client
 from ._records import Object, Record, Result
-from ._session import get, post
+from ._request import get, post
 
 
 @dataclass(frozen=True, kw_only=True)

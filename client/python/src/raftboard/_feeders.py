@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable
 from ._engine import log
 from ._errors import Error, is_unknown_to_node
 from ._records import Object
+from ._request import Request, get
 from ._rules import Queue
-from ._session import Request, get
 
 
 class TriggerWait:

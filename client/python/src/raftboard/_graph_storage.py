@@ -9,7 +9,8 @@ from . import _steps
 from ._errors import Error, NotFound
 from ._holding import Hold
 from ._records import Object, encode
-from ._session import Request, Session, get, post
+from ._request import Request, get, post
+from ._session import Session
 from ._steps import GRAPH_PREFIX
 
 

@@ -2,27 +2,24 @@
 
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from ._patterns import may_overlap
 from ._records import Object, decode
-
-if TYPE_CHECKING:
-    from ._session import Request
+from ._request import Request
 
 _QUEUE_ROUTES = ("items", "claims", "results", "queue", "queues")
 _MODE_OF_ROUTE = {"keys": "shared", "append": "append", "find": "append"} | dict.fromkeys(_QUEUE_ROUTES, "leased")
 _CALLS_OF_MODE = {"append": "board.append", "leased": "board.post or board.claim"}
 
 
-def is_about_name(problem: Object, request: "Request") -> bool:
+def is_about_name(problem: Object, request: Request) -> bool:
     """Whether a key or a pattern is malformed or undeclared. Its hint then depends on the namespaces."""
     is_malformed = problem["code"] == "bad_request" and problem.get("field") in ("pattern", "path", "to")
     is_refused = is_malformed or problem["code"] in ("bad_key", "undeclared_namespace")
     return is_refused and request.path.partition("/")[0] in _MODE_OF_ROUTE
 
 
-def python_hint(problem: Object, request: "Request") -> str:
+def python_hint(problem: Object, request: Request) -> str:
     code, field, key = problem["code"], problem.get("field", ""), problem.get("key", "")
     route, _, named = request.path.partition("/")
     if (code, field, route) == ("bad_request", "if_version", "keys"):
@@ -49,7 +46,7 @@ def delete_hint(key: str) -> str:
     )
 
 
-def name_hint(problem: Object, request: "Request", namespaces: Sequence[Object]) -> str:
+def name_hint(problem: Object, request: Request, namespaces: Sequence[Object]) -> str:
     """Clear all obstacles at once: the spelling, the choice of the call, and a missing namespace."""
     role, name = _named_in(request, problem)
     if role == "key" and (url := re.search("https?://", name)):
@@ -83,7 +80,7 @@ def name_hint(problem: Object, request: "Request", namespaces: Sequence[Object])
     return f"{declaring}, and then {step or 'repeat the call'}" if declaring else step
 
 
-def _named_in(request: "Request", problem: Object) -> tuple[str, str]:
+def _named_in(request: Request, problem: Object) -> tuple[str, str]:
     """Return the argument that was refused, and its text."""
     route, _, key = request.path.partition("/")
     if key and route in ("keys", "append", "results"):

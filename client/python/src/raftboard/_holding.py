@@ -27,8 +27,9 @@ from ._origin import writes_for
 from ._pools import follow_pools
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
+from ._request import Request, post
 from ._riding import send_with_reports
-from ._session import Request, Session, post
+from ._session import Session
 from ._step_ledger import StepLedger
 from ._wait_gate import WaitGate
 from ._workspace import Workspace

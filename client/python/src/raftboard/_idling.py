@@ -5,7 +5,8 @@ from contextlib import suppress
 
 from ._engine import log, now
 from ._errors import Error
-from ._session import Session, get
+from ._request import get
+from ._session import Session
 
 QUIET_WAIT = 10.0
 TELL_EVERY = 60.0

@@ -12,7 +12,8 @@ from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node, needs_
 from ._jobagent import JobAgent, separate_job
 from ._lease import Grant
 from ._records import Object, Record, Result, millis
-from ._session import Request, Session, get, post
+from ._request import Request, get, post
+from ._session import Session
 from ._watch import POLL_TIME
 
 MAX_AGENTS = 1000  # Of one answer.

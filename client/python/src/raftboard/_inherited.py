@@ -7,7 +7,7 @@ from ._config import setting
 from ._errors import Error
 from ._origin import inherited_depth
 from ._records import Object
-from ._session import get
+from ._request import get
 
 
 async def inherited_grant(client: Client, handle: str) -> Object:

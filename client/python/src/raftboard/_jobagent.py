@@ -13,7 +13,8 @@ from ._errors import Error, is_unknown_to_node
 from ._holding import Hold
 from ._origin import holds_behind
 from ._records import Object
-from ._session import Request, Session, get
+from ._request import Request, get
+from ._session import Session
 
 
 @dataclass

@@ -19,7 +19,7 @@ from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
 from ._kept import Kept, sizes_in, sweep
 from ._records import Attachment, Object, attachments_in, encode
-from ._session import Request, get, post
+from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
 from ._workspace import Patience
 

@@ -18,7 +18,7 @@ from ._holding import send_txn
 from ._nested import warn_of_nested_keys
 from ._records import Attachment, Entry, Object, Result, encode
 from ._refusals import checked
-from ._session import Request, get, post
+from ._request import Request, get, post
 from ._transfer import Progress, Transfer
 from ._turns import taking_turns
 

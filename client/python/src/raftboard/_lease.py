@@ -24,7 +24,7 @@ from ._paths import Paths
 from ._postponing import release_later
 from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given
 from ._refusals import checked_grant
-from ._session import Request, post
+from ._request import Request, post
 from ._step_ending import let_steps_finish
 from ._step_running import Args, run_step
 from ._strict_locks import LEFT_OUT, holding_strictly

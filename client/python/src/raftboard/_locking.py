@@ -10,7 +10,8 @@ from ._errors import Error, LeaseLost
 from ._holding import Hold, holds_of
 from ._paths import Paths, cleaned, path_list
 from ._records import Object, millis
-from ._session import Session, post
+from ._request import post
+from ._session import Session
 
 ANY_GENERATION = 2**63
 

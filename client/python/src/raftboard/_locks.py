@@ -12,7 +12,7 @@ from ._lease import AsyncLock, hold_lock
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths, path_list
 from ._records import PathLock, Record, millis
-from ._session import get, post
+from ._request import get, post
 from ._strict_locks import LEFT_OUT
 
 

@@ -9,7 +9,7 @@ from ._client import Client
 from ._engine import log
 from ._errors import RateLimited, Unavailable, needs_new_node
 from ._records import Object, Record
-from ._session import Request, get
+from ._request import Request, get
 
 FOLLOW_EVERY = 0.3  # Output makes no events, so there is nothing to watch.
 _UNFINISHED = ("ready", "delayed", "blocked", "held")

@@ -6,8 +6,9 @@ from contextlib import suppress
 
 from ._engine import log
 from ._errors import Error
+from ._request import get
 from ._rules import Counts
-from ._session import Session, get
+from ._session import Session
 
 TIMEOUT = 2.0  # The caller's own requests report a cluster that does not answer.
 

@@ -12,7 +12,8 @@ from ._holding import Hold
 from ._lease import AsyncGrant
 from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
 from ._refusals import checked, checked_grant, refused
-from ._session import Request, Session, get, post
+from ._request import Request, get, post
+from ._session import Session
 from ._unseen import answer_of
 from ._watch import POLL_TIME
 

@@ -10,7 +10,7 @@ from ._job_posts import between_waits, child_members, lease_of_job, lease_of_par
 from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
 from ._refusals import checked
-from ._session import Request
+from ._request import Request
 from ._transfer import Progress
 from ._waiting import WaitCalls, deadline_after
 

@@ -6,7 +6,7 @@ from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
 from ._errors import Error, is_unknown_to_node
 from ._journal import Journal
 from ._records import decode, encode, given, millis
-from ._session import Request, post
+from ._request import Request, post
 
 NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
 

@@ -14,8 +14,9 @@ from ._engine import PARTING_TIME, log, now
 from ._errors import Error, is_unknown_to_node
 from ._paused_slots import PausedSlots
 from ._records import Object, given
+from ._request import Request, get, post
 from ._retrying import warn_of_ride_out
-from ._session import Request, Session, get, post
+from ._session import Session
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5

@@ -22,9 +22,9 @@ from ._lease import AsyncLease, ItemGrant, handle_of
 from ._queue_names import pattern_in_key, queue_pattern
 from ._records import Object, Result, Step, encode, given, millis
 from ._refusals import checked_grant, refused
+from ._request import Request, get
 from ._room import check_backlog
 from ._rules import Counts
-from ._session import Request, get
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
 from ._unseen import NoLeases, warn_unless_seen

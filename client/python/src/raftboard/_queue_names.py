@@ -1,7 +1,8 @@
 """Lets a strict board work on a queue under the name that `post_to` takes."""
 
 from ._patterns import may_overlap
-from ._session import Session, get
+from ._request import get
+from ._session import Session
 from ._snippets import for_caller
 
 

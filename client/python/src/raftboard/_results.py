@@ -15,8 +15,8 @@ from ._feeders import TriggerWait
 from ._nested import warn_of_nested
 from ._queue_names import queue_pattern
 from ._records import ItemResult, Object, Record
+from ._request import get
 from ._rules import Counts, count_again_in
-from ._session import get
 
 SPOOL_BYTES = 16 << 20
 

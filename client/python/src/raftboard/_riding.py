@@ -6,7 +6,8 @@ from dataclasses import replace
 from ._errors import Error
 from ._journal import Journal
 from ._records import Object, encode
-from ._session import MAX_BODY_BYTES, Request, Session
+from ._request import Request
+from ._session import MAX_BODY_BYTES, Session
 
 
 async def send_with_reports(

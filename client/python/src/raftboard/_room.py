@@ -11,7 +11,7 @@ from ._errors import Error, Forbidden, NotFound, RateLimited, Unavailable
 from ._hints import declaring_step
 from ._patterns import compile_pattern, may_overlap
 from ._records import Object
-from ._session import get
+from ._request import get
 
 # What the board counts beside the texts, as in fsm/state/limits.go.
 ENTRY_BYTES = 128

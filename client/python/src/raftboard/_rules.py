@@ -11,7 +11,7 @@ from ._client import Client
 from ._engine import log
 from ._errors import Error, needs_new_node
 from ._records import Object, Record, millis
-from ._session import get, post
+from ._request import get, post
 
 _UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 _RATE = re.compile(r"(\d+) */ *(\d+(?:\.\d+)?)? *(ms|s|m|h|d|sec|second|min|minute|hrs?|hour|day)(?:(?<=\w{3})s)?")

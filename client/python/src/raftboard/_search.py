@@ -7,7 +7,7 @@ from typing import Self
 from ._client import Client
 from ._errors import Error, needs_new_node
 from ._records import Invalidation, Object, Record, invalidation_in
-from ._session import Request, get
+from ._request import Request, get
 
 MAX_QUERY_BYTES = 4096
 MAX_HITS = 1000  # Of one answer.

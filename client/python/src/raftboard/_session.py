@@ -5,11 +5,9 @@ import os
 import secrets
 import ssl
 from collections import Counter, deque
-from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass, field, replace
-from typing import Any
+from dataclasses import replace
 from urllib.parse import quote, urlencode
 
 from ._config import Config, check_header, read_token
@@ -29,6 +27,7 @@ from ._progress import Try
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
 from ._reporter import Reporter
+from ._request import Request, get, post
 from ._snippets import for_caller
 from ._tls import NotPinned, ProfileTLS
 from ._window import Window
@@ -54,44 +53,6 @@ class Throttled(OSError):
         super().__init__(f"a proxy answered 429 {response.body[:100]!r}")
         seconds = response.headers.get("retry-after", "")
         self.retry_after = float(seconds) if seconds.isdecimal() else 0
-
-
-@dataclass(frozen=True)
-class Request:
-    method: str
-    path: str  # Relative to the board, unless it starts with a slash.
-    body: bytes = b""
-    query: Object = field(default_factory=dict)
-    wait: float = 0  # How long the node may hold the request.
-    key: str | None = None  # None takes a lane's key, and "" sends none.
-    as_agent: bool = False
-    job_agent: str = ""  # The name of a job that acts in place of the session's agent.
-    renews: float = 0  # The duration of the lease that the request renews.
-    on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
-    plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
-    piece: range | None = None  # The bytes of a file that it moves. Those of a download come as `data`.
-
-    @property
-    def on_board(self) -> bool:
-        return not self.path.startswith("/")
-
-    @property
-    def kind(self) -> str:
-        """Requests of one kind tend to have answers of one size. It is empty for a plain write."""
-        route = self.path.partition("/")[0]
-        if self.method == "GET":
-            return "" if route == "loops" else f"GET {route}"
-        # A completion that claims the next item says so after its result.
-        chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
-        return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
-
-
-def get(path: str, /, **query: Any) -> Request:
-    return Request("GET", path, query=query)
-
-
-def post(path: str, /, **body: Any) -> Request:
-    return Request("POST", path, encode(given(**body)))
 
 
 class Session:

@@ -10,7 +10,7 @@ from ._disk import Attach
 from ._engine import log
 from ._errors import Error, Refused, needs_new_node
 from ._records import Object, Record, encode, given, millis
-from ._session import Request
+from ._request import Request
 from ._transfer import Progress
 
 STEERING_TIME = 600.0  # One request takes all steps, however many items there are.

@@ -12,7 +12,7 @@ from ._engine import backoff, log
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
 from ._holding import Hold
 from ._records import Object, encode
-from ._session import Request, get, post
+from ._request import Request, get, post
 
 GRAPH_PREFIX = "__langgraph__/"
 

@@ -5,7 +5,7 @@ from typing import Self
 
 from ._client import Client
 from ._records import Entry, Invalidation, Object, Record, invalidation_in
-from ._session import get
+from ._request import get
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -18,7 +18,8 @@ from ._disk_names import NameSet
 from ._engine import Runner, backoff, now
 from ._errors import Error, NotFound, needs_new_node
 from ._records import Attachment, Object, given
-from ._session import MAX_BODY_BYTES, Request, Session, get
+from ._request import Request, get
+from ._session import MAX_BODY_BYTES, Session
 
 Progress = Callable[[str, int, int], object]  # It gets a file's name, the bytes that are done, and its size.
 

@@ -8,8 +8,8 @@ from ._client import Client
 from ._engine import log
 from ._errors import Error, needs_new_node
 from ._records import Object, Record, millis
-from ._session import Request, get
-from ._session import post as post_request
+from ._request import Request, get
+from ._request import post as post_request
 
 
 @dataclass(frozen=True, kw_only=True)

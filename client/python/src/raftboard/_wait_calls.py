@@ -8,7 +8,7 @@ from ._engine import log
 from ._errors import needs_new_node
 from ._records import Object, Result, encode
 from ._refusals import checked
-from ._session import Request, get
+from ._request import Request, get
 from ._wait_records import Awaited, Wait
 
 

@@ -16,7 +16,7 @@ from ._holding import Hold
 from ._pools import place_of_caller
 from ._queue_names import queue_pattern
 from ._records import Object, millis
-from ._session import Request, get, post
+from ._request import Request, get, post
 from ._steps import send_patiently, send_with_counts
 from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
 

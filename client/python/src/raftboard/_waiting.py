@@ -8,7 +8,7 @@ from ._client import Client
 from ._engine import backoff, log, now
 from ._errors import Error, RateLimited, Unavailable, needs_new_node
 from ._records import Object, millis
-from ._session import Request
+from ._request import Request
 
 QUIET_WAIT = 3.0
 POLL_TIME = 20.0

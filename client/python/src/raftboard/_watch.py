@@ -13,7 +13,7 @@ from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
 from ._patterns import may_overlap
 from ._records import Event, Object, millis
-from ._session import Request, get
+from ._request import Request, get
 
 POLL_TIME = 20.0
 

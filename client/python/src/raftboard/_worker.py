@@ -44,9 +44,9 @@ from ._postponing import release_for, release_until_budget
 from ._presence import Presence, Slot
 from ._queue_names import may_name_queue, queue_pattern
 from ._records import Object, given, millis
+from ._request import Request, get
 from ._retrying import check_retry_for, outlook, tell_of_overdue, warn_of_hard_limits
 from ._rules import Queue, count_again_in
-from ._session import Request, get
 from ._sigterm import before_sigterm
 from ._step_ending import ending_steps
 from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stranded_in, stuck_error

@@ -27,8 +27,8 @@ from ._graph_records import digest
 from ._graph_saver import RaftboardSaver
 from ._graph_storage import checked_prefix
 from ._records import Object, encode
+from ._request import Request
 from ._search import MAX_HITS, MAX_QUERY_BYTES, Hits
-from ._session import Request
 
 __all__ = ["LostUpdate", "RaftboardSaver", "RaftboardStore"]
 

@@ -1,0 +1,46 @@
+"""Describes one HTTP request to a node. A Session sends it."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._errors import Error
+from ._records import Object, encode, given
+
+
+@dataclass(frozen=True)
+class Request:
+    method: str
+    path: str  # Relative to the board, unless it starts with a slash.
+    body: bytes = b""
+    query: Object = field(default_factory=dict)
+    wait: float = 0  # How long the node may hold the request.
+    key: str | None = None  # None takes a lane's key, and "" sends none.
+    as_agent: bool = False
+    job_agent: str = ""  # The name of a job that acts in place of the session's agent.
+    renews: float = 0  # The duration of the lease that the request renews.
+    on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
+    plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
+    piece: range | None = None  # The bytes of a file that it moves. Those of a download come as `data`.
+
+    @property
+    def on_board(self) -> bool:
+        return not self.path.startswith("/")
+
+    @property
+    def kind(self) -> str:
+        """Requests of one kind tend to have answers of one size. It is empty for a plain write."""
+        route = self.path.partition("/")[0]
+        if self.method == "GET":
+            return "" if route == "loops" else f"GET {route}"
+        # A completion that claims the next item says so after its result.
+        chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
+        return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
+
+
+def get(path: str, /, **query: Any) -> Request:
+    return Request("GET", path, query=query)
+
+
+def post(path: str, /, **body: Any) -> Request:
+    return Request("POST", path, encode(given(**body)))
