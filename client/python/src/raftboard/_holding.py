@@ -22,9 +22,9 @@ from ._errors import (
     is_unknown_to_node,
     unless_node_lacks,
 )
+from ._job_context import follow_pools
 from ._journal import Journal
 from ._origin import writes_for
-from ._pools import follow_pools
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post

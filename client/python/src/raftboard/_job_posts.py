@@ -16,8 +16,8 @@ from ._config import setting
 from ._engine import Runner, log
 from ._errors import Error
 from ._holding import Hold, listed_holds
+from ._job_context import place_of_caller
 from ._origin import has_running_job, origins_on, own_origins, writes_for
-from ._pools import place_of_caller
 from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps

@@ -12,7 +12,7 @@ from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, linger, now
 from ._errors import LeaseLost
 from ._holding import Hold
-from ._pools import place_of_caller
+from ._job_context import place_of_caller
 from ._records import Object, decode, encode
 from ._step_ledger import StepCall, enclosing_calls
 from ._step_tasks import in_own_task

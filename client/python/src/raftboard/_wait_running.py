@@ -13,7 +13,7 @@ from ._config import setting
 from ._engine import PARTING_TIME, Coro, Runner, T, in_thread, log, now
 from ._errors import Error, LeaseLost
 from ._holding import Hold
-from ._pools import place_of_caller
+from ._job_context import place_of_caller
 from ._queue_names import queue_pattern
 from ._records import Object, millis
 from ._request import Request, get, post
