@@ -9,7 +9,7 @@ from ._batchworker import BatchJob, BatchWorker, one_for_each, returned_for
 from ._block import claim_block
 from ._causes import Permanent, StopWork
 from ._errors import Error, LeaseLost, refusal
-from ._holding import writes_under
+from ._job_context import writes_under
 from ._jobfiles import share_patience, store_outputs
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant

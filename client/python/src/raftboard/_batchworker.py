@@ -20,7 +20,8 @@ from ._causes import (
 from ._claiming import ChainedClaim, Claim
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
-from ._holding import Hold, warn_of_inputs, writes_under
+from ._holding import Hold, warn_of_inputs
+from ._job_context import writes_under
 from ._jobagent import as_agent
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease

@@ -22,7 +22,7 @@ from ._graph_storage import Changed, Keys, Row, Steps, checked_prefix
 from ._graph_threads import Thread, checkpoints, position, position_of
 from ._graph_values import Values
 from ._holding import Hold
-from ._origin import current_hold
+from ._job_context import current_hold
 from ._records import Object
 
 P = ParamSpec("P")

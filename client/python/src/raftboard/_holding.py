@@ -4,9 +4,9 @@ import asyncio
 import math
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import Protocol, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from ._additions import BoardAdditions
@@ -22,9 +22,7 @@ from ._errors import (
     is_unknown_to_node,
     unless_node_lacks,
 )
-from ._job_context import follow_pools
 from ._journal import Journal
-from ._origin import writes_for
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
@@ -33,9 +31,6 @@ from ._session import Session
 from ._step_ledger import StepLedger
 from ._wait_gate import WaitGate
 from ._workspace import Workspace
-
-if TYPE_CHECKING:
-    from ._jobagent import JobAgent
 
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
@@ -104,6 +99,16 @@ def is_posted(grant: Object) -> bool:
 def retry_delay(grant: Object) -> float:
     """Delay a failed item for longer after each attempt. A key that serves as a lock is free at once."""
     return min(2.0 ** min(grant["attempt"] - 1, 16), 300) if is_posted(grant) else 0
+
+
+class JobAgent(Protocol):
+    """The agent as which a worker's job acts. It is implemented in _jobagent.py."""
+
+    news_rev: int
+
+    async def news_position(self) -> int: ...
+
+    async def send(self, request: Request) -> Object: ...
 
 
 class Hold:
@@ -414,15 +419,6 @@ def holds_of(session: Session) -> WeakValueDictionary[tuple[str, int], Hold]:
 def listed_holds(session: Session) -> list[Hold]:
     """Any thread may ask. The `copy` of a weak dictionary fails if the engine adds a lease meanwhile."""
     return [hold for reference in holds_of(session).valuerefs() if (hold := reference())]
-
-
-def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
-    """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
-    hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    if not hold:
-        return nullcontext()
-    follow_pools()
-    return writes_for(hold, alone=len(holds) == 1)
 
 
 def warn_of_inputs(holds: Sequence[Hold]) -> None:

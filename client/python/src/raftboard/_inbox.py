@@ -9,7 +9,8 @@ from ._client import Client
 from ._config import setting
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node, needs_new_node
-from ._jobagent import JobAgent, separate_job
+from ._holding import JobAgent
+from ._jobagent import separate_job
 from ._lease import Grant
 from ._records import Object, Record, Result, millis
 from ._request import Request, get, post

@@ -1,21 +1,62 @@
-"""Knows the job for which a function in a thread pool posts.
+"""Knows under which leases, and in which steps, the calling code runs.
 
-asyncio copies context variables to a task, but a pool gives none to its functions, and has no hook for that. So the
-first job wraps `ThreadPoolExecutor.submit`. A plain thread inherits nothing, because it may serve any job later.
+asyncio copies context variables to a task, but a thread pool gives none to its functions, and has no hook for that. So
+the first job wraps `ThreadPoolExecutor.submit`. A plain thread inherits nothing, because it may serve any job later.
 """
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache, wraps
 from typing import Any
 
 from ._engine import T
-from ._origin import Origin, holds_behind, own_origins
+from ._holding import Hold
+from ._origin import Origin, origins_on, own_origins, working_on
 from ._step_ledger import enclosing_calls
+
+
+@dataclass(eq=False, kw_only=True)
+class _HeldOrigin(Origin):
+    """An item whose lease this process holds. Other origins come from the variables of `raftboard work`."""
+
+    hold: Hold
+
+
+def hold_of(origin: Origin) -> Hold | None:
+    return origin.hold if isinstance(origin, _HeldOrigin) else None
+
+
+def writes_for(hold: Hold, *, alone: bool) -> AbstractContextManager[None]:
+    """Make the calls inside the block count as work on this item."""
+    board, incarnation = hold.session.config.board, hold.session.incarnation
+    return working_on(_HeldOrigin(hold.name, board, incarnation, deep=hold.depth > 0, alone=alone, hold=hold))
+
+
+def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
+    """Like `writes_for`, for the leases of a claim.
+
+    Of several items, the one with the least trigger depth counts, as it does on the board. Otherwise an item's writes
+    would count as deeper only because it shared a batch with a deeper item.
+    """
+    hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
+    if not hold:
+        return nullcontext()
+    _follow_pools()
+    return writes_for(hold, alone=len(holds) == 1)
+
+
+def holds_behind() -> Iterator[Hold]:
+    """Return the leases that the caller works under, the innermost first."""
+    return filter(None, map(hold_of, own_origins()))
+
+
+def current_hold(board: str, incarnation: str) -> Hold | None:
+    """Return the lease of the job or the `with` block that the caller runs in. A batch has no single one."""
+    return next((hold_of(origin) if origin.alone else None for origin in origins_on(board, incarnation)), None)
 
 
 @dataclass(frozen=True)
@@ -56,7 +97,8 @@ def _graph_task() -> tuple[str, int]:
 
 
 @cache
-def follow_pools() -> None:
+def _follow_pools() -> None:
+    """Make every thread pool tell its functions who submitted them. The cache makes this run only once."""
     submit: Callable[..., Future[Any]] = ThreadPoolExecutor.submit
 
     @wraps(submit)

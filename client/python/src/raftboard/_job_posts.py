@@ -16,8 +16,8 @@ from ._config import setting
 from ._engine import Runner, log
 from ._errors import Error
 from ._holding import Hold, listed_holds
-from ._job_context import place_of_caller
-from ._origin import has_running_job, origins_on, own_origins, writes_for
+from ._job_context import hold_of, place_of_caller, writes_for
+from ._origin import has_running_job, origins_on, own_origins
 from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
@@ -57,7 +57,7 @@ def lease_of_job(session: Session) -> str | None:
         return None
     if not origin.alone:
         raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
-    if hold := origin.hold:
+    if hold := hold_of(origin):
         may_use = not hold.ended and hold.session.credentials() == session.credentials()
         return str(hold.grant["lease"]) if may_use else None
     return setting(None, "LEASE") or None
@@ -117,9 +117,9 @@ def _has_waited(hold: Hold) -> bool:
 
 def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
     for origin in origins_on(session.config.board, session.incarnation, place_of_caller().origins):
-        is_here = origin.alone and origin.pid == os.getpid()
-        if is_here and origin.hold and handle in (None, origin.hold.grant["lease"]):
-            return origin.hold
+        is_here, hold = origin.alone and origin.pid == os.getpid(), hold_of(origin)
+        if is_here and hold and handle in (None, hold.grant["lease"]):
+            return hold
     handle = setting(None, "LEASE") if handle is None else handle
     holds = listed_holds(session) if handle else ()
     return next((hold for hold in holds if hold.grant.get("lease") == handle), None)
@@ -127,7 +127,7 @@ def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
 
 def was_ended_by_job(handle: str | None) -> bool:
     """Tell a lease that the caller's own job has ended from one that the board has taken away."""
-    holds = (origin.hold for origin in place_of_caller().origins if origin.hold)
+    holds = filter(None, map(hold_of, place_of_caller().origins))
     return any(hold.grant.get("lease") == handle and (hold.ended or hold.ending) for hold in holds)
 
 
@@ -149,7 +149,7 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
     counted = f"{digest}/{place.graph_run}"  # After an interrupt, a node runs again and repeats its posts.
-    holds = [origin.hold for origin in place.origins if origin.hold]
+    holds = filter(None, map(hold_of, place.origins))
     for hold in *holds, *listed_holds(session):
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:

@@ -11,14 +11,14 @@ from dataclasses import dataclass, replace
 from ._claiming import Claim
 from ._errors import Error, is_unknown_to_node
 from ._holding import Hold
-from ._origin import holds_behind
+from ._job_context import holds_behind
 from ._records import Object
 from ._request import Request, get
 from ._session import Session
 
 
 @dataclass
-class JobAgent:
+class _AgentInLoop:
     claim: Claim
     began_rev: int
     news_rev: int = 0  # The board keeps only one such position for a name.
@@ -51,7 +51,7 @@ def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
     session = claim.session
     acts_as_client = not session.config.strict and sum(session.slots.copy().values()) == 1
     shared = session.config.agent or session.config.parent_agent or acts_as_client
-    agent = JobAgent(claim, session._rev)
+    agent = _AgentInLoop(claim, session._rev)
     for hold in holds:
         hold.agent, hold.separate = agent, not shared
     try:

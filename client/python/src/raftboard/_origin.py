@@ -8,13 +8,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from ._config import setting
 from ._engine import T
-
-if TYPE_CHECKING:
-    from ._holding import Hold
 
 
 @dataclass(eq=False)
@@ -24,7 +20,6 @@ class Origin:
     incarnation: str
     deep: bool  # Triggers have led to it.
     alone: bool  # It is not part of a batch.
-    hold: "Hold | None" = None
     pid: int = field(default_factory=os.getpid)
 
     def is_on(self, board: str, incarnation: str) -> bool:
@@ -37,8 +32,7 @@ _running: set[Origin] = set()  # Of all threads.
 
 
 @contextmanager
-def writes_for(hold: "Hold", *, alone: bool) -> Iterator[None]:
-    origin = Origin(hold.name, hold.session.config.board, hold.session.incarnation, hold.depth > 0, alone, hold)
+def working_on(origin: Origin) -> Iterator[None]:
     token = _origins.set((origin, *_origins.get()))
     _running.add(origin)
     try:
@@ -87,15 +81,6 @@ def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ())
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")
         origins += (Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
     return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
-
-
-def holds_behind() -> Iterator["Hold"]:
-    return (origin.hold for origin in _origins.get() if origin.hold)
-
-
-def current_hold(board: str, incarnation: str) -> "Hold | None":
-    """Return the lease of the job or the `with` block that the caller runs in. A batch has no single one."""
-    return next((origin.hold if origin.alone else None for origin in origins_on(board, incarnation)), None)
 
 
 def item_behind(board: str, incarnation: str) -> str:

@@ -14,8 +14,8 @@ from ._config import setting
 from ._disk import Attach
 from ._engine import backoff, log, now
 from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, needs_new_node
-from ._holding import writes_under
 from ._inherited import inherited_grant
+from ._job_context import writes_under
 from ._job_posts import between_waits, child_members, lease_of_parent
 from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant, handle_of

@@ -32,8 +32,9 @@ from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownO
 from ._failure_log import FailureLog
 from ._feeders import TriggerWait
 from ._filecache import FileCache
-from ._holding import Hold, warn_of_inputs, with_reason, writes_under
+from ._holding import Hold, warn_of_inputs, with_reason
 from ._idling import IdleWait
+from ._job_context import writes_under
 from ._jobagent import as_agent
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
 from ._jobs import GRACE
