@@ -20,7 +20,8 @@ from ._refusals import checked, checked_grant, refused
 from ._step_ending import outcomes_after_steps
 from ._summary import WorkSummary
 from ._unseen import NoLeases
-from ._worker import Flag, some
+from ._work_options import Flag, WorkOptions
+from ._worker import some
 
 
 class BatchCalls(QueueCalls):
@@ -145,6 +146,7 @@ class BatchCalls(QueueCalls):
 
         The job is stopped after `time_limit` seconds, or once all its items are cancelled.
         """
+        options = WorkOptions.from_arguments(locals())
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(leases)
@@ -155,6 +157,5 @@ class BatchCalls(QueueCalls):
             with leases[0]._held.journal.capturing(capture_output):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self, pattern, *options, drain_timeout, retry_for, call, size)
-        return await worker.run(concurrency)
+        worker = BatchWorker(self, pattern, options, call, size)
+        return await worker.run()

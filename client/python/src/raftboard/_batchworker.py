@@ -212,7 +212,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             if not (hold.ended or hold.is_stopped or (lease.lost and isinstance(outcome, BaseException))):
                 with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
                     park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
-                    endings.append(Ending.of(hold, outcome, retry_after=self.retry_after, park=park))
+                    endings.append(Ending.of(hold, outcome, retry_after=self.options.retry_after, park=park))
         errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
         for part in in_parts(endings):
             try:

@@ -20,7 +20,8 @@ from ._step_running import Args, run_step
 from ._summary import WorkSummary
 from ._unseen import NoLeases, answer_of
 from ._watch import AsyncWatch
-from ._worker import Flag, Worker
+from ._work_options import Flag, WorkOptions
+from ._worker import Worker
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -140,6 +141,12 @@ class PhaseLock(_BlockingGrant):
 
 def _leases(leases: list[AsyncLease]) -> list[Lease]:
     return leases if isinstance(leases, NoLeases) else [Lease(lease) for lease in leases]
+
+
+def _needs_own_thread(options: WorkOptions, interrupt: bool) -> bool:
+    """A job stays in the caller's thread if it can, so that it may use signals or that thread's SQLite connection."""
+    may_be_stopped = bool(options.time_limit) or interrupt or options.drain_timeout is not None
+    return options.concurrency > 1 or may_be_stopped
 
 
 class Board(Client):
@@ -287,9 +294,9 @@ class Board(Client):
         capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
+        options = WorkOptions.from_arguments(locals())
         threads = JobThreads(interrupt)
-        # A job that runs alone may use what belongs to the caller's thread, such as signals or an SQLite connection.
-        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt or drain_timeout is not None
+        in_own_thread = _needs_own_thread(options, interrupt)
 
         async def call(lease: AsyncLease) -> Any:
             job = lease._held.journal.capturing(capture_output)(partial(function, Lease(lease)))
@@ -301,10 +308,9 @@ class Board(Client):
                 )
             return result
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self._async, pattern, *options, drain_timeout, retry_for, call)
+        worker = Worker(self._async, pattern, options, call)
         with closing(threads):
-            return drive(worker.run(concurrency))
+            return drive(worker.run())
 
     work.__doc__ = AsyncBoard.work.__doc__
 
@@ -329,8 +335,9 @@ class Board(Client):
         capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
+        options = WorkOptions.from_arguments(locals())
         threads = JobThreads(interrupt)
-        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt or drain_timeout is not None
+        in_own_thread = _needs_own_thread(options, interrupt)
 
         def job(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(tuple(map(Lease, leases)))
@@ -345,9 +352,8 @@ class Board(Client):
             run = leases[0]._held.journal.capturing(capture_output)(partial(job, leases))
             return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self._async, pattern, *options, drain_timeout, retry_for, call, size)
+        worker = BatchWorker(self._async, pattern, options, call, size)
         with closing(threads):
-            return drive(worker.run(concurrency))
+            return drive(worker.run())
 
     work_batch.__doc__ = AsyncBoard.work_batch.__doc__

@@ -28,7 +28,8 @@ from ._rules import Counts
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references
 from ._unseen import NoLeases, warn_unless_seen
-from ._worker import Flag, Worker
+from ._work_options import Flag, WorkOptions
+from ._worker import Worker
 
 
 class QueueCalls(Client):
@@ -322,6 +323,7 @@ class QueueCalls(Client):
         JSON, and runs a lone job as the client's own agent. On Ctrl-C it interrupts one job, finishes the others
         and raises. On SIGTERM, unless the program has a handler, it gives its items back and ends the process.
         """
+        options = WorkOptions.from_arguments(locals())
 
         async def checked(lease: AsyncLease) -> Any:
             result = function(lease)
@@ -330,9 +332,8 @@ class QueueCalls(Client):
             with lease._held.journal.capturing(capture_output):
                 return await run_until_halted(result, lease._held)
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self, pattern, *options, drain_timeout, retry_for, checked)
-        return await worker.run(concurrency)
+        worker = Worker(self, pattern, options, checked)
+        return await worker.run()
 
     async def claims(self, pattern: str | None = None, *, state: str = "held") -> AsyncIterator[Object]:
         """Iterate over the items in one state: held, free, parked, cancelled or done."""

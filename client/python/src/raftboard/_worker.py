@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from itertools import chain, count
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Generic, TypeVar
 
 from . import _kept
 from ._causes import (
@@ -46,15 +46,15 @@ from ._presence import Presence, Slot
 from ._queue_names import may_name_queue, queue_pattern
 from ._records import Object, given, millis
 from ._request import Request, get
-from ._retrying import check_retry_for, outlook, tell_of_overdue, warn_of_hard_limits
+from ._retrying import outlook, tell_of_overdue, warn_of_hard_limits
 from ._rules import Queue, count_again_in
 from ._sigterm import before_sigterm
 from ._step_ending import ending_steps
 from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stranded_in, stuck_error
+from ._work_options import WorkOptions
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
-MAX_RIDE_OUT = 86_400
 MAX_SLOTS = 65_536  # That the board tells apart.
 WARN_AT_ATTEMPT = 3
 DEFAULT_ATTEMPTS = 3
@@ -62,12 +62,6 @@ WITHOUT_STORE_DELAY = 10.0  # It lets the other items pass, and hardly holds up 
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 C = TypeVar("C", bound=Claim)
-
-
-class Flag(Protocol):
-    """An Event of threading, asyncio or multiprocessing."""
-
-    def is_set(self) -> bool: ...
 
 
 def passes(error: Error) -> bool:
@@ -100,21 +94,12 @@ class BaseWorker(ABC, Generic[C]):
 
     client: Client
     pattern: str
-    ttl: float | None
-    until_empty: bool
-    max_attempts: int | None
-    retry_after: float | None
-    stop: Flag | None
-    time_limit: float | None
-    back_off_alone: bool
-    ride_out: float | None
-    keep_failed: bool
-    drain_timeout: float | None
-    retry_for: float | None
+    options: WorkOptions
 
     def __post_init__(self) -> None:
         self._session = self.client._session
-        self._presence = Presence(self._session, self.pattern, self.back_off_alone, lambda: self._stopping)
+        self._max_attempts = self.options.max_attempts  # `_read_schema` may put a default in place of None.
+        self._presence = Presence(self._session, self.pattern, self.options.back_off_alone, lambda: self._stopping)
         self._slot_numbers = count()
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
@@ -124,7 +109,7 @@ class BaseWorker(ABC, Generic[C]):
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
         self._failures = FailureLog()
-        self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
+        self._files = WorkerFiles(FileCache(), self.options.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
         self._idle = IdleWait(self._session, self.pattern)
         self._offer_limit_at = 0.0
@@ -132,32 +117,29 @@ class BaseWorker(ABC, Generic[C]):
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
-        self._needs_schema = bool(self.retry_for) or (self.max_attempts is None and self._session.config.strict)
+        self._needs_schema = bool(self.options.retry_for) or (
+            self._max_attempts is None and self._session.config.strict
+        )
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
         self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
 
     @property
     def _stopping(self) -> bool:
-        return self._stopped or (self.stop is not None and self.stop.is_set())
+        return self._stopped or (self.options.stop is not None and self.options.stop.is_set())
 
     @property
     def _offers_limit(self) -> bool:
-        return bool(self.max_attempts) and now() >= self._offer_limit_at
+        return bool(self._max_attempts) and now() >= self._offer_limit_at
 
-    async def run(self, concurrency: int) -> WorkSummary:
-        if concurrency < 1:
-            raise ValueError("concurrency must be 1 or more")
-        if not 0 <= (self.ride_out or 0) <= MAX_RIDE_OUT:
-            raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
-        if not (self.drain_timeout or 0) >= 0:
-            raise ValueError("drain_timeout must be 0 or more seconds")
-        check_retry_for(self.retry_for, self.max_attempts, self.ride_out, self.retry_after)
+    async def run(self) -> WorkSummary:
+        self.options.check()
+        concurrency = self.options.concurrency
         self._presence.policy = given(
             slots=min(concurrency, MAX_SLOTS),
-            ride_out_ms=millis(self.ride_out),
-            retry_for_ms=millis(self.retry_for) or None,
-            until_empty=bool(self.until_empty),
+            ride_out_ms=millis(self.options.ride_out),
+            retry_for_ms=millis(self.options.retry_for) or None,
+            until_empty=bool(self.options.until_empty),
             finishes_work=True,
         )
         _kept.sweep()
@@ -210,7 +192,7 @@ class BaseWorker(ABC, Generic[C]):
             await asyncio.sleep(timeout)
             await self._stop_jobs(f"the drain_timeout of {timeout:g} s is over")
 
-        keeper = asyncio.run_coroutine_threadsafe(keep(self.drain_timeout), self._session.engine.loop)
+        keeper = asyncio.run_coroutine_threadsafe(keep(self.options.drain_timeout), self._session.engine.loop)
         try:
             yield
         finally:
@@ -291,23 +273,23 @@ class BaseWorker(ABC, Generic[C]):
             self._triggers, self._idle = TriggerWait(self.pattern), IdleWait(self._session, self.pattern)
             namespaces = (await self._session.send(get("schema")))["namespaces"]
             reached = [space for space in namespaces if may_overlap(self.pattern, space["pattern"])]
-            if self.max_attempts is None:
-                self.max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
-            if self.retry_for:
-                warn_of_hard_limits(self.retry_for, reached, self._session.config.board)
+            if self._max_attempts is None:
+                self._max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
+            if self.options.retry_for:
+                warn_of_hard_limits(self.options.retry_for, reached, self._session.config.board)
             self._needs_schema = False
 
     async def _series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
         if self._needs_schema:
             await self.client._run(self._read_schema())
-        limit = self.max_attempts if self._offers_limit else None
+        limit = self._max_attempts if self._offers_limit else None
         claim = self._new_claim(
             {
                 "next": self.pattern,
-                "ttl_ms": millis(self.ttl),
+                "ttl_ms": millis(self.options.ttl),
                 "max_attempts": limit,
-                "time_limit_ms": millis(self.time_limit) or None,
+                "time_limit_ms": millis(self.options.time_limit) or None,
             }
         )
         claim.slot = slot
@@ -324,7 +306,7 @@ class BaseWorker(ABC, Generic[C]):
                 await run(self._acquire(claim))
             except Error as error:
                 refused_limit = limit and error.code == "not_active"  # Below feature level 3 a claim has none.
-                if self.retry_for or not refused_limit:
+                if self.options.retry_for or not refused_limit:
                     raise
                 self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
             await self._work_through(claim)
@@ -340,9 +322,9 @@ class BaseWorker(ABC, Generic[C]):
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
             hold.workspace.worker = self._files
-            hold.board_retries = bool(self.retry_for)
-            at_limit = claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts
-            hold.worker_limit = bool(at_limit or self.retry_for)
+            hold.board_retries = bool(self.options.retry_for)
+            at_limit = claim.body["max_attempts"] and hold.grant["attempt"] >= self._max_attempts
+            hold.worker_limit = bool(at_limit or self.options.retry_for)
         try:
             yield
         finally:
@@ -388,9 +370,11 @@ class BaseWorker(ABC, Generic[C]):
             await asyncio.sleep(STOP_POLL)
             if not self._looked_below:
                 had_job = bool(self._working or self._counts)
-                await warn_of_nested(self.client._session, self.pattern, found_any=had_job, waits=not self.until_empty)
+                await warn_of_nested(
+                    self.client._session, self.pattern, found_any=had_job, waits=not self.options.until_empty
+                )
                 self._looked_below = True
-            if self.until_empty and now() >= count_at:
+            if self.options.until_empty and now() >= count_at:
                 began = now()
                 with suppress(Unavailable, RateLimited):  # The claim beside this reports an outage.
                     await self._stop_if_empty()
@@ -468,7 +452,7 @@ class BaseWorker(ABC, Generic[C]):
             loss = error
         for hold in holds:
             if counted_as(hold) == "failed":
-                await store_failed(hold, self.client._run, self.keep_failed)
+                await store_failed(hold, self.client._run, self.options.keep_failed)
         if loss:
             raise loss
 
@@ -483,7 +467,7 @@ class BaseWorker(ABC, Generic[C]):
             if not lease._held.ended_elsewhere:
                 raise
         except Error as error:
-            if error.code == "limit_board_bytes" and self.until_empty:
+            if error.code == "limit_board_bytes" and self.options.until_empty:
                 raise
             if (delay := postponement(error)) is not None:
                 lease._held.keep_cause(error)
@@ -506,7 +490,7 @@ class BaseWorker(ABC, Generic[C]):
                 await self.client._run(claim.complete(request))
                 return
             except Error as error:
-                full = error.code == "limit_board_bytes" and not self.until_empty
+                full = error.code == "limit_board_bytes" and not self.options.until_empty
                 if not (passes(error) or full) or lease._held.final_loss() or self._stopping:
                     raise
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
@@ -522,7 +506,7 @@ class BaseWorker(ABC, Generic[C]):
         self._tell_of_disk(lease, cause)
         if isinstance(cause, NoRoomOnDisk):
             self._files.cache.clear()
-        if isinstance(cause, Error) and lacks_store(cause) and self.until_empty:
+        if isinstance(cause, Error) and lacks_store(cause) and self.options.until_empty:
             if not self._lacking_store:
                 log.warning("the worker sets items with files aside, and finishes the others: %s", cause)
             self._lacking_store[lease.key], delay = cause.json, WITHOUT_STORE_DELAY
@@ -546,7 +530,7 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _send_failure(self, lease: AsyncLease, error: BaseException, shared: bool) -> None:
         async def send(park: bool) -> None:
-            delay, kind = None if park else self.retry_after, lease._held.kind_of(error)
+            delay, kind = None if park else self.options.retry_after, lease._held.kind_of(error)
             await with_reason(error, lambda shown: lease._fail(shown, delay, park, kind))
 
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
@@ -564,11 +548,11 @@ class BaseWorker(ABC, Generic[C]):
 
     def _is_last(self, lease: AsyncLease) -> bool:
         """Under `retry_for`, only the board knows which attempt is the last."""
-        return not self.retry_for and bool(self.max_attempts and lease.attempt >= self.max_attempts)
+        return not self.options.retry_for and bool(self._max_attempts and lease.attempt >= self._max_attempts)
 
     def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
         self._failures.add(f"attempt {lease.attempt} at {lease.key} failed{outlook(lease._held)}", lease.key, error)
-        has_limit = self.max_attempts or self.retry_for
+        has_limit = self._max_attempts or self.options.retry_for
         endless = not (has_limit or lease._held.is_hopeless(error) or error is lease._held.oversized)
         if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
             self._warned = True
