@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from concurrent.futures import Future
 from dataclasses import replace
 
+from . import _features
 from ._engine import backoff, linger, log
-from ._errors import Error, NotDone, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import Error, NotDone, RateLimited, Unavailable, UnknownOutcome
 from ._records import Object
 from ._request import post
 from ._session import Session
@@ -44,7 +45,7 @@ class BoardAdditions:
             with self._lock:
                 amounts, self._unsent = self._unsent.values, Totals()
             try:
-                with needs_new_node("0.6.0", "feature level 6"):
+                with _features.ADDED_COUNTS.required():
                     await self._send(amounts)
             except Error as error:  # Failing the job would only make it pay again.
                 log.warning("the sums of %s lack %s, which the board refused: %s", self._grant["key"], amounts, error)

@@ -5,7 +5,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._errors import Error, NotFound, is_unknown_to_node
+from . import _features
+from ._errors import Error, NotFound
 from ._inbox import _Attempt, _job
 from ._jobagent import separate_job
 from ._lease import ItemGrant
@@ -39,7 +40,7 @@ class AgentCalls(SearchCalls):
         try:
             return await read(job)
         except Error as error:
-            if not job or not (is_unknown_to_node(error) or error.code == "not_active"):
+            if not job or not _features.JOB_VIEWS.is_missing(error):
                 raise
         return await read({"mine": True})  # A node before 0.5.0 cannot tell jobs apart.
 

@@ -6,10 +6,11 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
+from . import _features
 from ._causes import StopWork, postponement
 from ._claiming import Claim
 from ._engine import now
-from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, refusal
 from ._holding import Hold, failure_request
 from ._postponing import release_for
 from ._records import Object, decode, encode
@@ -19,7 +20,6 @@ from ._session import MAX_BODY_BYTES, Session
 
 MAX_BATCH = 256
 FINISH = "claims/finish"
-BATCH_FIELDS = ("count", "retries_alone")
 ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
 RENEWALS_MEET_IN = 0.01
 
@@ -102,7 +102,7 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
         bodies = [(ending.hold.journal, ending.request.body) for ending in endings]
         answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
     except Error as error:
-        if is_unknown_to_node(error) or error.code in ("too_large", "not_active"):
+        if _features.BATCH_ENDINGS.is_missing(error) or error.code == "too_large":
             return {}
         raise
     finally:
@@ -130,7 +130,7 @@ async def finish_each(session: Session, endings: Sequence[Ending]) -> list[Objec
 
 async def _finish_alone(ending: Ending) -> Object:
     try:
-        with needs_new_node():
+        with _features.POSTPONING.required():
             return await ending.hold.finish(ending.request, ending.how)
     except (Unavailable, RateLimited):
         raise
@@ -158,7 +158,7 @@ class SharedRenewals:
         try:
             row = (await asyncio.shield(self._round))[handle]
         except Error as error:
-            if not is_unknown_to_node(error):
+            if not _features.BATCHES.is_missing(error):
                 raise
             return await self._session.send(heartbeat)
         if "code" in row:
@@ -240,11 +240,10 @@ class BatchClaim(Claim):
         try:
             self.answer = await self.session.send(request)
         except Error as error:
-            if not is_unknown_to_node(error):
+            if not _features.BATCHES.is_missing(error):
                 raise
             self._old_node = True
-            body = {name: value for name, value in decode(request.body).items() if name not in BATCH_FIELDS}
-            self.answer = await self.session.send(replace(request, path=Claim.route, body=encode(body)))
+            self.answer = await self.session.send(_features.as_single_claim(request))
         if self.answer["outcome"] == "ok":
             self._granted_to = self.answer.get("loop")
         return self.answer

@@ -7,17 +7,11 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 
+from . import _features
 from ._additions import BoardAdditions
 from ._causes import is_clean_exit, is_interruption, is_suspension, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
-from ._errors import (
-    Error,
-    LeaseLost,
-    RateLimited,
-    Unavailable,
-    UnknownOutcome,
-    needs_new_node,
-)
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold, failure_reason, is_posted, retry_delay, with_reason
 from ._postponing import release_for
 from ._presence import Slot
@@ -139,7 +133,7 @@ class Claim:
     async def _ask(self) -> None:
         while True:
             try:
-                with needs_new_node():
+                with _features.CLAIM_OPTIONS.required():
                     return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
             except Error as error:
                 if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
@@ -214,10 +208,10 @@ class Claim:
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
         how = "" if hold.loss() else "given_back"
         try:
-            with needs_new_node():
+            with _features.POSTPONING.required():
                 await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
         except Error as error:
-            if error.code != "not_active" or postponement(cause) is None or self._refused_delay:
+            if not _features.POSTPONING.is_missing(error) or postponement(cause) is None or self._refused_delay:
                 raise
             self._refused_delay = error
             await self._end(hold, cause)

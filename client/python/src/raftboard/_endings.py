@@ -5,8 +5,9 @@ from collections.abc import Awaitable, Callable
 from typing import Protocol
 from weakref import WeakSet
 
+from . import _features
 from ._engine import log, now
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._records import Object
 
 ASK_EVERY = 1.0
@@ -56,7 +57,7 @@ class Endings:
                 for hold in holds[row["lease"]]:
                     await hold.notice(row)
         except Error as error:  # The renewals report an outage or a refused credential.
-            if is_unknown_to_node(error):
+            if _features.ENDED_LEASES.is_missing(error):
                 self._quiet_until = now() + ASK_OLD_NODE_AFTER
         except Exception:
             log.exception("looking for cancelled items failed unexpectedly, and is tried again")

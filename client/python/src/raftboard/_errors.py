@@ -1,7 +1,5 @@
 """Refusals and failures."""
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Self
 
 from ._records import Object, Result
@@ -106,31 +104,3 @@ def refusal(problem: Object) -> Error:
     if problem.get("code") == "store_unavailable":
         return NotDone(problem)
     return _BY_STATUS.get(problem.get("status", 0), Error)(problem)
-
-
-def is_unknown_to_node(error: Error) -> bool:
-    """Whether a node has refused a route or a field that it does not have."""
-    unrouted = error.json.get("field") in ("path", "method")
-    return error.code == "bad_request" and (unrouted or error.message.endswith('" is unknown'))
-
-
-@contextmanager
-def needs_new_node(release: str = "0.3.0", feature: str = "feature level 3") -> Iterator[None]:
-    """Make an older node refuse a feature in the same way as a cluster below its feature level."""
-    try:
-        yield
-    except Error as error:
-        if not is_unknown_to_node(error):
-            raise
-        message = f"this call needs {feature}, and the node is older: {error.message}"
-        raise Error.make("not_active", message, f"upgrade every node to {release} or later") from error
-
-
-@contextmanager
-def unless_node_lacks(field: str) -> Iterator[None]:
-    """Go on behind the block if an older node refuses a field. In a txn, such a node names it only in the message."""
-    try:
-        yield
-    except Error as error:
-        if error.code != "bad_request" or field not in error.message:
-            raise

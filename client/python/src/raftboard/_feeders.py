@@ -2,8 +2,9 @@
 
 from collections.abc import Awaitable, Callable
 
+from . import _features
 from ._engine import log
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._records import Object
 from ._request import Request, get
 from ._rules import Queue
@@ -21,7 +22,7 @@ class TriggerWait:
         try:
             queue = Queue.parse(await send(get("queue", pattern=self._pattern, feeders=self._posted_before)))
         except Error as error:
-            if self._posted_before is None or not is_unknown_to_node(error):
+            if self._posted_before is None or not _features.FEEDERS.is_missing(error):
                 raise
             self._posted_before = None
             return await self.count(send)

@@ -9,19 +9,12 @@ from dataclasses import replace
 from typing import Protocol, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
+from . import _features
 from ._additions import BoardAdditions
 from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
 from ._config import setting
 from ._engine import log, now
-from ._errors import (
-    HALTS,
-    Error,
-    LeaseLost,
-    RateLimited,
-    Unavailable,
-    is_unknown_to_node,
-    unless_node_lacks,
-)
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
 from ._journal import Journal
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
@@ -68,14 +61,6 @@ def _causes_of(error: object) -> Iterator[BaseException]:
             seen.add(id(cause))
             yield cause
             found += [cause.__cause__, *(cause.exceptions if isinstance(cause, BaseExceptionGroup) else ())]
-
-
-def _without_kind(request: Request, refusal: Error) -> Request | None:
-    """Below feature level 6, a failure has no kind, and does not say that its output is kept."""
-    is_old = refusal.code == "not_active" or is_unknown_to_node(refusal)
-    if is_old and request.path.endswith("/fail") and (body := decode(request.body)).keys() & {"kind", "keeps_output"}:
-        return replace(request, body=encode(given(**body | {"kind": None, "keeps_output": None})))
-    return None
 
 
 class _RejectedReason(Exception):
@@ -380,7 +365,7 @@ class Hold:
             await self.refused(error)
             raise
         except Error as error:
-            if plainer := plainer_release(request, error) or _without_kind(request, error):
+            if plainer := plainer_release(request, error) or _features.without_failure_kind(request, error):
                 if "pause_worker_ms" in decode(request.body).keys() - decode(plainer.body):
                     self.session.reporter.warn_once(NOT_PAUSED)
                 return await self.finish(plainer, how)
@@ -434,7 +419,7 @@ async def _send_past_limits(session: Session, txn: Request, released: Sequence[H
         for op in body["ops"]:
             if isinstance(op, dict) and isinstance(op.get("release"), dict) and op["release"].get("key") in keys:
                 op["release"]["ignore_claim_limit"] = True
-        with unless_node_lacks("ignore_claim_limit"):
+        with _features.IGNORE_CLAIM_LIMIT.unless_missing():
             return await session.send(replace(txn, body=encode(body)))
         for hold in released:
             await hold.lift_worker_limit()

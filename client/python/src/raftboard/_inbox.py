@@ -5,10 +5,11 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Protocol, Self
 
+from . import _features
 from ._client import Client
 from ._config import setting
 from ._engine import log, now
-from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node, needs_new_node
+from ._errors import Error, RateLimited, Unavailable
 from ._holding import JobAgent
 from ._jobagent import separate_job
 from ._lease import Grant
@@ -136,7 +137,7 @@ class InboxCalls(Client):
         """
         request = post("inbox", to=[to] if isinstance(to, str) else [*to], text=text, reply_to=reply_to, person=person)
         request = replace(request, query={"item": _job(self._session, lease).get("item")})
-        with needs_new_node():
+        with _features.INBOXES.required():
             sent = Sent.parse(await self._accepted(replace(request, key=idempotency_key or None)))
         if sent.absent:
             log.warning(
@@ -199,7 +200,7 @@ class InboxCalls(Client):
         if news and (job := _listener(self._session, lease)):
             job.news_rev = max(job.news_rev, news)
         request = replace(post("inbox/read", through=through, through_rev=news), query=_job(self._session, lease))
-        with needs_new_node():
+        with _features.INBOXES.required():
             return Result.parse(await self._accepted(request))
 
     async def news(self, *, wait: float = 0, peek: bool = False, lease: _Attempt | None = None) -> News:
@@ -210,7 +211,7 @@ class InboxCalls(Client):
         _check_wait(wait)
         query, job = _job(self._session, lease), _listener(self._session, lease)
         if job:
-            with needs_new_node():
+            with _features.INBOXES.required():
                 query["after_rev"] = job.news_rev = await self._run(job.news_position())
         news = News.parse(await self._poll("news", query, wait, lambda answer: answer["fresh"]))
         if news and not peek:
@@ -219,7 +220,7 @@ class InboxCalls(Client):
 
     async def who(self) -> list[Agent]:
         """List who is on the board or has left it within the last hour, and what each one does."""
-        with needs_new_node():
+        with _features.INBOXES.required():
             answer = await self._send(get("who", limit=MAX_AGENTS))
         if answer["total"] > len(answer["agents"]):
             log.warning("who lists the %d of %d agents that were seen last", len(answer["agents"]), answer["total"])
@@ -229,7 +230,7 @@ class InboxCalls(Client):
         try:
             return await self._send(request)
         except Error as error:
-            if not request.query.get("item") or not is_unknown_to_node(error):
+            if not request.query.get("item") or not _features.JOB_INBOXES.is_missing(error):
                 raise
         # An older node has only the inboxes of names.
         return await self._send(replace(request, query={**request.query, "item": None, "generation": None}))
@@ -254,7 +255,7 @@ class InboxCalls(Client):
             step = max(0, min(POLL_TIME, deadline - now()))
             request = Request("GET", path, query=query | {"wait_ms": millis(step)}, wait=step)
             try:
-                with needs_new_node():
+                with _features.INBOXES.required():
                     answer = await self._send_as_job(request)
             except (Unavailable, RateLimited) as error:
                 if now() >= deadline:

@@ -12,6 +12,7 @@ from itertools import count
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
+from . import _features
 from ._config import setting
 from ._engine import Runner, log
 from ._errors import Error
@@ -102,7 +103,7 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
             yield
         failed = False
     except Error as error:
-        if child and error.code == "not_active":
+        if child and _features.CHILDREN.is_missing(error):
             raise NoSteps(error.json) from None
         if error.json.get("field") in _LASTING_REFUSALS:
             hold.unfit_values.append(error)

@@ -8,8 +8,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
+from . import _features
 from ._claiming import Claim
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._holding import Hold
 from ._job_context import holds_behind
 from ._records import Object
@@ -39,7 +40,7 @@ class _AgentInLoop:
                 return (answer := await send(replace(request, query=query | {"news_rev": await self.news_position()})))
             except Error as error:
                 answer = error.json  # A tool's refusal has news too.
-                if "text" in answer or not is_unknown_to_node(error):  # An older node has only the name's position.
+                if "text" in answer or not _features.JOB_NEWS.is_missing(error):
                     raise
             finally:
                 self.news_rev = max(self.news_rev, answer.get("news_rev", 0))

@@ -10,6 +10,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
 
+from . import _features
 from ._causes import NoRoomOnDisk, has_wrong_store, holds_up_files, lacks_store
 from ._config import setting
 from ._disk import COMPLETION, NEEDS_DIR, Attach, find
@@ -202,7 +203,8 @@ async def store_outputs(
         files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, space.outputs)
     except BaseException as error:
         if isinstance(error, Error):
-            if error.code == "not_active" or (error.code == "too_large" and error.json.get("field") != "proxy"):
+            exceeds_limit_of_board = error.code == "too_large" and error.json.get("field") != "proxy"
+            if _features.ATTACHMENTS.is_missing(error) or exceeds_limit_of_board:
                 hold.unfit_files = error
         elif isinstance(error, ValueError) and not checked:
             hold.unfit_files = error

@@ -9,10 +9,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Literal
 
+from . import _features
 from ._client import Client
 from ._disk import Attach
 from ._engine import backoff, log
-from ._errors import NotFound, needs_new_node
+from ._errors import NotFound
 from ._hints import delete_hint
 from ._holding import send_txn
 from ._nested import warn_of_nested_keys
@@ -140,7 +141,7 @@ class KeyCalls(Client):
         The mode is "shared" for `set`, "append" for `append`, and "leased" for a queue.
         `writer` names who may write under "single" and "once", or post under "leased". Agents are shown the `purpose`.
         """
-        with needs_new_node("0.6.0", "a node that adds namespaces over HTTP"):
+        with _features.ADDED_NAMESPACES.required():
             answer = await self._send(post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose))
         if removed := answer.get("removed"):
             log.warning("%s has replaced the default namespaces that it overlaps: %s", pattern, ", ".join(removed))
@@ -219,7 +220,7 @@ class KeyCalls(Client):
         try:
             return await self.set(key, value, if_version=version, attach=files)
         except NotFound as error:
-            if error.json.get("field") != "ticket":
+            if not _features.REUSED_FILES.is_missing(error):
                 raise
         with TemporaryDirectory(prefix="raftboard-mutate-") as directory:
             await Transfer(self._session, self._run).download(((file.name, file) for file in files), Path(directory))

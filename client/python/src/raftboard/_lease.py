@@ -9,13 +9,14 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, overload
 
+from . import _features
 from ._block import AsyncBlock, lock_block
 from ._causes import seconds_of
 from ._config import File
 from ._counting import ADD_EXAMPLE, add_amounts, set_totals
 from ._disk import Attach
 from ._engine import Runner, T, engine
-from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
+from ._errors import Error, Gone, LeaseLost
 from ._guesses import Guiding, explaining_arguments
 from ._holding import Hold, failure_request
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
@@ -409,12 +410,12 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if fatal := self._held.steps.fatal:
             return await self.fail(fatal)
         if retry_after is not None or pause_worker is not None:
-            with needs_new_node():
+            with _features.POSTPONING.required():
                 request = release_later(self._held.journal, retry_after, pause_worker, reason)
                 return await self._finish(request, "postponed")
         path, shown = f"claims/{self.handle}/release", self._held.journal.line(reason) if reason else None
         if self._held.worker_limit and not refund:
-            with unless_node_lacks("ignore_claim_limit"):
+            with _features.IGNORE_CLAIM_LIMIT.unless_missing():
                 return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
             await self._run(self._held.lift_worker_limit())
         return await self._finish(post(path, refund=refund, reason=shown), "given_back")

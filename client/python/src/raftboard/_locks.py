@@ -4,10 +4,11 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 from pathlib import PurePath
 
+from . import _features
 from ._block import lock_block
 from ._client import Client
 from ._engine import log
-from ._errors import Refused, needs_new_node
+from ._errors import Refused
 from ._lease import AsyncLock, hold_lock
 from ._locking import ItemLockClaim, LockClaim
 from ._paths import Paths, path_list
@@ -64,7 +65,7 @@ class LockCalls(Client):
         """
         request, count = post("locks/release", paths=path_list(paths), force=force), 0
         while True:
-            with needs_new_node():
+            with _features.PATH_LOCKS.required():
                 answer = await self._send(request)
             count += answer.get("unlocked", 0)
             if not answer.get("has_more"):
@@ -83,6 +84,6 @@ class LockCalls(Client):
     ) -> AsyncIterator[PathLock]:
         """Iterate over all locks, or those on, above or below some paths. `waiting` gives the line instead."""
         request = get("locks", path=path_list(paths), holder=holder)
-        with needs_new_node():
+        with _features.PATH_LOCKS.required():
             async for row in self._rows(request, "waiting" if waiting else "locks"):
                 yield PathLock.parse(row)

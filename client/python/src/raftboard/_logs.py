@@ -5,9 +5,10 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass, field, replace
 from typing import Self
 
+from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import RateLimited, Unavailable, needs_new_node
+from ._errors import RateLimited, Unavailable
 from ._records import Object, Record
 from ._request import Request, get
 
@@ -115,7 +116,7 @@ class LogCalls(Client):
         return dict((await self._read_attempts(get("queue", pattern=pattern, sums=True)))["sums"])
 
     async def _read_attempts(self, request: Request) -> Object:
-        with needs_new_node("0.4.0", "feature level 4"):
+        with _features.LOGS.required():
             return await self._send(request)
 
     async def _next_page(self, key: str, **position: int) -> Log:

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from typing import Any
 
+from . import _features
 from ._backlog import Item, asking, item_json
 from ._disk import Attach
-from ._errors import LeaseLost, UnknownOutcome, needs_new_node
+from ._errors import LeaseLost, UnknownOutcome
 from ._job_posts import between_waits, child_members, lease_of_job, lease_of_parent, name_call, was_ended_by_job
 from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
@@ -98,7 +99,7 @@ class PostCalls(WaitCalls):
             body |= child_members(session, handle)
         request = Request("POST", "items", encode(body), {"lease": handle or None}, key=idempotency_key or None)
         try:
-            with needs_new_node("0.6.0", "a node that names items"):
+            with _features.NAMED_ITEMS.required():
                 return checked(await self._send(request), strict=True)
         except LeaseLost:
             if lease is not None or idempotency_key or not was_ended_by_job(handle):

@@ -2,8 +2,9 @@
 
 from dataclasses import replace
 
+from . import _features
 from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._journal import Journal
 from ._records import decode, encode, given, millis
 from ._request import Request, post
@@ -36,10 +37,10 @@ def release_until_budget(journal: Journal) -> Request:
 
 def plainer_release(request: Request, refusal: Error) -> Request | None:
     """Leave out what a hook or an older cluster has refused, if there is any."""
-    old_node = is_unknown_to_node(refusal)
+    old_node = _features.RELEASE_DETAILS.is_missing(refusal)
     if not request.path.endswith("/release"):
         return None
-    if "disk_limit" in decode(request.body) and (old_node or refusal.code == "not_active"):
+    if "disk_limit" in decode(request.body) and _features.DISK_LIMITS.is_missing(refusal):
         return replace(request, body=encode(given(**decode(request.body) | {"disk_limit": None})))
     if not (old_node or refusal.json.get("field") == "hook"):
         return None

@@ -10,8 +10,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
+from . import _features
 from ._engine import PARTING_TIME, log, now
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._paused_slots import PausedSlots
 from ._records import Object, given
 from ._request import Request, get, post
@@ -53,14 +54,15 @@ class Presence:
             try:
                 return str((await self._session.send(post("loops", nonce=nonce, label="work", process=full)))["loop"])
             except Error as error:
-                if not (error.code == "not_active" or is_unknown_to_node(error)):
+                if not _features.WORKER_POLICY.is_missing(error):
                     raise
-                if "finishes_work" in policy and is_unknown_to_node(error):  # A node of 0.5.0 takes the rest.
+                if "finishes_work" in policy and _features.FINISHES_WORK.is_missing(error):
                     self.policy.pop("finishes_work", None)
                     return await self.open_loop(nonce, slot)
                 if self.policy.get("retry_for_ms"):
-                    hint = "upgrade every node to 0.6.0 or later, or leave out retry_for"
-                    raise Error.make("not_active", "retry_for needs feature level 6", hint) from error
+                    hint = f"{_features.RETRY_FOR.upgrade_hint}, or leave out retry_for"
+                    message = f"retry_for needs {_features.RETRY_FOR.requirement}"
+                    raise Error.make("not_active", message, hint) from error
             if self.policy.get("ride_out_ms"):
                 log.warning(
                     "ride_out needs feature level 5, so an outage can park items: "

@@ -5,6 +5,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
+from . import _features
 from ._backlog import Item, Posted, asking, item_json, prepare
 from ._block import claim_block
 from ._causes import StopWork, Suspended, SuspendedProgram
@@ -13,7 +14,7 @@ from ._client import Client
 from ._config import setting
 from ._disk import Attach
 from ._engine import backoff, log, now
-from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome, needs_new_node
+from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome
 from ._inherited import inherited_grant
 from ._job_context import writes_under
 from ._job_posts import between_waits, child_members, lease_of_parent
@@ -30,6 +31,13 @@ from ._transfer import Progress, Transfer, references
 from ._unseen import NoLeases, warn_unless_seen
 from ._work_options import Flag, WorkOptions
 from ._worker import Worker
+
+
+def _feature_of_post(child: bool, accept_identical: bool = False) -> _features.Feature:
+    """Return the newest feature that a post may use."""
+    if child:
+        return _features.CHILDREN
+    return _features.IDENTICAL_POSTS if accept_identical else _features.ITEM_OPTIONS
 
 
 class QueueCalls(Client):
@@ -64,7 +72,7 @@ class QueueCalls(Client):
         child = child or ask is not None
         members = asking(item_json(item), ask) | given(accept_identical=bool(accept_identical) or None)
         body = encode(members)
-        handle, level = handle_of(lease), 6 if child else 5 if accept_identical else 3
+        handle, feature = handle_of(lease), _feature_of_post(child, accept_identical)
         async with between_waits(self._session, self._run, handle, child):
             if child:
                 handle = lease_of_parent(self._session, handle)
@@ -73,7 +81,7 @@ class QueueCalls(Client):
             query = {"lease": handle}
             if attach and (files := await self._attach(attach, progress)):
                 body = encode(members | {"attachments": files})
-            with needs_new_node(f"0.{level}.0", f"feature level {level}"):
+            with feature.required():
                 answer = await self._send(Request("POST", "items", body, query, key=idempotency_key or None))
             # A job that overlooked the refusal of its child would wait for another job's item.
             return self._checked(answer, must_raise=child)
@@ -122,7 +130,7 @@ class QueueCalls(Client):
                     row["attachments"] = references(await upload)
             try:
                 request = Request("POST", "items", encode(body | of_children), {"lease": lease})
-                return await self._post_batch(request, wait, level=6 if child else 3)
+                return await self._post_batch(request, wait, _feature_of_post(child))
             except NotFound as error:
                 if not (skip_posted and error.json.get("field") == "ticket"):
                     raise
@@ -152,11 +160,11 @@ class QueueCalls(Client):
             warn_unless_seen(total, f"nothing looked at `different` in the result of post_all: {message}")
         return total
 
-    async def _post_batch(self, request: Request, wait: float, level: int) -> Object:
+    async def _post_batch(self, request: Request, wait: float, feature: _features.Feature) -> Object:
         deadline, failures = now() + wait, 0
         while True:
             try:
-                with needs_new_node(f"0.{level}.0", f"feature level {level}"):
+                with feature.required():
                     answer = await self._send(request)
             except Error as error:
                 if error.code != "limit_board_bytes" or now() >= deadline:
@@ -342,7 +350,7 @@ class QueueCalls(Client):
 
     async def steps(self, key: str, *, prefix: str | None = None, values: bool = True) -> AsyncIterator[Step]:
         """Iterate over the stored steps of an item, sorted by name. A done item has none."""
-        with needs_new_node("0.5.0", "feature level 5"):
+        with _features.STEPS.required():
             async for row in self._rows(get(f"steps/{key}", prefix=prefix, values=values), "steps"):
                 yield Step.parse(row)
 

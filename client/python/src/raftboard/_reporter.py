@@ -6,8 +6,9 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import islice
 
+from . import _features
 from ._engine import log, now
-from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node
+from ._errors import Error, RateLimited, Unavailable
 from ._journal import Journal, Report
 from ._records import Object
 
@@ -96,7 +97,9 @@ class Reporter:
 
     def drop_rising(self, reports: Iterable[Report], refusal: Error) -> bool:
         """Make reports fit for the older node that has refused them, and return whether that has changed any."""
-        newer = [report for report in reports if "rising" in report.json and is_unknown_to_node(refusal)]
+        newer = [
+            report for report in reports if "rising" in report.json and _features.RISING_COUNTS.is_missing(refusal)
+        ]
         for report in newer:
             del report.json["rising"]
             self.note_old_node()
@@ -170,9 +173,9 @@ class Reporter:
                 self._refused(Error(row))
 
     def _refused(self, error: Error) -> None:
-        if error.code == "not_active" or is_unknown_to_node(error):
+        if _features.LOGS.is_missing(error):
             self._unsupported_at = now()
-            error = Error.make("not_active", "this needs feature level 4", "upgrade every node to 0.4.0 or later")
+            error = Error.make("not_active", f"this needs {_features.LOGS.requirement}", _features.LOGS.upgrade_hint)
         self.warn_once(f"the board did not take the log, progress or counts of a job: {error}", error.code)
 
     def warn_once(self, text: str, kind: str = "") -> None:

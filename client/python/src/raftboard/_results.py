@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from tempfile import SpooledTemporaryFile
 from typing import Literal
 
+from . import _features
 from ._client import Client
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
@@ -148,9 +149,8 @@ async def _as_posted(rows: AsyncIterator[Object]) -> AsyncIterator[Object]:
     with SpooledTemporaryFile(SPOOL_BYTES) as spool:
         places = []
         async for row in rows:
-            if "posted_pos" not in row:
-                raise Error.make("not_active", "this node does not tell the order of posting", "upgrade the nodes")
-            places.append((row["posted_pos"], spool.tell()))  # Equal positions stay in the order of keys.
+            position = _features.posting_position(row)
+            places.append((position, spool.tell()))  # Equal positions stay in the order of keys.
             pickle.dump(row, spool)
         for _, offset in sorted(places):
             spool.seek(offset)

@@ -4,6 +4,7 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 from typing import NamedTuple
 
+from . import _features
 from ._backlog import Backlog, prerequisites
 from ._client import Client
 from ._engine import log
@@ -33,7 +34,7 @@ async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -
     board = await client._send(get(f"/v1/boards/{client._config.board}"))
     board["namespaces"] += await _declared_by_posting(client, backlog, board)
     await client._run.compute(_check_items, client, backlog, board)
-    if "budget_bytes" not in board.get("room", ()):  # Feature level 3 has brought it.
+    if not _features.has_item_options(board):
         await client._run.compute(_refuse_steered, backlog)
     if needs_room:
         await _check_room(client, backlog, board)

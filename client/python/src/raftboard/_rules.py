@@ -7,9 +7,10 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, NamedTuple, Self
 
+from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import Error, needs_new_node
+from ._errors import Error
 from ._records import Object, Record, millis
 from ._request import get, post
 
@@ -185,11 +186,12 @@ class RuleCalls(Client):
 
     async def rules(self, pattern: str | None = None) -> list[Rule]:
         """List all rules, or those that overlap a pattern, with the counts of their items."""
-        with needs_new_node():
+        with _features.QUEUE_RULES.required():
             return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
 
     async def _set_rule(self, pattern: str, reason: str, **changes: Any) -> list[Rule]:
-        with needs_new_node("0.6.0", "feature level 6") if changes.get("per_job") else needs_new_node():
+        feature = _features.COST_ESTIMATES if changes.get("per_job") else _features.QUEUE_RULES
+        with feature.required():
             answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

@@ -10,11 +10,12 @@ from contextlib import nullcontext, suppress
 from dataclasses import replace
 from urllib.parse import quote, urlencode
 
+from . import _features
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
 from ._endings import Endings
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
-from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
+from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._grants import announced_leases, restore_values
 from ._hints import is_about_name, name_hint, python_hint
 from ._http import ClientRefused, Node
@@ -307,7 +308,7 @@ class Call:
                 if not (code := answer.get("code")):
                     return answer
                 pause = backoff(rounds) if ends_round else 0
-                if self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
+                if self.request.plainer and (code == "too_large" or _features.is_unknown_to_node(Error(answer))):
                     plainer = self.request.plainer(Error(answer))
                     if plainer != self.request.body:
                         self.request = replace(self.request, body=plainer)

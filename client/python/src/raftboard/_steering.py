@@ -4,11 +4,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from . import _features
 from ._backlog import key_list
 from ._client import Client
 from ._disk import Attach
 from ._engine import log
-from ._errors import Error, Refused, needs_new_node
+from ._errors import Error, Refused
 from ._records import Object, Record, encode, given, millis
 from ._request import Request
 from ._transfer import Progress
@@ -44,6 +45,18 @@ class Steered(Record):
 
     def __bool__(self) -> bool:
         return not self.left_alone
+
+
+def _newest_feature(verb: str, body: Object) -> _features.Feature:
+    if "children" in body:
+        return _features.CHILDREN
+    if "forget_steps" in body:
+        return _features.STEPS
+    if "attachments" in body:
+        return _features.ATTACHMENTS
+    if verb == "retry" and "dependents" in body:
+        return _features.REDOING_DEPENDENTS
+    return _features.STEERING
 
 
 class SteeringCalls(Client):
@@ -146,9 +159,7 @@ class SteeringCalls(Client):
             return Steered.parse({"changed": 0, "dry_run": dry_run})
         statuses = [status] if isinstance(status, str) else list(status or ())
         data = encode(selection | given(status=statuses or None, dry_run=dry_run or None) | body)
-        needs_level_4 = "attachments" in body or (verb == "retry" and "dependents" in body)
-        level = 6 if "children" in body else 5 if "forget_steps" in body else 4 if needs_level_4 else 3
-        with needs_new_node(f"0.{level}.0", f"feature level {level}"):
+        with _newest_feature(verb, body).required():
             answer = await self._send(Request("POST", f"items/{verb}", data, wait=STEERING_TIME, key=key or None))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

@@ -7,9 +7,10 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from . import _features
 from ._causes import RetryAfter, StopWork
 from ._engine import backoff, log
-from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold
 from ._records import Object, encode
 from ._request import Request, get, post
@@ -76,18 +77,18 @@ async def report_repeat(hold: Hold, name: str) -> None:
 async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
     """Keep trying until the `loss`, because neither an outage nor a full board is a fault of the item."""
     worker, failures = hold.workspace.worker, 0
-    level = 6 if request.path.endswith("/wait") else 5
+    feature = _features.WAITS if request.path.endswith("/wait") else _features.STEPS
     while True:
         try:
             await hold.flush_additions()
-            with needs_new_node(f"0.{level}.0", f"feature level {level}"):
+            with feature.required():
                 return await hold.session.send(request)
         except LeaseLost as error:
             if not hold.ending:
                 await hold.refused(error)
             raise
         except Error as error:
-            if error.code == "not_active":
+            if feature.is_missing(error):
                 raise NoSteps(error.json) from None
             full = error.code == "limit_board_bytes"
             if not (full or isinstance(error, Unavailable | RateLimited)):

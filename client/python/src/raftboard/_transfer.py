@@ -13,10 +13,11 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
+from . import _features
 from ._disk import Attach, Found, LocalFile, check_names, find, has_content, make_room
 from ._disk_names import NameSet
 from ._engine import Runner, backoff, now
-from ._errors import Error, NotFound, needs_new_node
+from ._errors import Error, NotFound
 from ._records import Attachment, Object, given
 from ._request import Request, get
 from ._session import MAX_BODY_BYTES, Session
@@ -59,7 +60,7 @@ class Transfer:
         repeats = (PIECE_REPEATS if request.piece[0] else 1) if request.body and request.piece else 0
         while True:
             try:
-                with needs_new_node("0.4.0", "feature level 4"):
+                with _features.ATTACHMENTS.required():
                     return await self._session.send(request)
             except Error as error:
                 if error.json.get("field") != "down" or failures == repeats or now() > until:

@@ -3,9 +3,9 @@
 from collections.abc import AsyncIterator
 from typing import Any
 
+from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import needs_new_node
 from ._records import Object, Result, encode
 from ._refusals import checked
 from ._request import Request, get
@@ -44,7 +44,7 @@ class JobWaitCalls(Client):
         if isinstance(key, Awaited):
             key = key.input_ref or key.key
         body = encode({"key": key if isinstance(key, str) else key.key, "value": value})
-        with needs_new_node("0.6.0", "feature level 6"):
+        with _features.WAITS.required():
             answer = await self._send(Request("POST", "items/answer", body, key=idempotency_key or None))
         result = checked(answer, strict=True, hint="board.asked() lists the items that wait for an answer")
         if message := answer.get("message"):
@@ -52,6 +52,6 @@ class JobWaitCalls(Client):
         return result
 
     async def _wait_rows(self, request: Request, name: str) -> AsyncIterator[Object]:
-        with needs_new_node("0.6.0", "feature level 6"):
+        with _features.WAITS.required():
             async for row in self._rows(request, name):
                 yield row

@@ -4,9 +4,10 @@ import asyncio
 import math
 from typing import Any
 
+from . import _features
 from ._client import Client
 from ._engine import backoff, log, now
-from ._errors import Error, RateLimited, Unavailable, needs_new_node
+from ._errors import Error, RateLimited, Unavailable
 from ._records import Object, millis
 from ._request import Request
 
@@ -62,7 +63,7 @@ class WaitCalls(Client):
     async def _poll_result(self, key: str, wait: float, since: int | None) -> Object:
         request = Request("GET", f"results/{key}", query={"wait_ms": millis(wait), "since": since}, wait=wait)
         try:
-            with needs_new_node("0.6.0", "a node that waits for results"):
+            with _features.AWAITED_RESULTS.required():
                 return await self._send(request)
         except Error as error:
             error.json.setdefault("key", key)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import chain, count
 from typing import Any, Generic, TypeVar
 
-from . import _kept
+from . import _features, _kept
 from ._causes import (
     NoRoomOnDisk,
     StopWork,
@@ -28,7 +28,7 @@ from ._claiming import MAX_WAIT, ChainedClaim, Claim
 from ._client import Client
 from ._draining import draining_on_signals
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._failure_log import FailureLog
 from ._feeders import TriggerWait
 from ._filecache import FileCache
@@ -305,7 +305,7 @@ class BaseWorker(ABC, Generic[C]):
             try:
                 await run(self._acquire(claim))
             except Error as error:
-                refused_limit = limit and error.code == "not_active"  # Below feature level 3 a claim has none.
+                refused_limit = limit and _features.ATTEMPT_LIMITS.is_missing(error)
                 if self.options.retry_for or not refused_limit:
                     raise
                 self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
@@ -514,7 +514,7 @@ class BaseWorker(ABC, Generic[C]):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
         if not lease._held.ended:
-            with needs_new_node():
+            with _features.POSTPONING.required():
                 await lease._finish(release_for(lease._held.journal, cause, delay), "postponed")
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
@@ -542,7 +542,7 @@ class BaseWorker(ABC, Generic[C]):
                     log.warning("%s is parked: raise %s or return less, and then unpark it", lease.key, limit)
                 return
             except Error as refusal:
-                if refusal.code != "not_active":  # Feature level 1 cannot park.
+                if not _features.PARKING.is_missing(refusal):
                     raise
         await send(park=self._is_last(lease))
 

@@ -20,9 +20,8 @@ from langgraph.store.base import (
     SearchOp,
 )
 
-from . import AsyncBoard, Board, Entry, Error, NotFound
+from . import AsyncBoard, Board, Entry, Error, NotFound, _features
 from ._engine import BlockingRunner, Runner, drive, log
-from ._errors import is_unknown_to_node, needs_new_node, unless_node_lacks
 from ._graph_records import digest
 from ._graph_saver import RaftboardSaver
 from ._graph_storage import checked_prefix
@@ -186,12 +185,12 @@ class RaftboardStore(BaseStore):
 async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits | None:
     query: Object = {"pattern": pattern, "limit": limit, "offset": offset}
     try:
-        with needs_new_node("0.4.0", "ranked search"), unless_node_lacks("member"):
+        with _features.RANKED_SEARCH.required(), _features.SEARCH_IN_MEMBER.unless_missing():
             request = Request("GET", "find", query=query | {"text": text, "member": "value"}, wait=board._search_wait)
             return Hits.parse(await board._send(request))
         return await board.search(text, **query)
     except Error as error:
-        if error.code != "not_active":
+        if not _features.RANKED_SEARCH.is_missing(error):
             raise
         # BaseStore says that a store which cannot rank ignores the query.
         warnings.warn(f"RaftboardStore ignores query, because the node cannot rank: {error.hint}", stacklevel=1)
@@ -214,8 +213,10 @@ async def _select(
             if op.offset + len(page) >= answer["total"]:
                 break
     except (Error, TypeError, ValueError) as error:
-        if isinstance(error, Error) and not is_unknown_to_node(error) and error.json.get("field") not in query:
-            raise
+        if isinstance(error, Error):
+            refuses_query = error.json.get("field") in query
+            if not (_features.SELECT.is_missing(error) or refuses_query):
+                raise
         _warn_once("RaftboardStore downloads every item: a node of 0.5.0 can apply a filter of up to 8 KiB of JSON")
         return None
     return page
