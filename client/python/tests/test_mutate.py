@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import raftboard
-from raftboard import Item, _turns
+from raftboard import Item, _mutate_turns
 
 
 def increment(board):
@@ -59,7 +59,7 @@ def test_a_caller_goes_ahead_when_the_line_stands_still(strict, monkeypatch):
             pool.submit(increment, strict).result(60)
         return [value]
 
-    monkeypatch.setattr(_turns, "MAX_STANDSTILL", 0.05)
+    monkeypatch.setattr(_mutate_turns, "MAX_STANDSTILL", 0.05)
     with ThreadPoolExecutor(1) as pool:
         assert strict.mutate("draft", change).value == [1]
 
@@ -74,5 +74,5 @@ def test_cancelled_tasks_leave_the_line(options, monkeypatch):
                 task.cancel()
             return [result.value for result in await others]
 
-    monkeypatch.setattr(_turns, "MAX_STANDSTILL", 3600)
+    monkeypatch.setattr(_mutate_turns, "MAX_STANDSTILL", 3600)
     assert asyncio.run(main()) == list(range(1, 21))

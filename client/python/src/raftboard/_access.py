@@ -9,8 +9,8 @@ from urllib.parse import SplitResult, urlsplit
 from ._config import Access, File, is_loopback, parse_urls, read_token, setting
 from ._engine import log
 from ._login import JOIN_PREFIX, PREFIX, Login, parse_login
-from ._pin import check_pins, cluster_of
 from ._profile import NO_PROFILE, Profile, current_name, read_profile
+from ._profile_pin import check_pins, cluster_of
 from ._tls import PinnedTLS, ProfileTLS, TLSFiles, read_certificates
 
 

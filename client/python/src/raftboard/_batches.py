@@ -10,8 +10,8 @@ from ._block import claim_block
 from ._causes import Permanent, StopWork
 from ._errors import Error, LeaseLost, refusal
 from ._job_context import writes_under
+from ._job_stopping import run_until_halted
 from ._jobfiles import share_patience, store_outputs
-from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._queue_names import queue_pattern

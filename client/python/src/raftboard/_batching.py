@@ -12,10 +12,10 @@ from ._claiming import Claim
 from ._engine import now
 from ._errors import Error, LeaseLost, RateLimited, Unavailable, refusal
 from ._holding import Hold, failure_request
+from ._last_reports import send_with_reports
 from ._postponing import release_for
 from ._records import Object, decode, encode
 from ._request import Request, post
-from ._riding import send_with_reports
 from ._session import MAX_BODY_BYTES, Session
 
 MAX_BATCH = 256

@@ -12,7 +12,7 @@ from ._board import AsyncBoard
 from ._causes import StopWork
 from ._client import Client
 from ._engine import BlockingRunner, Coro, drive
-from ._jobs import JobThreads
+from ._job_stopping import JobThreads
 from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event

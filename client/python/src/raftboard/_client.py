@@ -12,7 +12,7 @@ from ._disk import Attach
 from ._engine import Engine, Runner, engine
 from ._errors import Refused
 from ._guesses import Guiding
-from ._pin import cluster_of
+from ._profile_pin import cluster_of
 from ._records import Object, Result
 from ._refusals import checked
 from ._request import Request

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple, TypeGuard, get_args
 import ormsgpack
 from langgraph.checkpoint.serde.jsonplus import JsonPlusSerializer
 
-from ._answers import is_answer_class
 from ._differences import SECRET_ADVICE, Difference, differences, fields_of, is_secret
+from ._model_answers import is_answer_class
 
 _ONE_ARGUMENT, _MODEL = 0, 5
 _METHOD_CALL, _NUMPY_ARRAY, _DELTA_SNAPSHOT = 3, 6, 7  # LangGraph's other extension types call a class by name.

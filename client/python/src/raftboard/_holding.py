@@ -11,15 +11,15 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from . import _features
 from ._additions import BoardAdditions
+from ._attempt_log import Journal
 from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
 from ._config import setting
 from ._engine import log, now
 from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
-from ._journal import Journal
+from ._last_reports import send_with_reports
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
 from ._request import Request, post
-from ._riding import send_with_reports
 from ._session import Session
 from ._step_ledger import StepLedger
 from ._wait_gate import WaitGate

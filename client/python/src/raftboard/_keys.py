@@ -16,12 +16,12 @@ from ._engine import backoff, log
 from ._errors import NotFound
 from ._hints import delete_hint
 from ._holding import send_txn
+from ._mutate_turns import taking_turns
 from ._nested import warn_of_nested_keys
 from ._records import Attachment, Entry, Object, Result, encode
 from ._refusals import checked
 from ._request import Request, get, post
 from ._transfer import Progress, Transfer
-from ._turns import taking_turns
 
 MUTATE_ATTEMPTS = 4
 

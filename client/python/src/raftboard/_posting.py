@@ -12,8 +12,8 @@ from ._lease import ItemGrant, handle_of
 from ._records import Result, encode, given
 from ._refusals import checked
 from ._request import Request
+from ._result_calls import WaitCalls, deadline_after
 from ._transfer import Progress
-from ._waiting import WaitCalls, deadline_after
 
 
 class PostCalls(WaitCalls):

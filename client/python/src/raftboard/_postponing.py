@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 from . import _features
+from ._attempt_log import Journal
 from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
 from ._errors import Error
-from ._journal import Journal
 from ._records import decode, encode, given, millis
 from ._request import Request, post
 

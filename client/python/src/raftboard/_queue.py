@@ -7,6 +7,7 @@ from typing import Any
 
 from . import _features
 from ._backlog import Item, Posted, asking, item_json, prepare
+from ._backlog_check import check_backlog
 from ._block import claim_block
 from ._causes import StopWork, Suspended, SuspendedProgram
 from ._claiming import AdoptedClaim, BorrowedClaim, Claim
@@ -18,13 +19,12 @@ from ._errors import Conflict, Error, NotDone, NotFound, UnknownOutcome
 from ._inherited import inherited_grant
 from ._job_context import writes_under
 from ._job_posts import between_waits, child_members, lease_of_parent
-from ._jobs import run_until_halted
+from ._job_stopping import run_until_halted
 from ._lease import AsyncLease, ItemGrant, handle_of
 from ._queue_names import pattern_in_key, queue_pattern
 from ._records import Object, Result, Step, encode, given, millis
 from ._refusals import checked_grant, refused
 from ._request import Request, get
-from ._room import check_backlog
 from ._rules import Counts
 from ._summary import WorkSummary
 from ._transfer import Progress, Transfer, references

@@ -7,9 +7,9 @@ from contextlib import suppress
 from itertools import islice
 
 from . import _features
+from ._attempt_log import Journal, Report
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
-from ._journal import Journal, Report
 from ._records import Object
 
 REPORT_EVERY = 1.0

@@ -11,26 +11,26 @@ from dataclasses import replace
 from urllib.parse import quote, urlencode
 
 from . import _features
+from ._attempt_log import Journal
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
-from ._endings import Endings
+from ._ended_leases import Endings
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
-from ._grants import announced_leases, restore_values
 from ._hints import is_about_name, name_hint, python_hint
 from ._http import ClientRefused, Node
-from ._journal import Journal
 from ._lanes import Lane
+from ._lean_grants import announced_leases, restore_values
 from ._members import Members
 from ._origin import item_behind, job_behind
-from ._pin import check_cluster
-from ._progress import Try
+from ._profile_pin import check_cluster
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
 from ._reporter import Reporter
 from ._request import Request, get, post
 from ._snippets import for_caller
 from ._tls import NotPinned, ProfileTLS
+from ._tries import Try
 from ._window import Window
 
 FIRST_TRY = 2.0  # Without progress. It doubles after each try that runs out of time.

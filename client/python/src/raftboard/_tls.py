@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from ._engine import log
-from ._pin import check_cluster, cluster_of
+from ._profile_pin import check_cluster, cluster_of
 
 _REFUSING_ALERT = re.compile("ALERT_.*(CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED|HANDSHAKE_FAILURE|DECRYPT_ERROR)")
 _CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([A-Za-z0-9+/=\s]+)-----END CERTIFICATE-----")

@@ -14,7 +14,7 @@ from types import UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints, is_typeddict
 from uuid import UUID
 
-from ._answers import has_shape_of, is_answer_class, restore_as_received
+from ._model_answers import has_shape_of, is_answer_class, restore_as_received
 
 
 def to_json(value: Any) -> Any:

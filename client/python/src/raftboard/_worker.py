@@ -35,9 +35,9 @@ from ._filecache import FileCache
 from ._holding import Hold, warn_of_inputs, with_reason
 from ._idling import IdleWait
 from ._job_context import writes_under
+from ._job_stopping import GRACE
 from ._jobagent import as_agent
 from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
-from ._jobs import GRACE
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._patterns import may_overlap

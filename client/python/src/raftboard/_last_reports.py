@@ -3,8 +3,8 @@
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from ._attempt_log import Journal
 from ._errors import Error
-from ._journal import Journal
 from ._records import Object, encode
 from ._request import Request
 from ._session import MAX_BODY_BYTES, Session
