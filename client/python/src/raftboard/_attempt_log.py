@@ -29,7 +29,7 @@ MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
 class Report:
     """The news of a journal at one moment."""
 
-    journal: "Journal"
+    attempt_log: "AttemptLog"
     json: Object
     end: int  # The offset behind its output.
     changes: int
@@ -43,10 +43,10 @@ class Sender(Protocol):
     engine: Engine
     token: str
 
-    def report_soon(self, journal: "Journal") -> None: ...
+    def report_soon(self, attempt_log: "AttemptLog") -> None: ...
 
 
-class Journal:
+class AttemptLog:
     """The board takes output by its offset, so any report may be sent twice."""
 
     def __init__(self, session: Sender, grant: Object) -> None:
@@ -67,13 +67,15 @@ class Journal:
         self._changes = self._changes_sent = 0  # Of all but the output.
         self._last = self._last_sent = False
         self._cause: BaseException | None = None
-        self._unkept = ""  # A cause that waits for the board to say whether it keeps output.
-        self._carrier: Journal | None = None  # It has the log and the progress of this one's batch.
-        self._untold: Sequence[Journal] = ()  # They name this one as their carrier once it has something to show.
+        self._pending_cause = ""  # A cause that waits for the board to say whether it keeps output.
+        self._log_owner: AttemptLog | None = None  # It has the log and the progress of this one's batch.
+        self._unannounced_sharers: Sequence[
+            AttemptLog
+        ] = ()  # They name this one as their carrier once it has something to show.
 
     @cached_property
     def logger(self) -> logging.Logger:
-        return self._carrier.logger if self._carrier else _JobLogger(self)
+        return self._log_owner.logger if self._log_owner else _JobLogger(self)
 
     @cached_property
     def _secrets(self) -> set[str]:
@@ -90,8 +92,8 @@ class Journal:
         return data[:MAX_LINE_BYTES].decode(errors="ignore")
 
     def write(self, text: str) -> None:
-        if self._carrier:
-            self._carrier.write(text)
+        if self._log_owner:
+            self._log_owner.write(text)
         elif self.to_stderr:
             sys.stderr.write(self._masked(text).decode())
         elif self._session.config.send_logs:
@@ -137,32 +139,32 @@ class Journal:
 
     def write_cause(self, cause: BaseException, prefix: str = "") -> None:
         """Log an exception once, however many handlers and items of a batch it passes."""
-        if self._carrier:
-            self._carrier.write_cause(cause, prefix)
+        if self._log_owner:
+            self._log_owner.write_cause(cause, prefix)
         elif cause is not self._cause and not is_clean_exit(cause):
             self._cause = cause
             self.write(prefix + job_traceback(cause))
 
-    def keep_cause(self, cause: BaseException) -> None:
+    def remember_cause(self, cause: BaseException) -> None:
         """Where there is no log, put a cause in front of the progress, which every board stores."""
         causes = (describe(one) for one in (cause, cause.__cause__) if one is not None)
         text = self.line("; ".join(causes))
         with self._lock:
-            self._unkept = text
+            self._pending_cause = text
         if not self._session.config.send_logs:
             self.settle_cause(logs_off=True)
         self._announce()
 
     def settle_cause(self, *, logs_off: bool) -> None:
         with self._lock:
-            cause, self._unkept = self._unkept, ""
+            cause, self._pending_cause = self._pending_cause, ""
             if logs_off and not (self._progress or "").startswith(cause):
                 self._progress = self.line(f"{cause}; {self._progress}" if self._progress else cause)
                 self._changes += 1
 
     def progress(self, text: str | None, counts: Mapping[str, float]) -> None:
-        if self._carrier and text is not None:
-            self._carrier.progress(text, {})
+        if self._log_owner and text is not None:
+            self._log_owner.progress(text, {})
             text = None
         with self._lock:
             shown = self._progress if text is None else self.line(text)
@@ -188,14 +190,14 @@ class Journal:
         try:
             yield
         except (TypeError, ValueError):
-            (self._carrier or self)._count_refused = True
+            (self._log_owner or self)._count_refused = True
             if self._counts_file:
                 self._counts_file.note_refusal()
             raise
 
     @property
     def has_refused_count(self) -> bool:
-        return (self._carrier or self)._count_refused
+        return (self._log_owner or self)._count_refused
 
     def totals(self) -> Totals:
         with self._lock:
@@ -228,21 +230,21 @@ class Journal:
     def continue_at(self, offset: int) -> None:
         self._printed = self._sent = offset
 
-    def carry(self, others: Sequence["Journal"]) -> None:
+    def share_with(self, others: Sequence["AttemptLog"]) -> None:
         """Keep the one log of a batch."""
         for other in others:
-            other._carrier = self
-        self._untold = others
+            other._log_owner = self
+        self._unannounced_sharers = others
         self._announce()
 
-    def take_over(self, others: Sequence["Journal"]) -> None:
+    def take_over(self, others: Sequence["AttemptLog"]) -> None:
         """Copy the log of the batch, whose carrier is done and may be purged long before the items that failed."""
-        if (old := self._carrier) and old._tail:
+        if (old := self._log_owner) and old._tail:
             with old._lock, self._lock:
                 self._tail, self._printed, self._printed_at = old._tail.copy(), old._printed, old._printed_at
-                self._carrier, self._progress, self._cause = None, old._progress, old._cause
+                self._log_owner, self._progress, self._cause = None, old._progress, old._cause
                 self._count_refused = old._count_refused
-            self.carry(others)
+            self.share_with(others)
 
     def close(self, *, last: bool) -> None:
         self.closed_at, self._last, self._cause = now(), last, None
@@ -254,8 +256,8 @@ class Journal:
         return bool(self._tail or self._progress or self._totals.values)
 
     def _announce(self) -> None:
-        if self._untold and self._has_content:
-            untold, self._untold = self._untold, ()
+        if self._unannounced_sharers and self._has_content:
+            untold, self._unannounced_sharers = self._unannounced_sharers, ()
             for other in untold:
                 with other._lock:
                     other._changes += 1
@@ -269,14 +271,14 @@ class Journal:
 
     @property
     def has_changes(self) -> bool:
-        return self._changes > self._changes_sent or bool(self._unkept)
+        return self._changes > self._changes_sent or bool(self._pending_cause)
 
     @property
     def has_news(self) -> bool:
         return self.has_changes or bool(self.unsent_bytes or (self._tail and self._last and not self._last_sent))
 
     @property
-    def has_last_words(self) -> bool:
+    def has_last_report(self) -> bool:
         return self.has_news or bool(self._tail and not self._last_sent)
 
     @property
@@ -296,8 +298,8 @@ class Journal:
                 json["quiet_ms"] = math.ceil((now() - self._printed_at) * 1000)
             if self._tail:
                 json["last"] = (ending or self._last) and len(data) == unsent
-            if self._carrier and self._carrier._has_content:
-                json["shares"] = self._carrier.handle
+            if self._log_owner and self._log_owner._has_content:
+                json["shares"] = self._log_owner.handle
             return Report(self, json, offset + len(data), self._changes, totals)
 
     def delivered(self, report: Report) -> None:
@@ -313,12 +315,12 @@ class Journal:
 class _JobLogger(logging.Logger):
     """`logging` does not know this logger, since it would keep one for each attempt for ever."""
 
-    def __init__(self, journal: Journal) -> None:
+    def __init__(self, attempt_log: AttemptLog) -> None:
         parent = logging.getLogger("raftboard.job")
         super().__init__(parent.name, parent.level or logging.INFO)
         self.parent = parent
-        self.propagate = not journal.to_stderr  # The program's own handler would print each line again.
-        self.addHandler(_JournalHandler(journal))
+        self.propagate = not attempt_log.to_stderr  # The program's own handler would print each line again.
+        self.addHandler(_AttemptLogHandler(attempt_log))
 
     def handle(self, record: logging.LogRecord) -> None:
         with printing_to(None):  # The program's own handler would print the line into the log once more.
@@ -329,14 +331,14 @@ class _JobLogger(logging.Logger):
         return not self.disabled and level > self.manager.disable and level >= self.getEffectiveLevel()
 
 
-class _JournalHandler(logging.Handler):
-    def __init__(self, journal: Journal) -> None:
+class _AttemptLogHandler(logging.Handler):
+    def __init__(self, attempt_log: AttemptLog) -> None:
         super().__init__()
-        self._journal = journal
+        self._attempt_log = attempt_log
 
     def emit(self, record: logging.LogRecord) -> None:
         try:
             level = "" if record.levelno == logging.INFO else f"{record.levelname}: "
-            self._journal.write(f"{level}{self.format(record)}\n")
+            self._attempt_log.write(f"{level}{self.format(record)}\n")
         except Exception:
             self.handleError(record)

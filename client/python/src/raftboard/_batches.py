@@ -21,7 +21,7 @@ from ._step_ending import outcomes_after_steps
 from ._summary import WorkSummary
 from ._unseen import NoLeases
 from ._work_options import Flag, WorkOptions
-from ._worker import some
+from ._worker import name_some
 
 
 class BatchCalls(QueueCalls):
@@ -98,11 +98,11 @@ class BatchCalls(QueueCalls):
         rows = await self._run(finish_each(self._session, endings))
         if not_json:
             first = not_json[min(not_json)]
-            first.add_note(f"Convert the result of {some(not_json)} to JSON. The other results were sent.")
+            first.add_note(f"Convert the result of {name_some(not_json)} to JSON. The other results were sent.")
             raise first
         if not_stored:
             first = not_stored[min(not_stored)]
-            first.add_note(f"The files of {some(not_stored)} were not stored. The other results were sent.")
+            first.add_note(f"The files of {name_some(not_stored)} were not stored. The other results were sent.")
             raise first
         for position, row in lost.items():
             rows.insert(position, row)
@@ -110,7 +110,7 @@ class BatchCalls(QueueCalls):
         if unfinished and self._raises:
             problem = unfinished[min(unfinished)] | {"results": rows}
             first = refusal(problem) if "code" in problem else refused(problem)
-            first.add_note(f"The board has refused {some(unfinished)}. The other results were stored.")
+            first.add_note(f"The board has refused {name_some(unfinished)}. The other results were stored.")
             raise first
         return [checked({"outcome": row.get("code"), **row}, strict=False) for row in rows]
 
@@ -154,7 +154,7 @@ class BatchCalls(QueueCalls):
                 raise StopWork(
                     "AsyncBoard.work_batch needs an async function: use Board, from connect(), for a plain one"
                 )
-            with leases[0]._held.journal.capturing(capture_output):
+            with leases[0]._held.attempt_log.capturing(capture_output):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
         worker = BatchWorker(self, pattern, options, call, size)

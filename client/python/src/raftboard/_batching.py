@@ -55,7 +55,7 @@ class Ending:
         if isinstance(outcome, StopWork):
             return cls.giving_back(hold)
         if (delay := postponement(outcome)) is not None:
-            return cls(hold, release_for(hold.journal, outcome, delay), "postponed")
+            return cls(hold, release_for(hold.attempt_log, outcome, delay), "postponed")
         request = failure_request(hold, outcome, None if park else retry_after, park, hold.kind_of(outcome))
         return cls(hold, request, "failed")
 
@@ -99,7 +99,7 @@ async def send_endings(session: Session, endings: Sequence[Ending], request: Req
     for ending in endings:
         ending.hold.ending = True
     try:
-        bodies = [(ending.hold.journal, ending.request.body) for ending in endings]
+        bodies = [(ending.hold.attempt_log, ending.request.body) for ending in endings]
         answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
     except Error as error:
         if _features.BATCH_ENDINGS.is_missing(error) or error.code == "too_large":

@@ -28,7 +28,7 @@ from ._lease import AsyncLease
 from ._records import Object
 from ._retrying import outlook
 from ._step_ending import finishing_steps, outcomes_after_steps
-from ._worker import BaseWorker, logging_cause, passes, some
+from ._worker import BaseWorker, is_transient, logging_cause, name_some
 
 
 class BatchJob:
@@ -37,7 +37,7 @@ class BatchJob:
     def __init__(self, leases: Sequence[AsyncLease]) -> None:
         self._holds = [lease._held for lease in leases]
         self.session = self._holds[0].session
-        self.name = some(lease.key for lease in leases)
+        self.name = name_some(lease.key for lease in leases)
         self.limit_at = max(hold.limit_at for hold in self._holds)
         self.halted: Future[None] = Future()
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
@@ -94,7 +94,7 @@ def next_call(holds: Sequence[Hold]) -> list[Hold]:
 
 def keep_log_for_failures(holds: Sequence[Hold], outcomes: Sequence[Any]) -> None:
     failed = [
-        hold.journal
+        hold.attempt_log
         for hold, outcome in zip(holds, outcomes, strict=True)
         if hold.ended != "done" and (hold.ended or hold.loss() or isinstance(outcome, BaseException))
     ]
@@ -116,7 +116,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
 
     async def _acquire(self, claim: Claim) -> None:
         """Let a slot that waits in line fill its batch first. Under a running limit, each would get a part."""
-        async with self._turn:
+        async with self._idle_wait:
             pass
         await super()._acquire(claim)
 
@@ -129,7 +129,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                         await self._attempt(claim, ready)
             claim.holds = [hold for hold in claim.holds if hold not in holds or hold.given_up]
             # Items that were claimed along with the results would use up their time while a result waits for room.
-            if not claim.holds and self._chains(claim) and not self._turn.locked():
+            if not claim.holds and self._claims_with_completion(claim) and not self._idle_wait.locked():
                 await self.client._run(claim.again())
 
     async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
@@ -139,7 +139,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         claimed, patience = len(leases), leases[0]._held.workspace.patience()
         for lease in leases:
             lease._held.workspace.shared_patience = patience
-        leases = [lease for lease in leases if not await self._deliver_kept(lease)]
+        leases = [lease for lease in leases if not await self._end_without_job(lease)]
         for lease in leases:
             lease._held.workspace.shared_patience = None
         outage = None  # The batch waits for a store only once.
@@ -164,7 +164,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         fatal: BaseException | None = None
         shared = False  # The call has failed as a whole, so no single item is to blame.
         holds = [lease._held for lease in leases]
-        holds[0].journal.carry([hold.journal for hold in holds[1:]])
+        holds[0].attempt_log.share_with([hold.attempt_log for hold in holds[1:]])
         try:
             warn_of_inputs(holds)
             with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds), as_agent(claim, holds):
@@ -172,8 +172,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
                     outcomes = await outcomes_after_steps(holds, await self.function(leases), self.client._run)
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):
-                    hold.journal.write_cause(outcome, f"{hold.name}: ")
-                    hold.keep_cause(outcome)
+                    hold.attempt_log.write_cause(outcome, f"{hold.name}: ")
+                    hold.remember_cause(outcome)
             fatal = next((outcome for outcome in outcomes if isinstance(outcome, StopWork)), None)
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
@@ -188,7 +188,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         try:
             await self._finish(claim, leases, outcomes, shared)
         except Error as error:
-            keys = some(
+            keys = name_some(
                 lease.key
                 for lease, outcome in zip(leases, outcomes, strict=True)
                 if not (lease._held.ended or isinstance(outcome, BaseException))
@@ -244,7 +244,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                     break  # Each further item would hold up the stop for a whole timeout.
             await self.client._run(lease._held.stop())
         if lost:
-            log.warning("the worker gives up %s: %s", some(lost), lost[min(lost)].message)
+            log.warning("the worker gives up %s: %s", name_some(lost), lost[min(lost)].message)
         return errors
 
     async def _send(self, claim: BatchClaim, endings: Sequence[Ending]) -> None:
@@ -254,7 +254,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             try:
                 return await self.client._run(claim.finish(endings, request))
             except Error as error:
-                if not passes(error):
+                if not is_transient(error):
                     return  # Each item meets the refusal again when it is sent alone.
                 if all(ending.hold.final_loss() for ending in endings) or self._stopping:
                     raise
@@ -265,7 +265,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
 
     def _report(self, failed: Sequence[tuple[AsyncLease, BaseException]], shared: bool) -> None:
         if shared and failed:
-            keys = some(lease.key for lease, _ in failed)
+            keys = name_some(lease.key for lease, _ in failed)
             lease, error = failed[0]
             self._failures.add(f"the batch of {keys} failed{outlook(lease._held, self.pattern)}", lease.key, error)
             return

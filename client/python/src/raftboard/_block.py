@@ -22,8 +22,8 @@ class AsyncBlock(Block, Generic[T]):
     _is_async = True
     _unused = False  # Wrong arguments end the constructor early.
 
-    def __init__(self, steps: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
-        self._manager, self._name, self._strict = asynccontextmanager(steps)(), name, strict
+    def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
+        self._manager, self._name, self._strict = asynccontextmanager(generator)(), name, strict
         self._unused = True
 
     def __del__(self) -> None:
@@ -55,19 +55,19 @@ class AsyncBlock(Block, Generic[T]):
         return True
 
 
-def _blocks(steps: Callable[P, AsyncIterator[T]], name: str, strict: bool) -> Callable[P, AsyncBlock[T]]:
-    @wraps(steps)
+def _blocks(generator: Callable[P, AsyncIterator[T]], name: str, strict: bool) -> Callable[P, AsyncBlock[T]]:
+    @wraps(generator)
     def make(*args: P.args, **kwargs: P.kwargs) -> AsyncBlock[T]:
-        return AsyncBlock(lambda: steps(*args, **kwargs), name, strict)
+        return AsyncBlock(lambda: generator(*args, **kwargs), name, strict)
 
     return make
 
 
-def lock_block(steps: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
     """Like `asynccontextmanager`, but a test of the block's truth raises."""
-    return _blocks(steps, "lock", strict=True)
+    return _blocks(generator, "lock", strict=True)
 
 
-def claim_block(steps: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+def claim_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
     """Like `lock_block`, but it only warns, because programs for earlier releases may tell a block from None so."""
-    return _blocks(steps, steps.__name__, strict=False)
+    return _blocks(generator, generator.__name__, strict=False)

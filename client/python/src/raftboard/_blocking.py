@@ -50,13 +50,13 @@ def _enter(
     return _adapt(method, lambda manager: _Block(manager, convert))
 
 
-async def _awaited(step: Awaitable[T]) -> T:
-    return await step
+async def _awaited(awaitable: Awaitable[T]) -> T:
+    return await awaitable
 
 
 class _Iterator(Generic[T]):
-    def __init__(self, steps: AsyncIterator[T]) -> None:
-        self._steps = steps
+    def __init__(self, iterator: AsyncIterator[T]) -> None:
+        self._iterator = iterator
 
     def __iter__(self) -> Self:
         return self
@@ -66,7 +66,7 @@ class _Iterator(Generic[T]):
 
     def __next__(self) -> T:
         try:
-            return drive(_awaited(anext(self._steps)))
+            return drive(_awaited(anext(self._iterator)))
         except StopAsyncIteration:
             raise StopIteration from None
 
@@ -299,7 +299,7 @@ class Board(Client):
         in_own_thread = _needs_own_thread(options, interrupt)
 
         async def call(lease: AsyncLease) -> Any:
-            job = lease._held.journal.capturing(capture_output)(partial(function, Lease(lease)))
+            job = lease._held.attempt_log.capturing(capture_output)(partial(function, Lease(lease)))
             result = threads.run(job, lease._held) if in_own_thread else job()
             if inspect.iscoroutine(result):
                 result.close()
@@ -349,7 +349,7 @@ class Board(Client):
             return returned_for(leases, results)  # A generator does its work only now.
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
-            run = leases[0]._held.journal.capturing(capture_output)(partial(job, leases))
+            run = leases[0]._held.attempt_log.capturing(capture_output)(partial(job, leases))
             return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
         worker = BatchWorker(self._async, pattern, options, call, size)

@@ -71,7 +71,7 @@ class Claim:
             cause = error
             if self.delivered and self.session.engine is engine():
                 for hold in self.holds:
-                    if not (hold.ended or hold.journal.to_stderr):
+                    if not (hold.ended or hold.attempt_log.to_stderr):
                         hold.log_cause(error)
             raise
         finally:
@@ -99,7 +99,7 @@ class Claim:
         await asyncio.shield(self._asking)  # `close` needs the answer.
         while self._worth_waiting and (left := deadline - now()) > 0:
             if self.slot and self.answer.get("field") in PASSED_OVER:
-                await self.slot.presence.hear(self.answer, self.slot.number)
+                await self.slot.presence.log_reason_for_waiting(self.answer, self.slot.number)
                 await self.pause()
                 failures = 0
             try:
@@ -118,7 +118,7 @@ class Claim:
         await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
 
     @property
-    def rests_slot(self) -> bool:
+    def pauses_slot(self) -> bool:
         """Whether only this slot was passed over, so that another of the worker may get an item."""
         return self.answer.get("field") in ("left_to_other_slots", "slot_paused")
 
@@ -182,7 +182,7 @@ class Claim:
         hold.slot = self.slot.number if self.slot else None
         hold.in_batch = "count" in self.body or len(self.answer.get("results", ())) > 1
         hold.steps.knows_all = bool(self.slot and grant.get("no_steps"))
-        self.session.endings.watch(hold)
+        self.session.ended_leases.watch(hold)
         return hold
 
     def _release(self, hold: Hold, cause: BaseException | None) -> Request:
@@ -194,7 +194,7 @@ class Claim:
             is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
             if is_lock or self._refused_delay:
                 return post(f"{path}/release", refund=True)
-            return release_for(hold.journal, cause, delay)
+            return release_for(hold.attempt_log, cause, delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         can_park = is_posted(grant) or (hold.adopted and hold.is_strict)  # A handle alone brings no input.
@@ -240,7 +240,7 @@ class Claim:
         async with self._closing:
             await self._settle(cause)
         for hold in self.holds:
-            hold.close_journal()
+            hold.close_log()
             try:
                 await hold.flush_additions()
             except Unavailable as error:
@@ -248,7 +248,7 @@ class Claim:
             if hold.workspace.close():
                 await in_thread(hold.remove_workspace)
         if not self.slot:  # A worker's last words go with its next report.
-            await self.session.reporter.flush(PARTING_TIME, [hold.journal for hold in self.holds])
+            await self.session.reporter.flush(PARTING_TIME, [hold.attempt_log for hold in self.holds])
         elif loop := self._slot_loop:
             self._slot_loop = ""
             in_doubt = self.left_leases or self._unanswered or self._loop or self.was_agent
@@ -306,7 +306,7 @@ class ChainedClaim(Claim):
         await asyncio.shield(self._asking)  # `close` needs the answer.
         hold = self.holds[0]
         if not (hold.over.is_set() or hold.needs_renewal):  # This saves the worker a trip to the engine.
-            hold.keep()
+            hold.start_renewing()
 
     async def _request(self, request: Request) -> None:
         if not request.path.endswith("/complete"):
@@ -336,7 +336,7 @@ class AdoptedClaim(Claim):
         self.holds = [hold := self._hold(self.answer, sent)]
         hold.adopted = True
         hold.additions = BoardAdditions(self.session, self.answer)
-        hold.journal.continue_at(printed)
+        hold.attempt_log.continue_at(printed)
 
     async def _printed(self) -> int:
         """The log goes on where the earlier holder has left it."""
@@ -360,7 +360,7 @@ class BorrowedClaim(Claim):
         self.holds = [self._hold(self.answer, now())]
         self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
         self.holds[0].board_retries = bool(self.answer.get("retry_for_ms"))
-        self.holds[0].journal.inherit()
+        self.holds[0].attempt_log.inherit()
         self.holds[0].additions = BoardAdditions(self.session, self.answer)
         await self.holds[0].renew()  # This proves that the lease lives.
 

@@ -17,21 +17,21 @@ def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
             raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")
     numbers = checked_counts(amounts, ADD_EXAMPLE)
     if not hold.additions:
-        hold.journal.add(numbers)
+        hold.attempt_log.add(numbers)
         return hold.session.reporter.hurry()
-    if hold.journal.shares_additions:
+    if hold.attempt_log.shares_additions:
         with suppress(OSError):  # The disk with the job's file of counts may be full.
-            return hold.journal.add(numbers)
+            return hold.attempt_log.add(numbers)
     hold.additions.add(numbers)
 
 
 def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
-    with hold.journal.noting_refusal():
-        numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.journal.totals()
-        hold.journal.progress(text, numbers)
+    with hold.attempt_log.noting_refusal():
+        numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.attempt_log.totals()
+        hold.attempt_log.progress(text, numbers)
     for name, total in numbers.items():
         doubt = _doubt(hold, before, name, total)
-        if doubt and hold.steps.is_news((set_totals, name)):
+        if doubt and hold.steps.is_first_time((set_totals, name)):
             hold.warn(f"the count {name} {doubt}; to add the cost of one call, use lease.add({name}=AMOUNT)")
 
 

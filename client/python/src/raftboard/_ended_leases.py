@@ -24,7 +24,7 @@ class Watched(Protocol):
     async def notice(self, ending: Object) -> None: ...
 
 
-class Endings:
+class EndedLeases:
     """Asks about all leases of a session in one read, for as long as it holds any. It runs on the engine."""
 
     def __init__(self, ask: Callable[[list[str]], Awaitable[Object]]) -> None:

@@ -32,8 +32,8 @@ class TriggerWait:
     def explain(self, queue: Queue) -> None:
         if queue.owed and not self._said_owed:
             self._said_owed = True
-            step = "if the board is full, call purge or raise max_board_bytes"
-            log.warning("waiting for triggers to post %d more of %s: %s", queue.owed, self._pattern, step)
+            advice = "if the board is full, call purge or raise max_board_bytes"
+            log.warning("waiting for triggers to post %d more of %s: %s", queue.owed, self._pattern, advice)
         if queue.feeders.get("awaited") and not self._said_feeders:
             self._said_feeders = True
             log.info("waiting for %s: %s", self._pattern, queue.feeders["note"])

@@ -101,7 +101,7 @@ class Records:
         versions, used, new = dict(versions), dict[str, str](), dict[str, Any]()
         batch = secrets.token_hex(10)
 
-        def keep(part: Any) -> str:
+        def chunk_for(part: Any) -> str:
             if (key := digest(part)) not in used:
                 known = self._memory.chunks.get((*self._scope, key))
                 fits = known and (known[1].name in versions or len(versions) < COMMIT_NAMES)
@@ -113,7 +113,7 @@ class Records:
             return used[key]
 
         limit = self._memory.value_limit
-        folded = await in_thread(lambda: {key: _fold(tree, limit, keep) for key, tree in record.items()})
+        folded = await in_thread(lambda: {key: _fold(tree, limit, chunk_for) for key, tree in record.items()})
         *ahead, last = map(dict, await in_thread(lambda: list(_groups(new.items(), COMMIT_BYTES, COMMIT_NAMES))))
         try:
             if ahead:
@@ -163,22 +163,22 @@ class Records:
             self._memory.chunks.popitem(last=False)
 
 
-def _fold(tree: Any, limit: int, keep: Callable[[Any], str]) -> Any:
+def _fold(tree: Any, limit: int, chunk_for: Callable[[Any], str]) -> Any:
     """Make a tree small by moving its large parts into chunks, which `keep` names."""
     small, room = min(limit // 4, INLINE_BYTES), min(limit, CHUNK_BYTES)
     if len(encode(tree)) <= small:
         return tree
     if isinstance(tree, str):  # A character takes up to six bytes. With the overlap, no cut hides a word from a hook.
-        step, overlap = limit // 8, limit // 128
-        names = [keep(tree[max(0, at - overlap) : at + step]) for at in range(0, len(tree), step)]
-        return {"$chunks": _fold(names, limit, keep), "overlap": overlap}
+        length, overlap = limit // 8, limit // 128
+        names = [chunk_for(tree[max(0, at - overlap) : at + length]) for at in range(0, len(tree), length)]
+        return {"$chunks": _fold(names, limit, chunk_for), "overlap": overlap}
     if isinstance(tree, dict):
-        tree = {key: _fold(value, limit, keep) for key, value in tree.items()}
+        tree = {key: _fold(value, limit, chunk_for) for key, value in tree.items()}
         parts: Iterator[Any] = map(dict, _groups(tree.items(), room, room))
     else:
-        tree = [_fold(value, limit, keep) for value in tree]
+        tree = [_fold(value, limit, chunk_for) for value in tree]
         parts = _groups(tree, room, room)
-    return tree if len(encode(tree)) <= small else {"$chunks": _fold(list(map(keep, parts)), limit, keep)}
+    return tree if len(encode(tree)) <= small else {"$chunks": _fold(list(map(chunk_for, parts)), limit, chunk_for)}
 
 
 def _groups(values: Iterable[T], max_bytes: int, max_count: int) -> Iterator[list[T]]:

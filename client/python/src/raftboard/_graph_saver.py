@@ -108,7 +108,9 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                 self._report_other_input(thread_id, is_known=bool(began_with), is_new_attempt=is_first_run)
         if resumes and is_first_run and isinstance(place, Steps):
             place.hold.steps.resumed = True
-            place.hold.journal.write(f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n")
+            place.hold.attempt_log.write(
+                f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n"
+            )
         config = {
             **config,
             "configurable": config.get("configurable", {}) | {"thread_id": thread_id, _INPUT: began_with},
@@ -204,7 +206,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         if known.get(thread) not in (None, place.hold.workspace.files_of_result()):
             await self._run(place.commit({f"wrote-files/{thread}": place.hold.grant["generation"]}, {}))
             known[thread] = None
-            place.hold.journal.write("the graph has changed the job's files, so a later attempt starts it afresh\n")
+            place.hold.attempt_log.write("the graph has changed the job's files, so a later attempt starts it afresh\n")
 
     async def _newest(self, folder: str, count: int | None) -> list[list[Row]]:
         """Read at least so many checkpoints of a namespace. One has all its tasks once the next has begun."""

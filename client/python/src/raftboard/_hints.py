@@ -60,24 +60,24 @@ def name_hint(problem: Object, request: Request, namespaces: Sequence[Object]) -
     route = request.path.partition("/")[0]
     folder, is_wild = legal.partition("*")[0].rstrip("/"), "*" in legal
     is_folder = not is_wild and ("/" not in legal or name.endswith(("/", ":")))
-    target, step = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
+    target, advice = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
     if role == "to":
         target = f"{folder}/new"
     elif role != "key":
         if is_folder:
-            target, step = f"{legal}/**", f"write the pattern '{legal}/**' instead of {name!r}"
+            target, advice = f"{legal}/**", f"write the pattern '{legal}/**' instead of {name!r}"
     elif request.path == "items" and (is_wild or is_folder):
-        target, step = f"{folder}/new", f"add an item to the queue with `board.post_to({folder!r}, value)`"
+        target, advice = f"{folder}/new", f"add an item to the queue with `board.post_to({folder!r}, value)`"
     elif is_wild:
-        step = {
+        advice = {
             ("GET", "keys"): f"read all that match with `[entry for entry in board.entries({legal!r})]`",
             ("DELETE", "keys"): f"delete all that match with `board.delete_all({legal!r})`",
             ("POST", "claims"): f"claim one item with `with board.claim(next={legal!r}) as lease: ...`",
         }.get((request.method, route), "name one key, without *")
-    if not step and problem["code"] != "undeclared_namespace":
+    if not advice and problem["code"] != "undeclared_namespace":
         return ""
-    declaring = declaring_step(target, _MODE_OF_ROUTE[route], namespaces)
-    return f"{declaring}, and then {step or 'repeat the call'}" if declaring else step
+    declaring = declaring_advice(target, _MODE_OF_ROUTE[route], namespaces)
+    return f"{declaring}, and then {advice or 'repeat the call'}" if declaring else advice
 
 
 def _named_in(request: Request, problem: Object) -> tuple[str, str]:
@@ -94,7 +94,7 @@ def _named_in(request: Request, problem: Object) -> tuple[str, str]:
     return "key", refused
 
 
-def declaring_step(name: str, mode: str, namespaces: Sequence[Object]) -> str:
+def declaring_advice(name: str, mode: str, namespaces: Sequence[Object]) -> str:
     """Suggest the widest namespace for a key or a pattern that overlaps no other, or nothing if it has one."""
     segments = name.split("/")
     folders = ["/".join([*segments[:depth], "**"]) for depth in range(1, len(segments))]

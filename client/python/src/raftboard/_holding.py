@@ -11,7 +11,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from . import _features
 from ._additions import BoardAdditions
-from ._attempt_log import Journal
+from ._attempt_log import AttemptLog
 from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
 from ._config import setting
 from ._engine import log, now
@@ -39,7 +39,7 @@ def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
     if isinstance(cause, _RejectedReason):
         return REJECTED_REASON
     cause = hold.steps.fatal or cause
-    return hold.journal.line(cause if isinstance(cause, str) else describe(cause))
+    return hold.attempt_log.line(cause if isinstance(cause, str) else describe(cause))
 
 
 def failure_request(
@@ -49,7 +49,7 @@ def failure_request(
         retry_after = retry_delay(hold.grant)
     hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
-    level6 = given(kind=kind, keeps_output=hold.journal.keeps_output or None, failed_wait=hold.failed_wait(cause))
+    level6 = given(kind=kind, keeps_output=hold.attempt_log.keeps_output or None, failed_wait=hold.failed_wait(cause))
     return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **level6)
 
 
@@ -127,7 +127,7 @@ class Hold:
         self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
         self.over = asyncio.Event()
-        self.journal = Journal(session, grant)
+        self.attempt_log = AttemptLog(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self.agent: JobAgent | None = None  # While a worker's job runs.
@@ -135,7 +135,7 @@ class Hold:
         self._loss: LeaseLost | None = None
         self._expiry: LeaseLost | None = None
         self._renewal = replace(renewal, key="", renews=self.ttl)
-        self._keeper: asyncio.Task[None] | None = None
+        self._renewer: asyncio.Task[None] | None = None
         holds_of(session)[grant["key"], grant["generation"]] = self
 
     @property
@@ -187,7 +187,7 @@ class Hold:
         """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""
         if isinstance(cause, BaseException) and ends_worker(cause):
             return "crash"
-        if self.journal.has_refused_count:  # Every try would pay for something that no budget knows of.
+        if self.attempt_log.has_refused_count:  # Every try would pay for something that no budget knows of.
             return "crash"
         if isinstance(cause, BaseExceptionGroup):
             return next(filter(None, map(self.kind_of, cause.exceptions)), None)
@@ -209,7 +209,7 @@ class Hold:
 
     def warn(self, notice: str) -> None:
         """Write to the attempt's log and to the program's."""
-        self.journal.write(f"{notice}\n")
+        self.attempt_log.write(f"{notice}\n")
         log.warning("%s: %s", self.name, notice)
 
     def encode_result(self, completion: Object) -> bytes:
@@ -228,17 +228,17 @@ class Hold:
         if is_suspension(cause):
             return
         if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
-            self.journal.write_cause(cause)
-            self.keep_cause(cause)
+            self.attempt_log.write_cause(cause)
+            self.remember_cause(cause)
 
-    def keep_cause(self, cause: BaseException) -> None:
+    def remember_cause(self, cause: BaseException) -> None:
         """Below feature level 5, only a failure has a reason on the board."""
         has_no_reason = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
         if has_no_reason and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
-            self.journal.keep_cause(cause)
+            self.attempt_log.remember_cause(cause)
 
-    def close_journal(self) -> None:
-        self.journal.close(last=self.ended != "detached")
+    def close_log(self) -> None:
+        self.attempt_log.close(last=self.ended != "detached")
 
     def remove_workspace(self) -> None:
         self.workspace.remove(succeeded=(self.ended or self.ended_elsewhere) in ("done", "detached"))
@@ -275,16 +275,16 @@ class Hold:
         return now() - self.renewed > self.ttl / 3
 
     @property
-    def is_kept(self) -> bool:
-        return self._keeper is not None
+    def is_renewing(self) -> bool:
+        return self._renewer is not None
 
     async def start(self) -> None:
         if self.needs_renewal:  # After a wait, the age of the grant is unknown.
             await self.renew()
-        self.keep()
+        self.start_renewing()
 
-    def keep(self) -> None:
-        self._keeper = asyncio.create_task(self._keep())
+    def start_renewing(self) -> None:
+        self._renewer = asyncio.create_task(self._renewal_loop())
 
     async def renew(self, extend: float | None = None) -> Object:
         sent = now()
@@ -327,7 +327,7 @@ class Hold:
         if not self.halted.done():
             self.halted.set_result(None)
 
-    async def _keep(self) -> None:
+    async def _renewal_loop(self) -> None:
         while not self.loss():
             try:
                 async with asyncio.timeout(min(self.expires, self.limit_at) - now()):
@@ -360,7 +360,7 @@ class Hold:
         await self.flush_additions()
         self.ending = True
         try:
-            answer = await send_with_reports(self.session, request, [(self.journal, request.body)], b"".join)
+            answer = await send_with_reports(self.session, request, [(self.attempt_log, request.body)], b"".join)
         except LeaseLost as error:
             await self.refused(error)
             raise
@@ -389,8 +389,8 @@ class Hold:
     async def stop(self, how: str = "") -> None:
         self.ended = self.ended or how
         self.over.set()
-        if self._keeper:
-            self._keeper.cancel()
+        if self._renewer:
+            self._renewer.cancel()
 
 
 _holds: WeakKeyDictionary[Session, WeakValueDictionary[tuple[str, int], Hold]] = WeakKeyDictionary()

@@ -252,8 +252,8 @@ class InboxCalls(Client):
         """Repeat a long poll until its answer is enough or the wait is over. The wait outlasts an outage."""
         deadline = now() + wait
         while True:
-            step = max(0, min(POLL_TIME, deadline - now()))
-            request = Request("GET", path, query=query | {"wait_ms": millis(step)}, wait=step)
+            poll = max(0, min(POLL_TIME, deadline - now()))
+            request = Request("GET", path, query=query | {"wait_ms": millis(poll)}, wait=poll)
             try:
                 with _features.INBOXES.required():
                     answer = await self._send_as_job(request)

@@ -18,7 +18,7 @@ from ._disk_names import UnfitName, is_too_long
 from ._engine import Runner, backoff, first, in_thread, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
-from ._kept import Kept, sizes_in, sweep
+from ._kept import KeptOutput, sizes_in, sweep
 from ._records import Attachment, Object, attachments_in, encode
 from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
@@ -151,7 +151,7 @@ class OutputTransfer(JobTransfer):
         if waits and not self._told:
             self._told = True
             message = "the job of %s has succeeded, and the worker waits until its files can be stored: %s"
-            self._hold.journal.logger.warning(message, self._hold.name, error)
+            self._hold.attempt_log.logger.warning(message, self._hold.name, error)
         return waits
 
 
@@ -186,7 +186,7 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
             break
     if withheld:
         message = "%s does not get the files of %s: use a token whose keys include those results"
-        hold.journal.logger.warning(message, hold.name, ", ".join(withheld[:5]))
+        hold.attempt_log.logger.warning(message, hold.name, ", ".join(withheld[:5]))
 
 
 async def store_outputs(
@@ -215,19 +215,19 @@ async def store_outputs(
     return {"attachments": references(files)} if files else {}
 
 
-def _kept_for(hold: Hold) -> Kept:
-    return Kept([hold.session.config.board, hold.session.incarnation], hold.grant)
+def _kept_output_of(hold: Hold) -> KeptOutput:
+    return KeptOutput([hold.session.config.board, hold.session.incarnation], hold.grant)
 
 
 def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
     """The files move only when the attempt ends, because the job may correct them and try again."""
     space = hold.workspace
     if not space.inherited:
-        place = _kept_for(hold)
+        place = _kept_output_of(hold)
         with suppress(OSError):  # The job then runs again.
             place.refused = sizes_in(outputs)
-        space.unstored, hold.journal.keeps_output = (place, completion), True
-        hold.journal.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
+        space.unstored, hold.attempt_log.keeps_output = (place, completion), True
+        hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
         result = base64.b64encode(encode(completion["result"])).decode()
         (outputs / COMPLETION).write_bytes(encode(completion | {"result": result, "sizes": sizes_in(outputs)}))
@@ -246,9 +246,9 @@ async def _after_of(hold: Hold) -> list[str]:
     return [pattern for row in rows for pattern in row.get("after", ())]
 
 
-async def find_kept(hold: Hold, run: Runner) -> tuple[Kept, Object] | None:
+async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object] | None:
     """Return the output of an earlier attempt on this machine with its completion, if it can stand for this one."""
-    if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_for(hold)).find)):
+    if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_output_of(hold)).find)):
         return None
     try:
         changed = await run(_prerequisites_changed(hold, record))
@@ -283,7 +283,7 @@ async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
 
 async def store_failed(hold: Hold, run: Runner, wanted: bool) -> None:
     """Store what a failed job has left in its output directory, or say how to."""
-    outputs, logger = hold.workspace.outputs, hold.journal.logger
+    outputs, logger = hold.workspace.outputs, hold.attempt_log.logger
     if not outputs or hold.workspace.sent or not any(path.is_file() for path in outputs.rglob("*")):
         return
     if not wanted:

@@ -69,7 +69,7 @@ def sweep() -> bool:
     return len(sizes) >= MAX_OUTPUTS or sum(sizes) >= MAX_BYTES
 
 
-class Kept:
+class KeptOutput:
     """The place for the output of the item of a grant."""
 
     def __init__(self, board: object, grant: Object) -> None:

@@ -192,8 +192,8 @@ class KeyCalls(Client):
                         )
                     raise
                 if value is None:
-                    self._object_to_none(key)
-                result = await self._lenient._set_keeping(key, value, version, entry.attachments if entry else ())
+                    self._report_none_result(key)
+                result = await self._lenient._set_with_files(key, value, version, entry.attachments if entry else ())
                 if result:
                     return Result.parse(result.json | {"value": value})
                 if result.outcome != "conflict":
@@ -205,7 +205,7 @@ class KeyCalls(Client):
         )
         return checked(dict(result.json), self._raises, hint)
 
-    def _object_to_none(self, key: str) -> None:
+    def _report_none_result(self, key: str) -> None:
         """A function that changes its argument in place, as list.append does, returns None."""
         message = (
             f"the function given to mutate returned None, which erases the value of {key}: return the new value, "
@@ -215,7 +215,7 @@ class KeyCalls(Client):
             raise TypeError(f"nothing was written, because {message}")
         log.warning("%s", message)
 
-    async def _set_keeping(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
+    async def _set_with_files(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
         """Below feature level 5 the files of the replaced version need tickets, so they are uploaded again."""
         try:
             return await self.set(key, value, if_version=version, attach=files)

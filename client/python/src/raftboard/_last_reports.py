@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from ._attempt_log import Journal
+from ._attempt_log import AttemptLog
 from ._errors import Error
 from ._records import Object, encode
 from ._request import Request
@@ -11,16 +11,16 @@ from ._session import MAX_BODY_BYTES, Session
 
 
 async def send_with_reports(
-    session: Session, request: Request, bodies: Sequence[tuple[Journal, bytes]], join: Callable[[list[bytes]], bytes]
+    session: Session, request: Request, bodies: Sequence[tuple[AttemptLog, bytes]], join: Callable[[list[bytes]], bytes]
 ) -> Object:
     """`join` makes the request's body of those of its endings. The reporter later sends what could not ride."""
-    reports = session.reporter.riders(journal for journal, _ in bodies)
+    reports = session.reporter.last_reports(attempt_log for attempt_log, _ in bodies)
     if not reports:
         return await session.send(request)
 
     def with_reports() -> bytes:
-        starts = {report.journal: b'{"report":%b,' % encode(report.json) for report in reports}
-        return join([starts.get(journal, b"{") + one[1:] for journal, one in bodies])
+        starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
+        return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
 
     def plainer(refusal: Error) -> bytes:
         if session.reporter.drop_rising(reports, refusal):
@@ -31,9 +31,9 @@ async def send_with_reports(
     if len(body := with_reports()) > MAX_BODY_BYTES:
         return await session.send(request)
     # An earlier report that is still on its way could put older counts back, so these are sent once more.
-    in_doubt = {report.journal.handle for report in reports if session.reporter.is_unanswered(report.journal)}
+    in_doubt = {report.attempt_log.handle for report in reports if session.reporter.is_unanswered(report.attempt_log)}
     answer = await session.send(replace(request, body=body, plainer=plainer))
     in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
     if answer["outcome"] == "ok" and not answer.get("replayed"):
-        session.reporter.delivered(report for report in reports if report.journal.handle not in in_doubt)
+        session.reporter.delivered(report for report in reports if report.attempt_log.handle not in in_doubt)
     return answer

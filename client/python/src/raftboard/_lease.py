@@ -191,7 +191,7 @@ class ItemGrant(Grant):
     @property
     def logger(self) -> logging.Logger:
         """A logger whose lines from INFO up go to the attempt's log on the board, and to your own handlers."""
-        return self._held.journal.logger
+        return self._held.attempt_log.logger
 
     def progress(self, text: str | float | Mapping[str, object] | None = None, /, **counts: float | None) -> None:
         """Say how far the job is, as in `progress("page 3", pages=3)`. This never waits, so it needs no `await`.
@@ -199,7 +199,9 @@ class ItemGrant(Grant):
         Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
         Report what a call has cost with `add` instead. A number or a dict in place of the text is shown as text.
         """
-        if isinstance(text, Mapping) and self._held.steps.is_news((set_totals, "")):  # It may hold costs for a budget.
+        if isinstance(text, Mapping) and self._held.steps.is_first_time(
+            (set_totals, "")
+        ):  # It may hold costs for a budget.
             self._held.warn("progress shows a dict only as text: to count, write lease.progress(pages=3)")
         set_totals(self._held, None if text is None else str(text), counts)
 
@@ -209,7 +211,7 @@ class ItemGrant(Grant):
         Call it inside the step that makes the call. The amount then counts once, also if the step fails, and the board
         never keeps the step's result without it. An item has at most 16 names. None adds nothing.
         """
-        with self._held.journal.noting_refusal():
+        with self._held.attempt_log.noting_refusal():
             if unnamed:
                 raise TypeError(f"add takes named amounts, as in {ADD_EXAMPLE}")
             add_amounts(self._held, amounts)
@@ -411,9 +413,9 @@ class AsyncLease(ItemGrant, AsyncGrant):
             return await self.fail(fatal)
         if retry_after is not None or pause_worker is not None:
             with _features.POSTPONING.required():
-                request = release_later(self._held.journal, retry_after, pause_worker, reason)
+                request = release_later(self._held.attempt_log, retry_after, pause_worker, reason)
                 return await self._finish(request, "postponed")
-        path, shown = f"claims/{self.handle}/release", self._held.journal.line(reason) if reason else None
+        path, shown = f"claims/{self.handle}/release", self._held.attempt_log.line(reason) if reason else None
         if self._held.worker_limit and not refund:
             with _features.IGNORE_CLAIM_LIMIT.unless_missing():
                 return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
@@ -439,7 +441,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """Stop renewing the lease without ending it, and return its handle for whoever continues."""
         self.check()
         session = self._held.session
-        await self._run(session.reporter.flush(session.config.timeout, [self._held.journal]))
+        await self._run(session.reporter.flush(session.config.timeout, [self._held.attempt_log]))
         await self._run(self._held.stop("detached"))
         return self.handle
 

@@ -85,7 +85,7 @@ class LockClaim(Claim):
 
     def _hold(self, grant: Object, sent: float) -> Hold:
         hold = LockHold(self.session, grant, sent, self.item)
-        self.session.endings.watch(hold)
+        self.session.ended_leases.watch(hold)
         return hold
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from . import _features
-from ._attempt_log import Journal
+from ._attempt_log import AttemptLog
 from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
 from ._errors import Error
 from ._records import decode, encode, given, millis
@@ -12,27 +12,31 @@ from ._request import Request, post
 NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
 
 
-def release_later(journal: Journal, delay: float | str | None, pause: float | str | None, reason: str) -> Request:
+def release_later(
+    attempt_log: AttemptLog, delay: float | str | None, pause: float | str | None, reason: str
+) -> Request:
     return post(  # The nodes read 0 as "not given".
-        f"claims/{journal.handle}/release",
+        f"claims/{attempt_log.handle}/release",
         retry_after_ms=None if delay is None else millis(seconds_of(delay)) or 1,
         pause_worker_ms=None if pause is None else millis(seconds_of(pause)) or 1000,
-        reason=journal.line(reason) or None,
-        keeps_output=journal.keeps_output or None,
+        reason=attempt_log.line(reason) or None,
+        keeps_output=attempt_log.keeps_output or None,
     )
 
 
-def release_for(journal: Journal, cause: BaseException, delay: float) -> Request:
+def release_for(attempt_log: AttemptLog, cause: BaseException, delay: float) -> Request:
     if limit := disk_limit_of(cause):
-        reason = journal.line(str(cause))
-        return post(f"claims/{journal.handle}/release", retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
+        reason = attempt_log.line(str(cause))
+        return post(
+            f"claims/{attempt_log.handle}/release", retry_after_ms=millis(delay), disk_limit=limit, reason=reason
+        )
     pause = pause_of(cause)
-    return release_later(journal, None if delay == pause else delay, pause, why_postponed(cause))
+    return release_later(attempt_log, None if delay == pause else delay, pause, why_postponed(cause))
 
 
-def release_until_budget(journal: Journal) -> Request:
+def release_until_budget(attempt_log: AttemptLog) -> Request:
     reason = "its job has to run again, so it waits for its budget"
-    return post(f"claims/{journal.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
+    return post(f"claims/{attempt_log.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
 
 
 def plainer_release(request: Request, refusal: Error) -> Request | None:

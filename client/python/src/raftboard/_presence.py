@@ -39,14 +39,14 @@ class Presence:
         self._paused_slots = PausedSlots()
         self.spares: dict[int, tuple[str, str]] = {}  # Ids and nonces, by slot. They are empty and unused.
         self.retired: deque[str] = deque(maxlen=MAX_RETIRED)  # They may still hold a lease, such as a detached one.
-        self._standing = ""
-        self._keeper: asyncio.Task[None] | None = None
+        self._worker_loop = ""
+        self._renewer: asyncio.Task[None] | None = None
 
     def set_pattern(self, pattern: str) -> None:
         self._process["pattern"] = pattern
 
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
-        self._keeper = self._keeper or asyncio.create_task(self._keep())
+        self._renewer = self._renewer or asyncio.create_task(self._renewal_loop())
         process = self._process | given(slot=slot)
         if self.policy:
             policy = self.policy | {"draining": self._draining()}
@@ -73,7 +73,7 @@ class Presence:
         request = replace(request, plainer=lambda _: post("loops", nonce=nonce, label="work").body)
         return str((await self._session.send(request))["loop"])
 
-    async def _keep(self) -> None:
+    async def _renewal_loop(self) -> None:
         """The loop of a slot falls silent during a long job, so one more stands for the whole worker."""
         renew_at, drained = now() + RENEW_EVERY, False
         while True:
@@ -82,15 +82,15 @@ class Presence:
             if now() >= renew_at or draining != drained:
                 renew_at, drained = now() + RENEW_EVERY, draining
                 with suppress(Error):  # The claims and renewals report it.
-                    self._standing = await self.open_loop(self._process["worker_id"])
+                    self._worker_loop = await self.open_loop(self._process["worker_id"])
 
     async def end_loop(self, loop: str) -> None:
         """The board forgets a worker's failures with its last loop, so another must stand for it first."""
         with suppress(Error):  # The loop then ends by itself.
-            self._standing = self._standing or await self.open_loop(self._process["worker_id"])
+            self._worker_loop = self._worker_loop or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))
 
-    async def hear(self, answer: Object, slot: int) -> None:
+    async def log_reason_for_waiting(self, answer: Object, slot: int) -> None:
         why = answer.get("field", "")
         if why == "slot_paused":
             self._paused_slots.note_pause(slot, answer["message"])
@@ -109,11 +109,11 @@ class Presence:
 
     async def close(self) -> None:
         """Other workers would leave their retries to this one for as long as one of its loops lives."""
-        if self._keeper:
-            self._keeper.cancel()
+        if self._renewer:
+            self._renewer.cancel()
         with suppress(TimeoutError):
             async with asyncio.timeout(PARTING_TIME):
-                loops = filter(None, [self._standing, *(loop for loop, _ in self.spares.values()), *self.retired])
+                loops = filter(None, [self._worker_loop, *(loop for loop, _ in self.spares.values()), *self.retired])
                 await asyncio.gather(*map(self._close_if_empty, loops))
 
     async def _close_if_empty(self, loop: str) -> None:

@@ -95,21 +95,21 @@ class Proxy:
         scheme = "https" if self._tls else "http"
         form = "https://HOST:PORT only if it speaks TLS" if self._tls else "http://HOST:PORT"
         if tunnel and isinstance(tunnel.__cause__, ssl.SSLCertVerificationError):
-            step = (
+            advice = (
                 f"check that the proxy's certificate is valid for the host in {self._variable}, "
                 "and that the system or SSL_CERT_FILE has its authority"
             )
         elif not isinstance(tunnel, Refusal):
-            step = f"check that the proxy runs, and that {self._variable} names it as {form}"
+            advice = f"check that the proxy runs, and that {self._variable} names it as {form}"
         elif tunnel.status in (401, 407):
-            step = f"give the proxy's user and password, as in {self._variable}={scheme}://USER:PASSWORD@HOST:PORT"
+            advice = f"give the proxy's user and password, as in {self._variable}={scheme}://USER:PASSWORD@HOST:PORT"
         elif tunnel.status >= 500:
             return f"check that the nodes run, and that the proxy can resolve and reach {self._target}"
         else:
-            step = f"have the proxy allow CONNECT to {self._target}; many proxies allow only port 443"
+            advice = f"have the proxy allow CONNECT to {self._target}; many proxies allow only port 443"
         if is_refused(direct):
-            return f"if this machine needs no proxy to reach the nodes, check that they run; otherwise {step}"
-        return step
+            return f"if this machine needs no proxy to reach the nodes, check that they run; otherwise {advice}"
+        return advice
 
 
 def proxy_for(host: str, port: int) -> Proxy | None:

@@ -337,7 +337,7 @@ class QueueCalls(Client):
             result = function(lease)
             if not inspect.isawaitable(result):
                 raise StopWork("AsyncBoard.work needs an async function: use Board, from connect(), for a plain one")
-            with lease._held.journal.capturing(capture_output):
+            with lease._held.attempt_log.capturing(capture_output):
                 return await run_until_halted(result, lease._held)
 
         worker = Worker(self, pattern, options, checked)

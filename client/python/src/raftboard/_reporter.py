@@ -7,7 +7,7 @@ from contextlib import suppress
 from itertools import islice
 
 from . import _features
-from ._attempt_log import Journal, Report
+from ._attempt_log import AttemptLog, Report
 from ._engine import log, now
 from ._errors import Error, RateLimited, Unavailable
 from ._records import Object
@@ -27,8 +27,8 @@ class Reporter:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, send: Callable[[list[Object]], Awaitable[Object]]) -> None:
         self._loop, self._send = loop, send
-        self._line: dict[Journal, None] = {}  # Those that may have news, in the order of their turns.
-        self._unanswered: set[Journal] = set()
+        self._pending: dict[AttemptLog, None] = {}  # Those that may have news, in the order of their turns.
+        self._unanswered: set[AttemptLog] = set()
         self._task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
         self._hurried = False
@@ -36,9 +36,9 @@ class Reporter:
         self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
         self._warned: set[str] = set()
 
-    def add(self, journal: Journal) -> None:
-        if journal not in self._line:
-            self._line[journal] = None
+    def add(self, attempt_log: AttemptLog) -> None:
+        if attempt_log not in self._pending:
+            self._pending[attempt_log] = None
             self._loop.call_soon_threadsafe(self._start)
 
     def hurry(self) -> None:
@@ -57,35 +57,39 @@ class Reporter:
             self._task = asyncio.create_task(self._run())
 
     async def _run(self) -> None:
-        while self._line:
+        while self._pending:
             await self._rest()
             try:
-                await self._round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
+                await self._send_round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
             except Exception:
                 log.exception("sending the logs of jobs failed unexpectedly, and is tried again")
 
-    async def flush(self, timeout: float, journals: Sequence[Journal] | None = None) -> None:
+    async def flush(self, timeout: float, attempt_logs: Sequence[AttemptLog] | None = None) -> None:
         """Send some journals now, by default the closed ones. What an outage leaves is tried again later."""
-        if journals is None:
-            journals = [journal for journal in self._line.copy() if journal.closed_at < math.inf]
+        if attempt_logs is None:
+            attempt_logs = [attempt_log for attempt_log in self._pending.copy() if attempt_log.closed_at < math.inf]
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout):
-                while any(journal.has_news for journal in journals) and await self._round():
+                while any(attempt_log.has_news for attempt_log in attempt_logs) and await self._send_round():
                     pass
 
     async def flush_counts(self) -> None:
         """Wait for the regular reports to deliver the counts of ended attempts, because budgets rest on them."""
         deadline = now() + LAST_COUNTS_TIME
-        while any(journal.has_unsent_counts and journal.closed_at < math.inf for journal in self._line.copy()):
+        while any(
+            attempt_log.has_unsent_counts and attempt_log.closed_at < math.inf for attempt_log in self._pending.copy()
+        ):
             if now() > deadline:
                 return log.warning("the counts of some attempts have not reached the board, so its sums may lack them")
             await asyncio.sleep(0.1)
 
-    def riders(self, journals: Iterable[Journal]) -> list[Report]:
+    def last_reports(self, attempt_logs: Iterable[AttemptLog]) -> list[Report]:
         """Make the reports that go with a request which ends these attempts."""
         if now() - self._unsupported_at < TRY_AGAIN_AFTER:
             return []
-        return self._share([journal for journal in journals if journal.has_last_words], MOST_BYTES, ending=True)
+        return self._make_reports(
+            [attempt_log for attempt_log in attempt_logs if attempt_log.has_last_report], MOST_BYTES, ending=True
+        )
 
     @property
     def has_old_node(self) -> bool:
@@ -105,43 +109,45 @@ class Reporter:
             self.note_old_node()
         return bool(newer)
 
-    def is_unanswered(self, journal: Journal) -> bool:
-        return journal in self._unanswered
+    def is_unanswered(self, attempt_log: AttemptLog) -> bool:
+        return attempt_log in self._unanswered
 
     def delivered(self, reports: Iterable[Report]) -> None:
         for report in reports:
-            report.journal.delivered(report)
-            self._requeue(report.journal)
+            report.attempt_log.delivered(report)
+            self._requeue(report.attempt_log)
 
-    def _requeue(self, journal: Journal) -> None:
-        self._line.pop(journal, None)  # First, so that a write in another thread is never missed.
-        if journal.has_news:
-            self.add(journal)
+    def _requeue(self, attempt_log: AttemptLog) -> None:
+        self._pending.pop(attempt_log, None)  # First, so that a write in another thread is never missed.
+        if attempt_log.has_news:
+            self.add(attempt_log)
 
-    def _share(self, journals: Sequence[Journal], room: int, ending: bool = False) -> list[Report]:
+    def _make_reports(self, attempt_logs: Sequence[AttemptLog], room: int, ending: bool = False) -> list[Report]:
         """Give each journal an equal part of the room, and what the short ones leave to the long ones."""
         reports: list[Report] = []
         with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
-        for journal in sorted(journals, key=lambda journal: journal.unsent_bytes):
-            share = min(room // (len(journals) - len(reports)), journal.unsent_bytes)
-            reports.append(journal.report(share, with_data=with_data, with_rising=not self.has_old_node, ending=ending))
+        for attempt_log in sorted(attempt_logs, key=lambda attempt_log: attempt_log.unsent_bytes):
+            share = min(room // (len(attempt_logs) - len(reports)), attempt_log.unsent_bytes)
+            reports.append(
+                attempt_log.report(share, with_data=with_data, with_rising=not self.has_old_node, ending=ending)
+            )
             room -= share
         return reports
 
-    async def _round(self, only_changes: bool = False) -> bool:
+    async def _send_round(self, only_changes: bool = False) -> bool:
         """Send one request, and return whether that has settled anything."""
         async with self._sending:
-            for journal in self._line.copy():
-                self._requeue(journal)
-            due = (journal for journal in self._line.copy() if journal.has_changes or not only_changes)
-            reports = self._share(list(islice(due, MAX_REPORTS)), self._room)
-            self._unanswered = {report.journal for report in reports}
+            for attempt_log in self._pending.copy():
+                self._requeue(attempt_log)
+            due = (attempt_log for attempt_log in self._pending.copy() if attempt_log.has_changes or not only_changes)
+            reports = self._make_reports(list(islice(due, MAX_REPORTS)), self._room)
+            self._unanswered = {report.attempt_log for report in reports}
             try:
                 if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
                     await self._post(reports)
             except (Unavailable, RateLimited):  # The renewals report an outage.
-                old = (report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
-                self._settle(report for report in old if not report.journal.has_unsent_counts)
+                old = (report for report in reports if now() - report.attempt_log.closed_at > GIVE_UP_AFTER)
+                self._settle(report for report in old if not report.attempt_log.has_unsent_counts)
                 return False
             except Error as error:
                 self._refused(error)
@@ -151,13 +157,13 @@ class Reporter:
 
     def _settle(self, reports: Iterable[Report]) -> None:
         for report in reports:
-            report.journal.settle_cause(logs_off=self._logs_off_at > -math.inf)
+            report.attempt_log.settle_cause(logs_off=self._logs_off_at > -math.inf)
             self.delivered([report])
 
     async def _post(self, reports: Sequence[Report]) -> None:
-        began, filled = now(), sum(report.journal.unsent_bytes for report in reports) >= self._room
+        began, filled = now(), sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
         try:
-            answer = await self._send([{"lease": report.journal.handle, **report.json} for report in reports])
+            answer = await self._send([{"lease": report.attempt_log.handle, **report.json} for report in reports])
         except Error as error:
             if not self.drop_rising(reports, error):
                 raise

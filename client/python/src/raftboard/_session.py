@@ -11,10 +11,10 @@ from dataclasses import replace
 from urllib.parse import quote, urlencode
 
 from . import _features
-from ._attempt_log import Journal
+from ._attempt_log import AttemptLog
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
-from ._ended_leases import Endings
+from ._ended_leases import EndedLeases
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
 from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._hints import is_about_name, name_hint, python_hint
@@ -72,7 +72,7 @@ class Session:
         self.unanswered_posts: dict[str, tuple[str, str]] = {}  # The lease and the call, by idempotency key.
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
-        self.endings = Endings(self._ask_endings)
+        self.ended_leases = EndedLeases(self._ask_for_ended_leases)
         self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
         self.piece_sizes: dict[str, int] = {}  # By method, since a link may be thin in one direction only.
@@ -82,7 +82,7 @@ class Session:
         self._next_warning = 0.0
         self._parent_loop = ""
         self._nested_until = 0.0
-        self._lanes: list[Lane] = []
+        self._free_lanes: list[Lane] = []
         self._cleanups: set[Future[None]] = set()
         self._answered = 0.0
         self._calls = asyncio.Semaphore(MAX_IN_FLIGHT)
@@ -102,8 +102,8 @@ class Session:
         if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
             await self._nest()
         began, seen = now(), self._rev
-        passes = (request.wait and not request.piece) or request.renews
-        weight = 0 if passes else await self.window.enter(request.kind, len(request.body))
+        bypasses_window = (request.wait and not request.piece) or request.renews
+        weight = 0 if bypasses_window else await self.window.enter(request.kind, len(request.body))
         try:
             async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
                 # Time in the queue counts only while the cluster answers nobody.
@@ -113,7 +113,7 @@ class Session:
                     call = Call(self, request, request.key or "", deadline)
                     answer = await call.run()
                 else:
-                    lane = self._lanes.pop() if self._lanes else Lane()
+                    lane = self._free_lanes.pop() if self._free_lanes else Lane()
                     call = Call(self, request, lane.next_key(), deadline)
                     answer = await self._run_in_lane(call, lane)
                 self._answered = now()
@@ -137,12 +137,12 @@ class Session:
                     return hint
         return python_hint(problem, request)
 
-    async def _ask_endings(self, handles: list[str]) -> Object:
+    async def _ask_for_ended_leases(self, handles: list[str]) -> Object:
         """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
         return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
 
-    def report_soon(self, journal: Journal) -> None:
-        self.reporter.add(journal)
+    def report_soon(self, attempt_log: AttemptLog) -> None:
+        self.reporter.add(attempt_log)
 
     async def _send_reports(self, reports: list[Object]) -> Object:
         return await self.send(Request("POST", "claims/report", encode({"reports": reports}), key=""))
@@ -192,7 +192,7 @@ class Session:
             lane.crowded |= call.crowded
             lane.unanswered |= call.unanswered > 0
             if reusable:
-                self._lanes.append(lane)
+                self._free_lanes.append(lane)
 
     def credentials(self) -> dict[str, str]:
         return {"Authorization": self.token and f"Bearer {self.token}", "Raftboard-As": self.config.name}
@@ -226,8 +226,8 @@ class Session:
                     self._has_loop, self._nested_until = False, 0
                     own = await self.send(post("loops", nonce=self.agent))
                     await self.send(Request("DELETE", f"loops/{own['loop']}"))
-                names = [lane.name for lane in self._lanes if lane.crowded and not lane.unanswered]
-                self._lanes = []
+                names = [lane.name for lane in self._free_lanes if lane.crowded and not lane.unanswered]
+                self._free_lanes = []
                 for start in range(0, len(names), LANES_PER_REQUEST):
                     body = encode({"lanes": names[start : start + LANES_PER_REQUEST]})
                     await self.send(Request("POST", "lanes/forget", body, key=""))
@@ -424,23 +424,23 @@ class Call:
             hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
             return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
         remedy = "log in with a new string from `raftboard invite NAME`" if origin else "give the new URLs"
-        step = f"check that the nodes run, and repeat it; if all were replaced, {remedy}"
+        advice = f"check that the nodes run, and repeat it; if all were replaced, {remedy}"
         if any(isinstance(cause, ClientRefused) for cause in self.causes.values()):
-            step = "check that cert has not expired, and that an authority which the nodes trust has issued it"
+            advice = "check that cert has not expired, and that an authority which the nodes trust has issued it"
         elif any(isinstance(cause, Throttled) for cause in self.causes.values()):
-            step = "send less, or raise the proxy's rate limit"
+            advice = "send less, or raise the proxy's rate limit"
         elif at_proxy := [node.dialer.next_step for node in self.causes if node.dialer.next_step]:
-            step = at_proxy[0]
+            advice = at_proxy[0]
         elif self.causes and all(map(has_no_route, self.causes.values())):
-            step = (
+            advice = (
                 "this machine has no route to the nodes: check its network, "
                 "or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
             )
         elif self._misconfigured() and origin:
-            step = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
+            advice = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
         elif self._misconfigured():
-            step = "check url, cacert and server_name"
-        return NotDone.make("unavailable", message, f"nothing was done: {step}{self.session.config.passed_over}")
+            advice = "check url, cacert and server_name"
+        return NotDone.make("unavailable", message, f"nothing was done: {advice}{self.session.config.passed_over}")
 
 
 def _only_this_try_failed(answer: Object) -> bool:

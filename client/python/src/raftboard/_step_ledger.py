@@ -94,7 +94,7 @@ class StepLedger:
         with self._lock:
             return [call for call in self._calls if call.started]
 
-    def is_news(self, topic: object) -> bool:
+    def is_first_time(self, topic: object) -> bool:
         """Return True only the first time for each topic, so that a loop does not repeat a warning."""
         with self._lock:
             is_new = topic not in self._topics

@@ -83,11 +83,11 @@ class _Step:
             return await self._compute()
         if is_repeat:
             self._warn(f"has already run in this attempt, and gives that result; {_NAME_ADVICE}")
-            if self.hold.steps.is_news(report_repeat):
+            if self.hold.steps.is_first_time(report_repeat):
                 await self.run(report_repeat(self.hold, self.name))
         else:
             self.hold.steps.resumed = True
-            self.hold.journal.write(f"the step {self.name} has run before, so its stored result is used\n")
+            self.hold.attempt_log.write(f"the step {self.name} has run before, so its stored result is used\n")
         return self._replay(rows[0])
 
     async def _look_up(self) -> list[Object]:
@@ -157,7 +157,7 @@ class _Step:
     def _report_loss(self, loss: str) -> None:
         if loss and self.hold.is_strict:
             raise self._unfit(TypeError(f"the step {self.name!r} does not survive as JSON: {loss}"))
-        if loss and self.hold.steps.is_news(loss):
+        if loss and self.hold.steps.is_first_time(loss):
             self._warn(f"does not survive as JSON: {loss}")
 
     async def _hand_in(self, data: bytes) -> None:
@@ -195,5 +195,5 @@ class _Step:
         return error
 
     def _warn(self, notice: str) -> None:
-        if self.hold.steps.is_news((self.name, notice)):
+        if self.hold.steps.is_first_time((self.name, notice)):
             self.hold.warn(f"the step {self.name} {notice}")

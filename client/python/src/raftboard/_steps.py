@@ -54,7 +54,7 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
 async def send_with_counts(hold: Hold, request: Request) -> Object:
     """Let the commit carry the counts that the board may lack, so that no crash keeps a result and loses its cost."""
     send, reporter = partial(send_patiently, hold, hold.final_loss), hold.session.reporter
-    if not (totals := hold.journal.unsent_totals()):
+    if not (totals := hold.attempt_log.unsent_totals()):
         return await send(request)
     try:
         if not reporter.has_old_node:
@@ -65,7 +65,7 @@ async def send_with_counts(hold: Hold, request: Request) -> Object:
         await send(post("claims/report", reports=[{"lease": hold.grant["lease"], "counts": totals.values}]))
         return await send(request)
     finally:
-        hold.journal.resend_if_newer_than(totals)
+        hold.attempt_log.resend_if_newer_than(totals)
 
 
 async def report_repeat(hold: Hold, name: str) -> None:

@@ -65,14 +65,14 @@ def stranded_in(queue: Queue) -> int:
 
 
 def stuck_error(pattern: str, queue: Queue) -> Stuck:
-    steps = {
+    advice = {
         "parked": "fix the cause, and put {} back with board.retry",
         "cancelled": 'put {} back with board.retry(status="cancelled"), '
         "or give up what needs it with board.cancel(dependents=True)",
         "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
     }
-    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
-    hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
+    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in advice}
+    hint = "; ".join(advice[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
     message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
     if stranded := queue.json.get("stranded"):
         key = stranded.get("key", "a prerequisite")

@@ -33,8 +33,8 @@ class Totals:
     rising: frozenset[str] = frozenset()  # These names have been added to, so their totals never fall.
 
     def set_to(self, counts: Mapping[str, float]) -> "Totals":
-        kept = {name: max(counts[name], self.values[name]) for name in self.rising.intersection(counts)}
-        return Totals({**self.values, **counts, **kept}, self.rising)
+        not_lowered = {name: max(counts[name], self.values[name]) for name in self.rising.intersection(counts)}
+        return Totals({**self.values, **counts, **not_lowered}, self.rising)
 
     def plus(self, amounts: Mapping[str, float]) -> "Totals":
         """Add the numbers as they are written, so that three times 0.1 makes 0.3."""

@@ -14,13 +14,13 @@ from ._engine import Runner
 class WaitGate:
     def __init__(self, key: str) -> None:
         self.suspended_at = ""  # The name of the wait that has ended the attempt.
-        self.turn = asyncio.Lock()  # Overlapping waits go one after the other.
+        self.one_wait_at_a_time = asyncio.Lock()  # Overlapping waits go one after the other.
         self.failed_calls = 0
         self.unfinished: dict[object, object] = {}  # The name of each wait from its call on, even if never awaited.
         self._key = key
         self._running: set[object] = set()
         self._held_back: dict[object, Future[None]] = {}
-        self._is_shut = self._is_ajar = False
+        self._is_shut = self._admits_while_busy = False
         self._names: set[str] = set()
         self._under_way: dict[str, bool] = {}  # For each wait, whether it is a sleep.
         self._lock = threading.RLock()  # A signal handler may post.
@@ -34,7 +34,7 @@ class WaitGate:
         """Let a step or a post begin. Call `leave` afterwards, also if this raises."""
         admission: Future[None] | None = None
         with self._lock:
-            may_slip_in = self._running and (is_inside_step or self._is_ajar)
+            may_slip_in = self._running and (is_inside_step or self._admits_while_busy)
             if self._is_shut and not may_slip_in:
                 admission = self._held_back[call] = Future()
             else:
@@ -63,13 +63,13 @@ class WaitGate:
             yield
         finally:
             with self._lock:
-                self._is_shut = self._is_ajar = False
+                self._is_shut = self._admits_while_busy = False
                 self._admit_all()
 
-    def set_ajar(self) -> None:
+    def admit_while_busy(self) -> None:
         """Admit calls for as long as others run, because a running step may need one that is held back."""
         with self._lock:
-            self._is_ajar = True
+            self._admits_while_busy = True
             self._admit_all()
 
     def _admit_all(self) -> None:

@@ -171,7 +171,7 @@ async def _ask(hold: Hold, run: Runner, name: str, request: Request) -> Object:
 
 async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
     """This runs on the engine. It reads all pages before the next wait can give the lease back."""
-    async with hold.gate.turn:
+    async with hold.gate.one_wait_at_a_time:
         if hold.gate.suspended_at:
             return {}
         try:
@@ -197,7 +197,7 @@ async def _prepare(hold: Hold, name: str) -> None:
     may_have_files = hold.workspace.outputs or hold.workspace.inherited
     if may_have_files and (path := await in_thread(hold.workspace.written_file)):
         raise _refusal(hold, name, f"would lose the job's changes to {path}: write files after the last wait")
-    await hold.session.reporter.flush(PARTING_TIME, [hold.journal])
+    await hold.session.reporter.flush(PARTING_TIME, [hold.attempt_log])
     _check_attempt(hold, name)
 
 
@@ -207,8 +207,8 @@ async def _let_calls_finish(hold: Hold, name: str) -> None:
     while gate.is_busy:
         _check_attempt(hold, name)
         if now() - began > HOLD_BACK_TIME:
-            gate.set_ajar()
-        if now() - began > TELL_AFTER and hold.steps.is_news((_let_calls_finish, name)):
+            gate.admit_while_busy()
+        if now() - began > TELL_AFTER and hold.steps.is_first_time((_let_calls_finish, name)):
             running = ", ".join(sorted(call.name.text for call in hold.steps.running())) or "a post"
             hold.warn(f"the wait {name} keeps its slot until these have finished, so they must not need it: {running}")
         await asyncio.sleep(LOOK_EVERY)

@@ -22,7 +22,7 @@ class Window:
         self._carried = self._carried_at = 0.0
 
     @property
-    def has_line(self) -> bool:
+    def has_waiting_requests(self) -> bool:
         return bool(self._line)
 
     async def enter(self, kind: str, size: int) -> int:

@@ -37,7 +37,7 @@ from ._idling import IdleWait
 from ._job_context import writes_under
 from ._job_stopping import GRACE
 from ._jobagent import as_agent
-from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
+from ._jobfiles import Outage, excusing_full_disk, find_kept_output, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._patterns import may_overlap
@@ -64,11 +64,11 @@ RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded 
 C = TypeVar("C", bound=Claim)
 
 
-def passes(error: Error) -> bool:
+def is_transient(error: Error) -> bool:
     return isinstance(error, Unavailable | RateLimited) or error.code == "limit_leases"
 
 
-def some(keys: Iterable[str]) -> str:
+def name_some(keys: Iterable[str]) -> str:
     names = sorted(keys)
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
@@ -122,7 +122,7 @@ class BaseWorker(ABC, Generic[C]):
         )
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
-        self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
+        self._idle_wait = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
 
     @property
     def _stopping(self) -> bool:
@@ -144,10 +144,10 @@ class BaseWorker(ABC, Generic[C]):
         )
         _kept.sweep()
         signals = draining_on_signals(self) if self._session.config.strict else nullcontext()
-        with before_sigterm(self._session.engine, self._terminate), signals, self._keeping_drain_timeout():
+        with before_sigterm(self._session.engine, self._terminate), signals, self._enforcing_drain_timeout():
             try:
                 self._session.slots[self._presence] = concurrency
-                await self.client._run.parallel(concurrency, self._slot, self._interrupt)
+                await self.client._run.parallel(concurrency, self._run_slot, self._interrupt)
             except BaseException as error:
                 self._abandon(error)
                 self._interrupted, self._error = True, error
@@ -174,7 +174,7 @@ class BaseWorker(ABC, Generic[C]):
         self._session.engine.loop.call_soon_threadsafe(self._tell_of_draining)
 
     def _tell_of_draining(self) -> None:
-        keys = some(chain(*self._working.copy().values()))
+        keys = name_some(chain(*self._working.copy().values()))
         when = f" once it has finished {keys}: a second signal gives that work back" if keys else ""
         log.warning("the worker got %s, and stops%s", self.signal_name, when)
 
@@ -183,8 +183,8 @@ class BaseWorker(ABC, Generic[C]):
         self._session.clean_up(self._stop_jobs("a second signal has come"))
 
     @contextmanager
-    def _keeping_drain_timeout(self) -> Iterator[None]:
-        async def keep(timeout: float | None) -> None:
+    def _enforcing_drain_timeout(self) -> Iterator[None]:
+        async def enforce(timeout: float | None) -> None:
             if timeout is None:
                 return
             while not self._stopping:
@@ -192,18 +192,18 @@ class BaseWorker(ABC, Generic[C]):
             await asyncio.sleep(timeout)
             await self._stop_jobs(f"the drain_timeout of {timeout:g} s is over")
 
-        keeper = asyncio.run_coroutine_threadsafe(keep(self.options.drain_timeout), self._session.engine.loop)
+        enforcer = asyncio.run_coroutine_threadsafe(enforce(self.options.drain_timeout), self._session.engine.loop)
         try:
             yield
         finally:
-            keeper.cancel()
+            enforcer.cancel()
 
     async def _stop_jobs(self, why: str) -> None:
         """A slot gives its items back when its job has stopped. This does it for the jobs that do not stop."""
         if not (working := self._working.copy()):
             return
         self._interrupted = True
-        log.warning("%s, so the worker stops its jobs and gives back %s", why, some(chain(*working.values())))
+        log.warning("%s, so the worker stops its jobs and gives back %s", why, name_some(chain(*working.values())))
         for hold in [hold for claim in working for hold in claim.holds]:
             await hold.stop_job()
         await asyncio.sleep(GRACE)
@@ -216,7 +216,7 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _give_all_back(self, cause: BaseException) -> None:
         """The slots cannot do it, because their jobs may never return."""
-        async with self._turn:  # The idle slots leave the line first, or they would be granted these items.
+        async with self._idle_wait:  # The idle slots leave the line first, or they would be granted these items.
             idle = [claim for claim in self._claims.copy() if not claim.holds]
             await asyncio.gather(*(claim.close(cause) for claim in idle))
             await asyncio.gather(*(claim.abandon(cause) for claim in self._claims.copy()))
@@ -228,28 +228,28 @@ class BaseWorker(ABC, Generic[C]):
             raise error
         self._stopped = self._interrupted = True
         self._error = error
-        if keys := some(chain(*self._working.copy().values())):
+        if keys := name_some(chain(*self._working.copy().values())):
             log.warning("the worker stops once it has finished %s: press Ctrl-C again to give up that work", keys)
 
     def _abandon(self, cause: BaseException) -> None:
         self._stopped = True
         if working := self._working.copy():
             closing = [claim.session.clean_up(claim.abandon(cause)) for claim in working]
-            log.warning("the worker gives back %s", some(chain(*working.values())))
+            log.warning("the worker gives back %s", name_some(chain(*working.values())))
             concurrent.futures.wait(closing, PARTING_TIME)
 
-    async def _slot(self) -> None:
+    async def _run_slot(self) -> None:
         slot, failures = Slot(self._presence, next(self._slot_numbers)), 0
         try:
             while not self._stopping:
                 try:
-                    await self._series(slot)
+                    await self._run_series(slot)
                     failures = 0
                 except Error as error:
                     if isinstance(error, LeaseLost) and error.cause in HALTS:
                         log.warning("the worker gives up a job: %s", error.message)
                         continue
-                    if not (passes(error) or isinstance(error, LeaseLost)):
+                    if not (is_transient(error) or isinstance(error, LeaseLost)):
                         raise
                     if not self._interrupted:
                         await self._pause(error, failures)
@@ -279,7 +279,7 @@ class BaseWorker(ABC, Generic[C]):
                 warn_of_hard_limits(self.options.retry_for, reached, self._session.config.board)
             self._needs_schema = False
 
-    async def _series(self, slot: Slot) -> None:
+    async def _run_series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
         if self._needs_schema:
             await self.client._run(self._read_schema())
@@ -332,7 +332,7 @@ class BaseWorker(ABC, Generic[C]):
             del self._working[claim]
             tell_of_overdue(holds)
             for hold in holds:
-                hold.close_journal()
+                hold.close_log()
                 if hold.ended != "postponed":
                     self._lacking_store.pop(hold.name, None)
                 if hold.workspace.close():
@@ -349,19 +349,19 @@ class BaseWorker(ABC, Generic[C]):
             with self._counting:
                 self._counts.update(map(counted_as, holds))
 
-    def _chains(self, claim: Claim) -> bool:
+    def _claims_with_completion(self, claim: Claim) -> bool:
         """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
         return not (self._stopping or claim.was_agent or (self._offers_limit and not claim.body["max_attempts"]))
 
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
             await claim.acquire()
-        if not (claim.holds or claim.rests_slot):
-            async with self._turn:
+        if not (claim.holds or claim.pauses_slot):
+            async with self._idle_wait:
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
-        if claim.slot and claim.rests_slot:  # It pauses without the turn, which a healthier slot needs.
-            await self._presence.hear(claim.answer, claim.slot.number)
+        if claim.slot and claim.pauses_slot:  # It pauses without the turn, which a healthier slot needs.
+            await self._presence.log_reason_for_waiting(claim.answer, claim.slot.number)
             await first(claim.pause(), self._until_stopped())
 
     async def _until_stopped(self) -> None:
@@ -402,23 +402,23 @@ class BaseWorker(ABC, Generic[C]):
         unblocked = sum(queue.counts[status] for status in ("ready", "delayed", "held")) - queue.for_others
         if set_aside and unblocked <= len(set_aside) + stranded_in(queue) and not queue.open:
             problem = set_aside[min(set_aside)]
-            message = f"the files of {some(set_aside)} wait for a store: {problem['message']}"
+            message = f"the files of {name_some(set_aside)} wait for a store: {problem['message']}"
             self._stopped = True
             self._error = self._error or StuckWithoutStore(queue.json | problem | {"message": message})
 
-    async def _deliver_kept(self, lease: AsyncLease) -> bool:
+    async def _end_without_job(self, lease: AsyncLease) -> bool:
         """End an attempt whose job need not run, or must not because its budget is spent. Say whether it has ended."""
-        if await self._store_kept(lease):
+        if await self._store_kept_output(lease):
             return True
         if not lease._held.grant.get("finish_only"):
             return False
-        await lease._finish(release_until_budget(lease._held.journal), "postponed")
+        await lease._finish(release_until_budget(lease._held.attempt_log), "postponed")
         return True
 
-    async def _store_kept(self, lease: AsyncLease) -> bool:
+    async def _store_kept_output(self, lease: AsyncLease) -> bool:
         """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
         hold, space = lease._held, lease._held.workspace
-        if not (found := await find_kept(hold, self.client._run)):
+        if not (found := await find_kept_output(hold, self.client._run)):
             if problem := self._lacking_store.get(lease.key):  # The job would be paid for again, to the same end.
                 await self._postpone(lease, WITHOUT_STORE_DELAY, Error(problem))
             return problem is not None
@@ -437,7 +437,7 @@ class BaseWorker(ABC, Generic[C]):
                 return True
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
             space.outputs, space.unstored, space.sent = None, None, False
-            hold.journal.keeps_output = False
+            hold.attempt_log.keeps_output = False
             return False
         await self.client._run.compute(place.remove)
         self._outage = Outage()
@@ -470,9 +470,9 @@ class BaseWorker(ABC, Generic[C]):
             if error.code == "limit_board_bytes" and self.options.until_empty:
                 raise
             if (delay := postponement(error)) is not None:
-                lease._held.keep_cause(error)
+                lease._held.remember_cause(error)
                 return await self._postpone(lease, delay, error)
-            if error is not lease._held.unfit_files and (passes(error) or error.code == "limit_board_bytes"):
+            if error is not lease._held.unfit_files and (is_transient(error) or error.code == "limit_board_bytes"):
                 raise
             await self._fail(lease, error)
 
@@ -483,7 +483,7 @@ class BaseWorker(ABC, Generic[C]):
         while True:
             if key is None:  # A repeat under the same key needs the same body.
                 # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
-                chains = self._chains(claim) and not claim.session.window.has_line
+                chains = self._claims_with_completion(claim) and not claim.session.window.has_waiting_requests
                 body = lease._held.encode_result({"result": result} | files | (given(**claim.body) if chains else {}))
             try:
                 request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
@@ -491,7 +491,7 @@ class BaseWorker(ABC, Generic[C]):
                 return
             except Error as error:
                 full = error.code == "limit_board_bytes" and not self.options.until_empty
-                if not (passes(error) or full) or lease._held.final_loss() or self._stopping:
+                if not (is_transient(error) or full) or lease._held.final_loss() or self._stopping:
                     raise
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
                 await self._pause(error, failures)
@@ -515,7 +515,7 @@ class BaseWorker(ABC, Generic[C]):
         lease.check()
         if not lease._held.ended:
             with _features.POSTPONING.required():
-                await lease._finish(release_for(lease._held.journal, cause, delay), "postponed")
+                await lease._finish(release_for(lease._held.attempt_log, cause, delay), "postponed")
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
         """A `shared` error has ended a whole batch, so it does not show that this item is hopeless."""
@@ -576,12 +576,12 @@ class Worker(BaseWorker[ChainedClaim]):
         while claim.holds and not self._stopping:
             hold = claim.holds[0]
             with self._working_on(claim, [hold]):
-                if not await self._deliver_kept(lease := AsyncLease(hold.grant, hold, run)):
+                if not await self._end_without_job(lease := AsyncLease(hold.grant, hold, run)):
                     async with self._storing_failed([hold]):
                         await self._attempt(claim, lease)
             if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
                 return
-            if not claim.holds[0].is_kept:
+            if not claim.holds[0].is_renewing:
                 await run(claim.holds[0].start())
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 from ._causes import NoRoomOnDisk
 from ._engine import log, now
 from ._filecache import FileCache
-from ._kept import Kept, remove_tree
+from ._kept import KeptOutput, remove_tree
 from ._records import Object
 
 LEAST_PATIENCE = 10.0
@@ -54,7 +54,7 @@ class Workspace:
         self.sent = False  # An upload of outputs has begun.
         self.moved_files = False
         self.worker: WorkerFiles | None = None
-        self.unstored: tuple[Kept, Object] | None = None  # Where the outputs go in the end, and their completion.
+        self.unstored: tuple[KeptOutput, Object] | None = None  # Where the outputs go in the end, and their completion.
         self.inherited = self.left_to_worker = False
         self.shared_patience: Patience | None = None
         self._key, self.began = key, now()
