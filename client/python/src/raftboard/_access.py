@@ -157,11 +157,15 @@ def _with_current_profile(given: Given) -> Access:
         return _alone(given)
     if _has_other_authority(given, saved):
         reason = "cacert or RAFTBOARD_CACERT names another authority"
-    elif urls and all(is_loopback(url.hostname or "") and url.netloc not in known for url in urls):
+    elif urls and all(_is_other_local_node(url, known) for url in urls):
         reason = "the URLs are on loopback; pass it as profile to use it there too"
     else:
         return _with_profile(given, saved)
     return replace(_alone(given), passed_over=f"; the profile {name!r} was not used, because {reason}")
+
+
+def _is_other_local_node(url: SplitResult, addresses_of_profile: set[str]) -> bool:
+    return is_loopback(url.hostname or "") and url.netloc not in addresses_of_profile
 
 
 def _has_other_authority(given: Given, saved: Profile) -> bool:

@@ -275,7 +275,8 @@ class AttemptLog:
 
     @property
     def has_news(self) -> bool:
-        return self.has_changes or bool(self.unsent_bytes or (self._tail and self._last and not self._last_sent))
+        owes_end_of_log = bool(self._tail) and self._last and not self._last_sent
+        return self.has_changes or bool(self.unsent_bytes) or owes_end_of_log
 
     @property
     def has_last_report(self) -> bool:

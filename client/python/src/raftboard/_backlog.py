@@ -121,7 +121,8 @@ def prepare(items: Iterable[Item]) -> Backlog:
             digest.update(label := encode([file.name, file.size]))
             row_size += len(label) + REFERENCE_BYTES
         size, needs = size + row_size, needs + len(row_needs)
-        if not starts or index - starts[-1] == BATCH_ITEMS or size > BATCH_BYTES or needs > BATCH_NEEDS:
+        overflows = size > BATCH_BYTES or needs > BATCH_NEEDS
+        if not starts or index - starts[-1] == BATCH_ITEMS or overflows:  # This row begins a new request.
             starts.append(index)
             size, needs = row_size, len(row_needs)
     backlog = {"id": digest.hexdigest()[:32], "total": len(rows)}

@@ -68,9 +68,13 @@ def one_for_each(results: object, count: int) -> list[Any]:
     return listed
 
 
+def _is_over(lease: AsyncLease) -> bool:
+    return bool(lease._held.ended or lease._held.ended_elsewhere or lease.lost)
+
+
 def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
     """Like one_for_each, but a function that has ended every lease itself need not return anything."""
-    if results is None and all(lease._held.ended or lease._held.ended_elsewhere or lease.lost for lease in leases):
+    if results is None and all(map(_is_over, leases)):
         results = [None] * len(leases)
     if isinstance(results, Iterator):  # What a generator raises is a failure of the job, and not of its results.
         results = list(results)
@@ -92,12 +96,15 @@ def next_call(holds: Sequence[Hold]) -> list[Hold]:
     return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
 
 
+def _lacks_result(hold: Hold, outcome: Any) -> bool:
+    if hold.ended:
+        return hold.ended != "done"
+    return hold.loss() is not None or isinstance(outcome, BaseException)
+
+
 def keep_log_for_failures(holds: Sequence[Hold], outcomes: Sequence[Any]) -> None:
-    failed = [
-        hold.attempt_log
-        for hold, outcome in zip(holds, outcomes, strict=True)
-        if hold.ended != "done" and (hold.ended or hold.loss() or isinstance(outcome, BaseException))
-    ]
+    """Move the batch's one log to an item that has no result, because the done items may be purged much earlier."""
+    failed = [hold.attempt_log for hold, outcome in zip(holds, outcomes, strict=True) if _lacks_result(hold, outcome)]
     if failed:
         failed[0].take_over(failed[1:])
 
@@ -209,10 +216,13 @@ class BatchWorker(BaseWorker[BatchClaim]):
             hold = lease._held
             if holds_up_files(outcome) or (hold.workspace.outputs and not isinstance(outcome, BaseException)):
                 continue  # Its files must not hold up the other results.
-            if not (hold.ended or hold.is_stopped or (lease.lost and isinstance(outcome, BaseException))):
-                with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
-                    park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
-                    endings.append(Ending.of(hold, outcome, retry_after=self.options.retry_after, park=park))
+            if hold.ended or hold.is_stopped:
+                continue
+            if lease.lost and isinstance(outcome, BaseException):
+                continue  # Only a result is still sent, because the board may take it after an outage.
+            with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
+                park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
+                endings.append(Ending.of(hold, outcome, retry_after=self.options.retry_after, park=park))
         errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
         for part in in_parts(endings):
             try:

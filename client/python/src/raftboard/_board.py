@@ -97,7 +97,8 @@ class AsyncBoard(
         """
         if method not in ("GET", "POST", "PUT", "DELETE"):
             raise ValueError("method must be GET, POST, PUT or DELETE")
-        wait = (query.get("wait_ms") or (body or {}).get("wait_ms") or 0) / 1000
+        wait_ms = query.get("wait_ms") or (body or {}).get("wait_ms")
+        wait = (wait_ms or 0) / 1000
         data = b"" if body is None else encode(dict(body))
         answer = await self._send(Request(method, path, data, query, wait, key=idempotency_key or None))
         is_problem = "outcome" in answer and isinstance(answer.get("status"), int)

@@ -198,11 +198,13 @@ class Claim:
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         can_park = is_posted(grant) or (hold.adopted and hold.is_strict)  # A handle alone brings no input.
-        if self.delivered and cause is not None and hold.is_hopeless(cause) and can_park:
-            reason = failure_reason(hold, cause)
-            return post(f"{path}/fail", reason=reason, park=True, failed_wait=hold.failed_wait(cause))
-        if self.delivered and cause is not None and not is_interruption(cause):
-            return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
+        if self.delivered and cause is not None:  # The user's block has raised.
+            if hold.is_hopeless(cause) and can_park:
+                reason = failure_reason(hold, cause)
+                return post(f"{path}/fail", reason=reason, park=True, failed_wait=hold.failed_wait(cause))
+            if not is_interruption(cause):
+                reason = failure_reason(hold, cause)
+                return post(f"{path}/fail", reason=reason, retry_after_ms=millis(retry_delay(grant)))
         return post(f"{path}/release", refund=cause is not None or not self.delivered)
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
@@ -251,7 +253,8 @@ class Claim:
             await self.session.reporter.flush(PARTING_TIME, [hold.attempt_log for hold in self.holds])
         elif loop := self._slot_loop:
             self._slot_loop = ""
-            in_doubt = self.left_leases or self._unanswered or self._loop or self.was_agent
+            may_hold_leases = self.left_leases or self._unanswered or self._loop
+            in_doubt = may_hold_leases or self.was_agent  # A job's locks would stay in the loop too.
             if self.was_agent and not self.needs_loop:
                 await self.slot.presence.end_loop(loop)
             else:

@@ -99,7 +99,8 @@ def parse_urls(urls: str | Sequence[str]) -> list[SplitResult]:
     for url in parsed:
         if "@" in url.netloc:
             raise ValueError("a URL cannot hold a credential: pass it as token")
-        if url.scheme not in ("http", "https") or not url.hostname or url.port == 0 or url.query or url.fragment:
+        names_server = url.scheme in ("http", "https") and url.hostname and url.port != 0
+        if not names_server or url.query or url.fragment:
             raise ValueError(f"{url.geturl()!r} is not a node's URL: write it like {_likely_url(url.geturl())!r}")
     return parsed
 

@@ -140,6 +140,7 @@ def _explained(found: Difference, model: type, name: str, path: str) -> Differen
         return Difference(path, "is private, so it is not stored", "make it a field, or set it afterwards")
     if field and field.exclude:
         return Difference(path, "is excluded, so it is not stored", "remove exclude=True, or set it afterwards")
-    if field and found.path == path and (field.validation_alias or field.serialization_alias):
+    has_alias = field and (field.validation_alias or field.serialization_alias)
+    if has_alias and found.path == path:
         return found._replace(advice=f"give {model.__name__} populate_by_name=True, without serialize_by_alias")
     return found

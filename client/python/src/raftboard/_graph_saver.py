@@ -170,7 +170,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         in_order = folder.count("/") > 1 and not (filter or bound)
         for group in await self._newest(folder, limit if in_order else None):
             at, name = position_of(group[0]), group[0].name.split("/")[1]
-            if limit == 0 or (only and at != position(only)) or (bound and at <= position(bound)):
+            if limit == 0 or not _is_selected(at, only, bound):
                 continue
             threads = {name: threads.get(name) or Thread(self._place(), name, self._memory)}
             try:
@@ -213,7 +213,9 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         limit = count and 8 * count
         while True:
             found = checkpoints(rows := await self._run(self._place().below(folder, limit or None)))
-            if not (count and limit) or len(rows) < limit or len(found) > count:
+            if not (count and limit):  # The listing had no limit.
+                return found
+            if len(rows) < limit or len(found) > count:
                 return found
             limit *= 4
 
@@ -332,6 +334,13 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         with suppress(StopAsyncIteration):
             while True:
                 yield drive(anext(found))
+
+
+def _is_selected(at: str, only: str | None, before: str | None) -> bool:
+    """Whether the checkpoint at a position is the `only` one that is wanted, and is older than `before`."""
+    if only and at != position(only):
+        return False
+    return not before or at > position(before)
 
 
 def _warn(place: Keys | Steps, message: str) -> None:

@@ -63,7 +63,8 @@ def _is_data_class(hint: Any) -> bool:
     """A secret is none, because LangGraph would store its text."""
     if not isinstance(hint, type) or is_secret(hint):
         return False
-    return is_dataclass(hint) or issubclass(hint, Enum) or hasattr(hint, "model_fields") or hasattr(hint, "_fields")
+    is_model_or_named_tuple = hasattr(hint, "model_fields") or hasattr(hint, "_fields")
+    return is_dataclass(hint) or issubclass(hint, Enum) or is_model_or_named_tuple
 
 
 def _can_be_found(kind: type) -> bool:

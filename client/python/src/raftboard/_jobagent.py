@@ -66,7 +66,8 @@ def separate_job(session: Session) -> Hold | None:
     """Return the lease of the job that the caller runs in, if that job is an agent of its own."""
     for hold in holds_behind():
         if hold.session is session and hold.slot is not None:
-            if hold.separate and not hold.agent and hold.halt() and (loss := hold.loss()):
+            has_job_ended = hold.separate and not hold.agent
+            if has_job_ended and hold.halt() and (loss := hold.loss()):
                 raise loss  # The worker has left this thread behind.
             return hold if hold.agent and hold.separate else None
     return None

@@ -120,10 +120,9 @@ class KeptOutput:
         """Return the record if the output is whole, and answers what this attempt is asked."""
         with suppress(OSError, ValueError):
             record: Object = json.loads((self._place / "result.json").read_bytes()) if _root_is_ours() else {}
-            if not record.get("completion") or [record["task"], record["listing"]] != [
-                self._task,
-                _hash(sizes_in(self.files)),
-            ]:
+            if not record.get("completion"):
+                return None
+            if record["task"] != self._task or record["listing"] != _hash(sizes_in(self.files)):
                 return None
             for attempt in self._grant["previous"]:
                 if attempt["ended_by"] in ("completed", "cancelled", "forced"):

@@ -99,7 +99,8 @@ class LogCalls(Client):
             for piece in page.pieces:
                 yield piece
             later = [row.generation for row in page.attempts if row.generation > page.generation]
-            if not page.json["more"] and (attempt or not (later or page.status in _UNFINISHED)):
+            expects_other_attempt = not attempt and (later or page.status in _UNFINISHED)
+            if not (page.json["more"] or expects_other_attempt):
                 return
             if later and not page.json["more"]:
                 page = await self._next_page(key, generation=min(later))

@@ -170,8 +170,13 @@ class RuleCalls(Client):
             raise TypeError('per_job needs the name of a count, as in per_job="usd=1"')
         per_time = None if rate is None else _rate_json(rate)
         rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, fair=fair, **amounts)
-        no_running, no_rate = running == 0, per_time and not per_time["count"]
-        _warn_of("limits them", pattern, [r for r in rules if (no_running and r.max_running) or (no_rate and r.rate)])
+        removes_running, removes_rate = running == 0, per_time and not per_time["count"]
+
+        def still_limits(rule: Rule) -> bool:
+            limits_running = removes_running and rule.max_running
+            return bool(limits_running or (removes_rate and rule.rate))
+
+        _warn_of("limits them", pattern, list(filter(still_limits, rules)))
         return rules
 
     async def open_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:

@@ -50,13 +50,11 @@ class WorkSummary(Guiding):
 
 def counted_as(hold: Hold) -> str:
     """Name the count of WorkSummary to which an attempt belongs."""
-    return (
-        hold.ended
-        or hold.ended_elsewhere
-        or {"cancelled": "cancelled", "time_limit": "failed"}.get(
-            hold.halt(), "given_back" if hold.given_up else "lost"
-        )
-    )
+    if how := hold.ended or hold.ended_elsewhere:
+        return how
+    if halt := hold.halt():
+        return "cancelled" if halt == "cancelled" else "failed"
+    return "given_back" if hold.given_up else "lost"
 
 
 def stranded_in(queue: Queue) -> int:

@@ -78,10 +78,10 @@ class Try:
                     return
             elif now() - moved >= self._patience:
                 unseen = STALL_TIME if connection.arriving else connection.request_bytes / LEAST_RATE
-                if not self._crowded_out(moved) and not (
-                    connection.is_large and now() - moved < unseen and await self._lives(self._patience)
-                ):
-                    return
+                if not self._crowded_out(moved):
+                    may_move_unseen = connection.is_large and now() - moved < unseen
+                    if not (may_move_unseen and await self._lives(self._patience)):
+                        return
                 alive = max(node.heard_at, node.transfer_moved_at())
             self.excused += max(alive - counted, 0)
             counted = max(counted, alive)

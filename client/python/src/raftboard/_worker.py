@@ -351,7 +351,10 @@ class BaseWorker(ABC, Generic[C]):
 
     def _claims_with_completion(self, claim: Claim) -> bool:
         """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
-        return not (self._stopping or claim.was_agent or (self._offers_limit and not claim.body["max_attempts"]))
+        if self._stopping or claim.was_agent:
+            return False
+        must_offer_limit_again = self._offers_limit and not claim.body["max_attempts"]
+        return not must_offer_limit_again
 
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
@@ -491,7 +494,8 @@ class BaseWorker(ABC, Generic[C]):
                 return
             except Error as error:
                 full = error.code == "limit_board_bytes" and not self.options.until_empty
-                if not (is_transient(error) or full) or lease._held.final_loss() or self._stopping:
+                may_pass = is_transient(error) or full
+                if not may_pass or lease._held.final_loss() or self._stopping:
                     raise
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
                 await self._pause(error, failures)

@@ -125,7 +125,8 @@ class RaftboardStore(BaseStore):
     async def _search(self, board: AsyncBoard, op: SearchOp) -> _Page:
         """A query orders the items and removes none, as in a store with embeddings."""
         text, pattern = _searchable(op.query or ""), f"{self._folder(op.namespace_prefix)}/**"
-        if text and not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY and 0 < op.limit <= _FEW_HITS:
+        pattern_says_all = not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY  # No other condition is left.
+        if text and pattern_says_all and 0 < op.limit <= _FEW_HITS:
             hits = await _hits(board, text, pattern, op.limit, op.offset)
             best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
             if len(best) == op.limit:  # The node need not sort the other items.
