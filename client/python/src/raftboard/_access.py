@@ -1,4 +1,7 @@
-"""Where to connect, whom to trust and what to show: arguments, then variables, then a profile or login string."""
+"""Decides where to connect, which certificate authority to trust and which credential to send.
+
+Arguments win over environment variables, and those win over a saved profile or a login string.
+"""
 
 import hashlib
 from collections.abc import Sequence
@@ -19,7 +22,7 @@ class Given:
     """What the arguments and variables say. None means that they say nothing."""
 
     urls: list[SplitResult] | None
-    endpoints: list[str]  # Those of the command line, if no URL is given.
+    endpoints: list[str]  # The gRPC addresses of RAFTBOARD_ENDPOINTS, if no URL is given.
     token: str | None = field(repr=False)
     token_file: str
     cacert: str | None
@@ -108,7 +111,7 @@ def _choose_access(given: Given, profile: str | None, login: str | None) -> Acce
 
 
 def _with_named_profile(given: Given, saved: Profile) -> Access:
-    """Under `raftboard work`, variables lead to the worker's cluster."""
+    """Refuse the profile if variables name another cluster's files, as they may in a job of `raftboard work`."""
     inherited = _authorities(given.inherited_cacert)
     other_token = cluster_of(given.inherited_token_file) not in (None, cluster_of(saved.token_file))
     if other_token or (inherited and inherited.isdisjoint(saved.authorities)):
@@ -135,7 +138,7 @@ def _warn_of_other_cluster(login: Login) -> None:
 
 
 def _saved_from(login: Login) -> Profile | None:
-    """`raftboard login` reads the same variable, and its profile knows the nodes' real URLs."""
+    """Return the current profile if `raftboard login` made it from this string, since it knows the nodes' real URLs."""
     with suppress(ValueError):  # The string works without a profile.
         if (name := current_name()) and (saved := read_profile(name)).token == login.token and saved.urls:
             return saved
@@ -143,7 +146,7 @@ def _saved_from(login: Login) -> Profile | None:
 
 
 def _with_current_profile(given: Given) -> Access:
-    """Nobody named this profile, so it gives way to settings that are meant for another cluster."""
+    """Use the current profile, unless the settings are meant for another cluster: the caller never asked for it."""
     urls = given.urls or []
     complete = urls and given.cacert is not None and given.has_credential
     if complete or any(url.scheme == "http" for url in urls) or (name := current_name()) in ("", NO_PROFILE):
@@ -183,6 +186,7 @@ def _authorities(cacert: str) -> frozenset[bytes]:
 
 
 def _alone(given: Given) -> Access:
+    """Use only the arguments and variables, without a profile or login string."""
     if given.endpoints:
         raise ValueError(
             "RAFTBOARD_ENDPOINTS names gRPC ports: "
@@ -239,6 +243,7 @@ def _with_login(given: Given, login: Login) -> Access:
 
 
 def _with_own_authority(given: Given, urls: list[SplitResult], origin: str) -> Access:
+    """The caller has named another authority, whose servers must not get the saved token."""
     if not given.has_credential:
         raise ValueError(
             f"the token of {origin} goes only to servers that its own authority vouches for: "

@@ -1,4 +1,7 @@
-"""Lets the board itself add amounts, for a process that shares a lease and cannot know the attempt's totals."""
+"""Sends the amounts of `lease.add` to the board one by one, and lets the board sum them up.
+
+A lease that came from another process needs this, because its new holder cannot know the attempt's totals.
+"""
 
 import asyncio
 import threading
@@ -27,7 +30,7 @@ class BoardAdditions:
 
     def add(self, amounts: Mapping[str, float]) -> None:
         with self._lock:
-            has_delivery = bool(self._unsent.values)
+            has_delivery = bool(self._unsent.values)  # A delivery that has yet to begin takes these amounts too.
             self._unsent = self._unsent.plus(amounts).checked()
             if amounts and not has_delivery:
                 self._last_delivery = self._session.clean_up(self._deliver())

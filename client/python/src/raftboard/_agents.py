@@ -26,7 +26,7 @@ class AgentCalls(SearchCalls):
         about: str | None = None,
         lease: _Attempt | None = None,
     ) -> str:
-        """Return what others wrote, as fenced text that fits a budget of tokens.
+        """Return what others wrote, as quoted text that fits within `limit_tokens`.
 
         With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
         With a `lease`, in a worker's job and under `raftboard work`, the other jobs of your name count as others.
@@ -103,7 +103,7 @@ class AgentCalls(SearchCalls):
     async def read_file(self, path: str) -> SharedFile | None:
         """Read a shared file by its path or id, or an earlier version as "f-3@2". A missing file gives None.
 
-        The text is plain, without the fence for a model. Reading the current version counts as a view.
+        The text is plain, without the quoting for a model. Reading the current version counts as a view.
         """
         try:
             answer = await self._send_as_agent(Request("GET", f"files/{path.lstrip('/')}"))
@@ -142,6 +142,7 @@ class AgentCalls(SearchCalls):
         return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait), lease)
 
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
+        """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""
         hold = separate_job(self._session) if lease is None else lease._held
         if hold and hold.session is self._session and (agent := hold.agent):
             return await self._run(agent.send(request))
@@ -150,6 +151,7 @@ class AgentCalls(SearchCalls):
         return await self._send(replace(request, as_agent=True))
 
     async def _observe(self, request: Request, lease: ItemGrant | None) -> str:
+        """Return a tool's text for the model. A refusal that has such a text is not raised."""
         try:
             return str((await self._send_as_agent(request, lease))["text"])
         except Error as error:

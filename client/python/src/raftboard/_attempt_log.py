@@ -1,4 +1,7 @@
-"""What a job tells about its attempt: its log, its progress and its counts. Any thread may write, and none waits."""
+"""Collects what a job tells about its attempt: its log, its progress and its counts.
+
+Any thread may write, and none waits for the network. The session's Reporter sends what is new to the board.
+"""
 
 import base64
 import logging
@@ -27,7 +30,7 @@ MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
 
 @dataclass(frozen=True)
 class Report:
-    """The news of a journal at one moment."""
+    """What an attempt's log had not sent yet at one moment."""
 
     attempt_log: "AttemptLog"
     json: Object
@@ -37,7 +40,7 @@ class Report:
 
 
 class Sender(Protocol):
-    """What a journal needs of its session."""
+    """What an attempt's log needs of its session."""
 
     config: Config
     engine: Engine
@@ -47,7 +50,7 @@ class Sender(Protocol):
 
 
 class AttemptLog:
-    """The board takes output by its offset, so any report may be sent twice."""
+    """The log of one attempt. Output is sent with its offset, so the board can take the same report twice."""
 
     def __init__(self, session: Sender, grant: Object) -> None:
         self._session, self._grant = session, grant
@@ -55,20 +58,23 @@ class AttemptLog:
         self.keeps_output = False  # This machine has output of the job that could not be stored.
         self.closed_at = math.inf
         self._lock = threading.RLock()  # A signal handler may log.
-        self._tail = bytearray()
+        self._tail = bytearray()  # The end of the output. Older bytes are dropped, even if they were never sent.
+        # The rows that a progress bar may still redraw, the bytes of such rows that are in the log, and whether a timer
+        # will add them again.
         self._rows, self._rows_shown, self._rows_due = Rows(), 0, False
-        self._unsettled = ""  # It may be the start of a secret.
-        self._printed = self._sent = 0
+        self._unsettled = ""  # Text that is held back, because it may be the start of a secret.
+        self._printed = self._sent = 0  # Offsets in the output.
         self._printed_at = 0.0
         self._progress: str | None = None
         self._totals = self._totals_sent = Totals()
         self._count_refused = False
         self._counts_file: CountsFile | None = None
-        self._changes = self._changes_sent = 0  # Of all but the output.
-        self._last = self._last_sent = False
+        self._changes = self._changes_sent = 0  # These count the changes to all but the output.
+        self._last = self._last_sent = False  # Whether the log is complete, and whether the board knows that.
         self._cause: BaseException | None = None
-        self._pending_cause = ""  # A cause that waits for the board to say whether it keeps output.
-        self._log_owner: AttemptLog | None = None  # It has the log and the progress of this one's batch.
+        self._pending_cause = ""  # It goes into the progress if the board turns out to keep no output.
+        self._log_owner: AttemptLog | None = None  # In a batch, one item has the log and the progress of all.
+        # The other items of the batch. Once this log has content, their reports point to it.
         self._unannounced_sharers: Sequence[
             AttemptLog
         ] = ()  # They name this one as their carrier once it has something to show.
@@ -85,7 +91,10 @@ class AttemptLog:
         return masked(text, (*self._secrets, self._session.token)).encode(errors="replace")
 
     def line(self, text: str) -> str:
-        """Mask before cutting, or the start of a secret would stay."""
+        """Make a text fit for a progress or a reason.
+
+        Masking comes before cutting, or the start of a secret would stay.
+        """
         data, rows = self._masked(text.replace("\0", "")), Rows()
         if len(data) > MAX_LINE_BYTES:
             data = (rows.write(data.decode()) + rows.flush()).encode()
@@ -102,7 +111,7 @@ class AttemptLog:
                 self._add(self._rows.write(text))
                 self._changes += bool(self._rows)  # A job that only redraws a bar must not look as if it hung.
                 if self._rows and not self._rows_due:
-                    # The board cannot take a state of a bar back, so the pause doubles with each KiB of them.
+                    # Each state of a bar stays in the log, so the pause doubles with each KiB of them.
                     self._rows_due, loop, pause = True, self._session.engine.loop, 2 ** min(self._rows_shown >> 10, 20)
                     loop.call_soon_threadsafe(lambda: loop.call_later(pause, self.show_rows))
             self._announce()
@@ -118,6 +127,7 @@ class AttemptLog:
         return len(data)
 
     def show_rows(self, last: bool = False) -> None:
+        """Add the present state of progress bars and unfinished lines to the log."""
         with self._lock:
             self._rows_due = False
             self._rows_shown += self._add(self._rows.flush(), last)
@@ -146,7 +156,7 @@ class AttemptLog:
             self.write(prefix + job_traceback(cause))
 
     def remember_cause(self, cause: BaseException) -> None:
-        """Where there is no log, put a cause in front of the progress, which every board stores."""
+        """Put a cause in front of the progress, which every board stores, if it turns out that there is no log."""
         causes = (describe(one) for one in (cause, cause.__cause__) if one is not None)
         text = self.line("; ".join(causes))
         with self._lock:
@@ -231,14 +241,14 @@ class AttemptLog:
         self._printed = self._sent = offset
 
     def share_with(self, others: Sequence["AttemptLog"]) -> None:
-        """Keep the one log of a batch."""
+        """Make this the one log of a batch, to which the others write."""
         for other in others:
             other._log_owner = self
         self._unannounced_sharers = others
         self._announce()
 
     def take_over(self, others: Sequence["AttemptLog"]) -> None:
-        """Copy the log of the batch, whose carrier is done and may be purged long before the items that failed."""
+        """Become the owner of the batch's log. The earlier owner is done, and may be purged long before this item."""
         if (old := self._log_owner) and old._tail:
             with old._lock, self._lock:
                 self._tail, self._printed, self._printed_at = old._tail.copy(), old._printed, old._printed_at
@@ -252,10 +262,11 @@ class AttemptLog:
 
     @property
     def _has_content(self) -> bool:
-        """Counts matter too: a budget charges no estimate to the items of a batch whose carrier has reported."""
+        """Counts matter too: once the owner of a batch's log has reported, a budget charges its items no estimate."""
         return bool(self._tail or self._progress or self._totals.values)
 
     def _announce(self) -> None:
+        """Ask the session to send what is new."""
         if self._unannounced_sharers and self._has_content:
             untold, self._unannounced_sharers = self._unannounced_sharers, ()
             for other in untold:
@@ -287,7 +298,10 @@ class AttemptLog:
         return str(self._grant["lease"])
 
     def report(self, room: int, *, with_data: bool, with_rising: bool, ending: bool = False) -> Report:
-        """Take the oldest output that fits, because the board cannot fill a gap later."""
+        """Make a report of the unsent output that fits into `room`.
+
+        The oldest goes first, since the board cannot fill a gap later.
+        """
         with self._lock:
             totals = self.totals()
             json = given(progress=self._progress) | totals.json(with_rising=with_rising)
@@ -314,7 +328,7 @@ class AttemptLog:
 
 
 class _JobLogger(logging.Logger):
-    """`logging` does not know this logger, since it would keep one for each attempt for ever."""
+    """It is not registered with `logging`, which would keep one logger for each attempt for ever."""
 
     def __init__(self, attempt_log: AttemptLog) -> None:
         parent = logging.getLogger("raftboard.job")

@@ -1,4 +1,4 @@
-"""Checks a list of items, orders it and splits it into requests."""
+"""Prepares the list of `post_all`: checks its items, puts prerequisites first and splits it into requests."""
 
 import hashlib
 from collections import Counter
@@ -15,7 +15,7 @@ from ._unseen import Observed
 BATCH_ITEMS = 256
 BATCH_NEEDS = 4096
 BATCH_BYTES = 256 << 10
-REFERENCE_BYTES = 192  # Of an attachment, beside its name.
+REFERENCE_BYTES = 192  # What an attachment takes in a request, apart from its name.
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ def item_json(item: Item) -> Object:
 
 
 def asking(members: Object, person: str | None) -> Object:
-    """Make the members of an item those of a question, if a person is named."""
+    """Turn the JSON of an item into that of a question for a person, if one is named."""
     if person is None:
         return members
     if not (isinstance(person, str) and person):
@@ -146,7 +146,7 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
     finder = KeyFinder(listed, patterns)
 
     def earlier(name: str) -> Iterator[str]:
-        """A pattern stands between the items that come after it and those that match it."""
+        """Return the keys and patterns that must come before a key, or for a pattern the keys that match it."""
         if name in listed:
             return iter([*listed[name].needs, *listed[name].after])
         awaited = (key for key in finder.matches(name) if name not in listed[key].after)
@@ -155,7 +155,7 @@ def _ordered(items: Iterable[Item]) -> Iterable[Item]:
     places = {key: place for place, key in enumerate(listed)}
     placed: dict[str, None] = {}
     for root in listed:
-        path = {root: earlier(root)}  # A chain may be too long for recursion.
+        path = {root: earlier(root)}  # A depth-first search. A chain may be too long for recursion.
         while path:
             name = next(reversed(path))
             need = next(path[name], None)

@@ -1,4 +1,7 @@
-"""Finds what the board would refuse in the middle of a list of items, before any of it is posted."""
+"""Checks the list of `post_all` against the board's namespaces and limits, before any of it is posted.
+
+The board would otherwise refuse a request in the middle, and leave the list half posted.
+"""
 
 from collections.abc import AsyncIterator
 from contextlib import suppress
@@ -41,7 +44,11 @@ async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -
 
 
 async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) -> list[Object]:
-    """Under `dev --any-key`, a post declares an unused first segment. Only such a node answers a read of one."""
+    """Return the namespaces that the posts themselves will declare.
+
+    Under `dev --any-key`, a post declares an unused first segment. Only such a node answers a read of an undeclared
+    key, so a read shows whether it will.
+    """
     folders = {f"{key.partition('/')[0]}/**": key for key in backlog.value_bytes if "/" in key}
     coming = []
     for pattern, key in folders.items():
@@ -84,6 +91,7 @@ def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
 
 
 def _refuse_steered(backlog: Backlog) -> None:
+    """Refuse the options `after` and `assignee`, on a cluster that is too old for them."""
     for row in (row for request in backlog.requests for row in request["items"]):
         if "after" in row or "for" in row:
             message = f"{row['key']} has an assignee or after entries, which need feature level 3, {NOTHING_POSTED}"
@@ -131,7 +139,7 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
 
 
 async def _largest_board(client: Client, budget: str) -> str:
-    """Name the board that takes most of a budget, if any holds something and the caller may see it."""
+    """Name the board that takes most of the memory or disk budget, if any holds something and the caller may see it."""
     taken = "bytes" if budget == "disk_budget" else "memory_bytes"
     with suppress(Error):  # The refusal matters more than this detail.
         if rows := [row for row in (await client._send(get("/v1/boards")))["boards"] if row["bytes"]]:
@@ -181,6 +189,7 @@ def _demands(sizes: dict[str, _Size], room: Object) -> list[tuple[str, int, int]
 
 
 def _shortage(sizes: dict[str, _Size], room: Object, history_bytes: int) -> tuple[str, int, int] | None:
+    """Return the first of the `_demands` that does not fit. A full board drops `history_bytes` of old versions."""
     for setting, need, left in _demands(sizes, room):
         if setting == "max_board_bytes":
             left += history_bytes

@@ -21,7 +21,7 @@ from ._session import MAX_BODY_BYTES, Session
 MAX_BATCH = 256
 FINISH = "claims/finish"
 ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
-RENEWALS_MEET_IN = 0.01
+RENEWALS_MEET_IN = 0.01  # For so many seconds, a heartbeat waits for others to share its request.
 
 
 def check_size(name: str, size: int) -> None:
@@ -31,7 +31,7 @@ def check_size(name: str, size: int) -> None:
 
 @dataclass(frozen=True)
 class Ending:
-    """One item of a batch: the request that would end its lease alone, and the count of WorkSummary for that."""
+    """How one item of a batch ends. `request` would end its lease alone, and `how` names its count in WorkSummary."""
 
     hold: Hold
     request: Request
@@ -93,7 +93,10 @@ def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
 
 
 async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
-    """Send a finish_request, and note which leases it ends. The answer is empty if they have to go one by one."""
+    """Send a finish_request, and note which leases it ends.
+
+    The answer is empty if the request is too large or the cluster too old. The caller then ends the leases one by one.
+    """
     for ending in endings:
         await ending.hold.flush_additions()
     for ending in endings:
@@ -180,7 +183,7 @@ class BatchClaim(Claim):
     def __init__(self, session: Session, count: int, **body: object) -> None:
         super().__init__(session, count=count, **body)
         self._count = count
-        self._old_node = False
+        self._old_node = False  # The node grants only one item for each request.
         self._granted_to: str | None = None  # The loop of the last grant.
         self._endings: Sequence[Ending] = ()
 
@@ -189,7 +192,10 @@ class BatchClaim(Claim):
         await self._fill()
 
     async def again(self) -> None:
-        """Claim what is ready once `holds` is empty. A new loop for each batch would use up the board's loops."""
+        """Claim the next batch once `holds` is empty.
+
+        It reuses the loop, since a board allows only so many of those.
+        """
         try:
             await self._add(post(self.route, **self.body, loop=self._granted_to))
         except Error as error:
@@ -198,6 +204,7 @@ class BatchClaim(Claim):
         await self._fill()
 
     async def _fill(self) -> None:
+        """At a node without batches, claim further items one by one until the batch is full."""
         while self._old_node and self.answer["outcome"] == "ok" and 0 < len(self.holds) < self._count:
             if self.body.get("retries_alone") and self.holds[-1].grant["attempt"] > 1:
                 return

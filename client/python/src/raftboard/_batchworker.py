@@ -87,10 +87,10 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
 
 
 def next_call(holds: Sequence[Hold]) -> list[Hold]:
-    """Choose the items on their first attempt, or else one other, since that may end every batch that has it.
+    """Choose the items for the next call of the function: all that are on their first attempt, or else a single one.
 
-    Below feature level 3 a claim can end with a retried item. That one then waits here, because giving it back
-    would send it to the end of the queue.
+    A retried item runs alone, because it may be the one that makes the function fail. Below feature level 3 a claim can
+    end with a retried item. That item then waits here, because giving it back would send it to the end of the queue.
     """
     living = [hold for hold in holds if not hold.loss()]
     return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
@@ -122,7 +122,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
 
     async def _acquire(self, claim: Claim) -> None:
-        """Let a slot that waits in line fill its batch first. Under a running limit, each would get a part."""
+        """Let the slot that already waits fill its batch first. Under a running limit, each would get only a part."""
         async with self._idle_wait:
             pass
         await super()._acquire(claim)
@@ -142,7 +142,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
     async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
         """End the attempts whose output was kept or whose files do not come, and return the others."""
         failed: dict[AsyncLease, Exception] = {}
-        late_at = now() + (leases[0]._held.limit_at - now()) / 10
+        late_at = now() + (leases[0]._held.limit_at - now()) / 10  # A tenth of the time limit.
         claimed, patience = len(leases), leases[0]._held.workspace.patience()
         for lease in leases:
             lease._held.workspace.shared_patience = patience
@@ -161,14 +161,14 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 failed[lease], outage = error, error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)
-        if (failed or len(leases) < claimed) and now() > late_at:  # The others do better in a new batch.
+        if (failed or len(leases) < claimed) and now() > late_at:  # The rest get their full time in a new batch.
             failed = dict.fromkeys(leases, RetryAfter(0, "the files of another item took the batch's time")) | failed
         if failed:
             await self._finish(claim, list(failed), list(failed.values()), shared=False)
         return tuple(lease for lease in leases if lease not in failed)
 
     async def _attempt(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> None:
-        fatal: BaseException | None = None
+        fatal: BaseException | None = None  # An error that stops the whole worker.
         shared = False  # The call has failed as a whole, so no single item is to blame.
         holds = [lease._held for lease in leases]
         holds[0].attempt_log.share_with([hold.attempt_log for hold in holds[1:]])
@@ -209,7 +209,10 @@ class BatchWorker(BaseWorker[BatchClaim]):
             raise fatal
 
     async def _finish(self, claim: BatchClaim, leases: Sequence[AsyncLease], outcomes: list[Any], shared: bool) -> None:
-        """Send what can go together. The rest, and what the board refuses, is treated as the single worker does."""
+        """End as many items as possible in one request.
+
+        End the others, and those that the board refuses, one by one.
+        """
         items = list(zip(leases, outcomes, strict=True))
         endings = []
         for lease, outcome in items:

@@ -1,4 +1,7 @@
-"""The object that a `with` statement enters. It holds nothing itself, so testing its truth is a mistake."""
+"""The context manager that `claim` and `lock` return.
+
+It takes nothing until a `with` statement enters it, so it reports a program that tests its truth or never enters it.
+"""
 
 import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -15,12 +18,12 @@ F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 
 class Block(Guiding):
-    """The blocking and the asyncio form share their answers to a guess."""
+    """The base of the blocking and the asyncio form, so that both give the same advice for a wrong attribute."""
 
 
 class AsyncBlock(Block, Generic[T]):
     _is_async = True
-    _unused = False  # Wrong arguments end the constructor early.
+    _unused = False  # The default for `__del__`, in case wrong arguments end the constructor early.
 
     def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
         self._manager, self._name, self._strict = asynccontextmanager(generator)(), name, strict
@@ -46,6 +49,7 @@ class AsyncBlock(Block, Generic[T]):
         return self.truth("async with")
 
     def truth(self, statement: str) -> bool:
+        """Report a test of the block's truth. `statement` is "with" or "async with"."""
         self._unused = False
         call = f"{self._name}(...)"
         message = f"{call} takes nothing until it is entered: write `{statement} ….{call} as held:`, and test `held`"
@@ -69,5 +73,5 @@ def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlo
 
 
 def claim_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
-    """Like `lock_block`, but it only warns, because programs for earlier releases may tell a block from None so."""
+    """Like `lock_block`, but it only warns, because older programs may write `if block:` to tell a block from None."""
     return _blocks(generator, generator.__name__, strict=False)

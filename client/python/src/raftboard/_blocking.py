@@ -29,6 +29,8 @@ U = TypeVar("U")
 
 
 def _adapt(method: Callable[Concatenate[Any, P], T], convert: Callable[[T], U]) -> Callable[Concatenate[Any, P], U]:
+    """Make a blocking method that calls an asyncio method on `self._async`, and converts what that returns."""
+
     @wraps(method)
     def adapted(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> U:
         return convert(method(self._async, *args, **kwargs))
@@ -90,7 +92,7 @@ class _Block(Block, Generic[T, U]):
 
 
 class Watch(_Iterator[Event]):
-    """An iterator over events. It holds no connection between steps, so it needs no closing."""
+    """An iterator over events. It holds no connection between events, so it needs no closing."""
 
     def __init__(self, watch: AsyncWatch) -> None:
         super().__init__(drive(_awaited(watch)))

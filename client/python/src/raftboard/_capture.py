@@ -12,7 +12,7 @@ _installing = threading.Lock()
 
 
 class _Tee:
-    """It stays in place after the job, because handlers and progress bars may hold on to it."""
+    """Wraps stdout or stderr. It stays in place after the job, because handlers and progress bars may hold on to it."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
@@ -21,7 +21,7 @@ class _Tee:
         return getattr(self._stream, name)
 
     def write(self, text: str) -> int:
-        with printing_to(None):  # A library may have wrapped an earlier one of these.
+        with printing_to(None):  # The stream may lead to an earlier _Tee, which must not log it again.
             written = self._stream.write(text)
         if log := _log.get():
             log(text)

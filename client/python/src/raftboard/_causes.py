@@ -1,4 +1,7 @@
-"""Tells a failure of the work, which uses up an attempt, from an interruption, which does not."""
+"""The exceptions that end a job, and what each means for its attempt.
+
+A failure of the work uses up an attempt. An interruption, a postponement or a wait does not.
+"""
 
 import asyncio
 import contextlib
@@ -19,7 +22,9 @@ from ._errors import Error
 MAX_RETRY_AFTER = 24 * 3600
 FILES_RETRY_AFTER = 30.0
 SUSPENDED_STATUS = 75  # EX_TEMPFAIL
-OTHER_DISK_DELAY = 60.0  # The board applies it only outside a worker, and below feature level 6.
+# The delay of an item whose files do not suit this disk. The board applies it only outside a worker, and below feature
+# level 6.
+OTHER_DISK_DELAY = 60.0
 
 
 class StopWork(Exception):
@@ -189,7 +194,7 @@ def pause_of(cause: BaseException) -> float | None:
 
 
 def why_postponed(cause: BaseException) -> str:
-    """The board adds the time itself."""
+    """Word the reason of a postponement. It leaves out the delay, which the board adds itself."""
     own = cause._reason if isinstance(cause, RetryAfter) else describe(cause)
     return "; ".join(str(part) for part in (own, cause.__cause__ and describe(cause.__cause__)) if part)
 
@@ -209,7 +214,10 @@ def is_clean_exit(cause: BaseException | None) -> bool:
 
 
 def ends_worker(error: BaseException) -> bool:
-    """sys.exit(2) reports that a job has failed. sys.exit(0) and unknown BaseExceptions ask for more."""
+    """Whether an exception stops the whole worker.
+
+    sys.exit(0) and unknown BaseExceptions do, but sys.exit(2) does not.
+    """
     return is_clean_exit(error) or not isinstance(error, Exception | SystemExit | asyncio.CancelledError | Suspended)
 
 
@@ -225,7 +233,11 @@ def is_stray_cancellation(cause: BaseException) -> bool:
 
 
 def _from_signal_handler(cause: BaseException) -> bool:
-    """Python passes a handler the frame that it interrupts. The handler may have uninstalled itself since."""
+    """Whether a signal handler raised this.
+
+    Python passes a handler the frame that it interrupts, so look for a function that got its caller's frame as an
+    argument. Asking the signal module would not do, because the handler may have uninstalled itself since.
+    """
     frames = [frame for frame, _ in traceback.walk_tb(cause.__traceback__)]
     for caller, frame in pairwise(frames):
         names, rest, _, values = inspect.getargvalues(frame)

@@ -1,4 +1,8 @@
-"""Getting leases and giving them back on the engine, where a caller's cancellation cannot cut it short."""
+"""Gets leases and gives them back. This runs on the engine, where a caller's cancellation cannot cut it short.
+
+The board keeps leases and waits in a *loop*, which is one client's session on the board. Closing a loop ends all that
+is in it. A *slot* is one of a worker's parallel places for a job, and has a loop of its own.
+"""
 
 import asyncio
 import math
@@ -22,9 +26,10 @@ from ._step_ending import ending_steps
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
-MAX_PASSED_OVER_PAUSE = 2.0  # The reason may go away sooner than the board expects.
+# The longest pause of a worker that was passed over. The reason may go away sooner than the board expects.
+MAX_PASSED_OVER_PAUSE = 2.0
 
-# A claim does not wait on after these outcomes with these fields.
+# A claim stops waiting when its answer has one of these pairs of `outcome` and `field`.
 FINAL_ANSWERS = (
     ("not_ready", "cancelled"),
     ("not_ready", "assigned"),
@@ -34,7 +39,7 @@ FINAL_ANSWERS = (
     ("timeout", "slot_paused"),
 )
 
-# With these fields, a worker's claim does not wait in line although the queue has items.
+# With such a `field`, the board passes a worker over although the queue has items, and does not let it wait.
 PASSED_OVER = ("left_to_others", "backing_off", "riding_out")
 
 
@@ -49,20 +54,21 @@ class Claim:
         self.holds: list[Hold] = []
         self.delivered = False  # The user's code has got the leases, so the attempt counts.
         self._refused_release: LeaseLost | None = None
-        self._refused_delay: Error | None = None
-        self._asking: asyncio.Task[None] | None = None
+        self._refused_delay: Error | None = None  # The refusal of a cluster that is too old to postpone an item.
+        self._asking: asyncio.Task[None] | None = None  # The latest request that may be granted leases.
+        # A request whose outcome is unknown. Repeating it shows what it was granted.
         self._unanswered: Request | None = None
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
         self.slot: Slot | None = None  # Of the worker that claims.
         self.left_leases = False  # A lease that is no longer among `holds` may still be in the slot's loop.
         self.was_agent = False  # A job has acted in the slot's loop, so no other job may get that.
         self.needs_loop = False  # Closing the slot's loop could end an attempt, such as a detached one.
-        self._slot_loop = self.nonce = ""
+        self._slot_loop = self.nonce = ""  # The id of the slot's loop, and the name under which that was opened.
         self._closing = asyncio.Lock()  # A worker that is interrupted closes the claims of its other threads.
 
     @asynccontextmanager
     async def scope(self, run: Runner) -> AsyncIterator[None]:
-        """Give back what is left when the block ends. This alone runs in the caller's thread."""
+        """Give back what is left when the block ends. This is the only method that runs in the caller's thread."""
         cause: BaseException | None = None
         try:
             async with ending_steps(lambda: self.holds if self.delivered else (), run):
@@ -91,7 +97,7 @@ class Claim:
             raise loss
 
     async def acquire(self, wait: float = 0) -> None:
-        """Ask, and if that fails, wait in line."""
+        """Ask for the leases. If none is granted, wait for so many seconds behind earlier claims."""
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
         deadline, failures = now() + wait, 0
@@ -186,6 +192,7 @@ class Claim:
         return hold
 
     def _release(self, hold: Hold, cause: BaseException | None) -> Request:
+        """Choose the request that ends a lease which the user's block has left open. `cause` is what that raised."""
         grant = hold.grant
         path = f"claims/{grant['lease']}"
         if is_suspension(cause):  # The job around this block waits, which is no failure of this item.
@@ -239,6 +246,10 @@ class Claim:
         self._loop = self._slot_loop = ""
 
     async def close(self, cause: BaseException | None) -> None:
+        """End the remaining leases and clean up after them.
+
+        A worker's slot gets its loop back if that is surely empty.
+        """
         async with self._closing:
             await self._settle(cause)
         for hold in self.holds:
@@ -249,7 +260,7 @@ class Claim:
                 log.warning("%s, so its sums may lack that", error.message)
             if hold.workspace.close():
                 await in_thread(hold.remove_workspace)
-        if not self.slot:  # A worker's last words go with its next report.
+        if not self.slot:  # A worker sends the rest of its logs with its next regular report.
             await self.session.reporter.flush(PARTING_TIME, [hold.attempt_log for hold in self.holds])
         elif loop := self._slot_loop:
             self._slot_loop = ""
@@ -261,6 +272,7 @@ class Claim:
                 self.slot.put_back(loop, self.nonce, empty=not in_doubt and all(hold.settled for hold in self.holds))
 
     async def _settle(self, cause: BaseException | None) -> None:
+        """Stop renewing and give the leases back. During an outage, keep trying for CLEANUP_TIME."""
         if self._asking:
             await asyncio.gather(self._asking, return_exceptions=True)
         for hold in self.holds:
@@ -284,6 +296,7 @@ class Claim:
         await self.close(cause)
 
     async def _learn_grants(self) -> None:
+        """Repeat an unanswered request under its idempotency key, to learn which leases must be given back."""
         if self._unanswered:
             with suppress(LeaseLost):
                 await self._request(self._unanswered)
@@ -329,7 +342,7 @@ class ChainedClaim(Claim):
 
 
 class AdoptedClaim(Claim):
-    """A lease that was claimed elsewhere. Its body is the handle."""
+    """A lease that was claimed elsewhere. `body["lease"]` is its handle."""
 
     async def _ask(self) -> None:
         sent = now()
@@ -342,7 +355,7 @@ class AdoptedClaim(Claim):
         hold.attempt_log.continue_at(printed)
 
     async def _printed(self) -> int:
-        """The log goes on where the earlier holder has left it."""
+        """Return the length of the attempt's log, which goes on where the earlier holder has left it."""
         request = get("logs", key=self.answer["key"], generation=self.answer["generation"], raw=True)
         try:
             return int((await self.session.send(request))["next_stderr"])
@@ -368,7 +381,7 @@ class BorrowedClaim(Claim):
         await self.holds[0].renew()  # This proves that the lease lives.
 
     async def _settle(self, cause: BaseException | None) -> None:
-        # The exception would otherwise only fail the attempt, by the exit status.
+        # The worker sees only an exit status, and would fail the attempt. So this process parks or postpones it.
         parks = any(hold.is_hopeless(cause) if hold.is_strict else hold.is_unfit(cause) for hold in self.holds)
         excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):

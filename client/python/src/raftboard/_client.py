@@ -25,7 +25,7 @@ from ._user_name import system_user
 class Client(Guiding):
     _run = Runner()
     _strict = False  # Only the constructor reads this. Other code reads `_config.strict`.
-    _returns_refusals = False
+    _returns_refusals = False  # Set in the copy that `_lenient` makes.
 
     def __init__(
         self,
@@ -92,7 +92,7 @@ class Client(Guiding):
 
     @property
     def _session(self) -> Session:
-        """A forked child has its own engine, and so gets its own connections and lanes."""
+        """A forked child has its own engine, and so gets its own connections and idempotency keys."""
         current = engine()
         if current not in self._sessions:
             inherited = list(self._sessions.values())
@@ -102,7 +102,10 @@ class Client(Guiding):
 
     @property
     def _lenient(self) -> Self:
-        """The same client, for code of this package that acts on the false result of a write itself."""
+        """The same client, but it returns a refused write instead of raising.
+
+        Code of this package then handles that.
+        """
         client = copy(self)
         client._returns_refusals = True
         return client
@@ -136,6 +139,10 @@ class Client(Guiding):
     async def _rows(
         self, request: Request, name: str, link: str = "next", parameter: str = "after"
     ) -> AsyncIterator[Object]:
+        """Iterate over the list `name` of all pages.
+
+        A page's member `link` is the query `parameter` for the next one.
+        """
         while True:
             page = await self._send(request)
             for row in page[name]:

@@ -19,6 +19,8 @@ _DURATION = r"(\d+(?:\.\d+)?)(ms|s|m|h)"
 
 @dataclass(frozen=True, kw_only=True)
 class Access:
+    """Where a client connects, and with which credential. _access.py works that out."""
+
     urls: list[SplitResult]
     tls: TLSFiles | None
     token: str = field(repr=False)
@@ -26,7 +28,7 @@ class Access:
     origin: str = ""  # The profile or login string that gave some of these, as errors call it.
     renewal: str = ""  # How to replace the token, if it came from there too.
     source: str = ""  # Where the credential came from otherwise.
-    passed_over: str = ""  # Ends a hint with the reason why the current profile was not used.
+    passed_over: str = ""  # Why the current profile was not used, as the end of a hint.
 
     def credential_hint(self, hint: str) -> str:
         """Say where a refused credential came from, which the node that wrote the hint cannot know."""
@@ -71,7 +73,11 @@ def setting(argument: File | None, variable: str) -> str:
 
 
 def stated_name(argument: str | None) -> str:
-    """A worker tells its job the name that its token implies. Stating that one would contradict another token."""
+    """Return the name that the client sends, or "" to leave that to its token.
+
+    `raftboard work` sets RAFTBOARD_AS for its job even if its own token only implies that name. A job that uses another
+    token must not send it, because the two would contradict each other.
+    """
     name = setting(argument, "AS")
     return "" if argument is None and name == setting(None, "AS_IMPLIED") else name
 

@@ -13,7 +13,8 @@ from ._engine import now
 from ._tls import refuses_client
 
 LARGE_BYTES = 16 << 10
-START_BYTES = 256 << 10  # Of an answer, which is enough for the handles of a batch.
+# So much of an answer can be read while the rest arrives. It is enough for the lease handles of a batch.
+START_BYTES = 256 << 10
 TCP_INFO = struct.Struct("52xII60xQ")  # Linux: ms since the last data, ms since the last ACK, acknowledged bytes.
 
 
@@ -33,8 +34,8 @@ class Connection(asyncio.Protocol):
     def __init__(self) -> None:
         self.reader = asyncio.StreamReader()
         self.refusal: Exception | None = None
-        self.heard = False
-        self.bytes_left = math.inf
+        self.heard = False  # The server has sent something.
+        self.bytes_left = math.inf  # The connection is dropped if the server sends more.
         self.request_bytes = 0
         self.wants_range = False
         self.is_large = False  # The request or its answer.
@@ -97,7 +98,7 @@ class Connection(asyncio.Protocol):
             except asyncio.IncompleteReadError as cut:
                 if not (status == 206 and self.arriving):
                     raise
-                body = self.arriving + cut.partial  # Only a request for the rest gets the node to name a damage.
+                body = self.arriving + cut.partial  # If the file is damaged, the request for the rest says so.
         else:
             body = await self.reader.read()
         if head[0] == "0" or headers.get("connection", "").lower() == "close":

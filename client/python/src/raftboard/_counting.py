@@ -1,4 +1,4 @@
-"""Takes a job's counts, and warns where it sets a total although it should add."""
+"""Implements `lease.add` and `lease.progress`, and warns if a job sets a total where it should add to it."""
 
 import sys
 from collections.abc import Mapping
@@ -12,6 +12,7 @@ ADD_EXAMPLE = "lease.add(usd=0.02)"
 
 
 def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
+    """Add to the attempt's totals, or let the board add if other processes share the lease and no file of counts."""
     for name, amount in amounts.items():
         if isinstance(amount, bool):
             raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")
@@ -36,6 +37,7 @@ def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None])
 
 
 def _doubt(hold: Hold, before: Totals, name: str, total: float) -> str:
+    """Say why setting this total is probably a mistake, or return ""."""
     if name in before.rising:
         return "was added to and is now set, but a count is the attempt's total"
     if total < before.values.get(name, 0):

@@ -25,7 +25,9 @@ class CountsFile:
         self._path, self._key, self._generation = path, grant["key"], str(grant["generation"])
         self._totals = Totals()
         self._offset = 0
-        self.takes_additions = False  # The worker has named this attempt in it. A container may have a look-alike.
+        # The worker has written this attempt's line, so it reads this very file. In a container, the same path may lead
+        # to another file.
+        self.takes_additions = False
         self.totals()
 
     @classmethod
@@ -34,6 +36,7 @@ class CountsFile:
         return cls(top / "counts", grant) if top.name.startswith("raftboard-files-") else None
 
     def note(self, counts: Mapping[str, float], *, stored: bool) -> None:
+        """Record totals. `stored` says that the board has them already."""
         with suppress(OSError):  # This process sends them too.
             self._append(f"{name} {total} {stored}" for name, total in counts.items())
 

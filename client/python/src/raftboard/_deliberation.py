@@ -11,7 +11,7 @@ from ._request import get, post
 
 @dataclass(frozen=True, kw_only=True)
 class DigestPlan(Record):
-    """The messages from `first` to `through`, which the next digest covers. `text` has them, fenced for a model."""
+    """The messages from `first` to `through`, which the next digest covers. `text` has them, quoted for a model."""
 
     due: bool
     first: int

@@ -6,7 +6,7 @@ import ssl
 from ._connection import Connection
 from ._proxy import Proxy, is_refused, proxy_for
 
-HEAD_START = 0.2
+HEAD_START = 0.2  # For so many seconds, the direct connection is tried before the proxy is tried too.
 LONG_HEAD_START = 1.0  # Enough for a handshake with the farthest node.
 REDIAL_AFTER = 0.2
 
@@ -16,13 +16,16 @@ class Dialer:
         self._host, self._port, self._server_name = host, port, server_name
         self._proxy = proxy_for(host, port)
         self.last_way = ""  # "direct" or "proxy", until the node fails.
-        self.cause = self.next_step = ""  # Set if the last attempt has asked the proxy in vain.
+        self.cause = self.next_step = ""  # For an error message, if the last try has failed at the proxy too.
 
     async def open(self, context: ssl.SSLContext | None) -> Connection:
         return await (self._race(self._proxy, context) if self._proxy else self._direct(context))
 
     async def _race(self, proxy: Proxy, context: ssl.SSLContext | None) -> Connection:
-        """The race includes the TLS handshake, so a proxy that grants a tunnel and then intercepts it cannot win."""
+        """Try both ways, and take the first that reaches the node.
+
+        The race includes the TLS handshake, so a proxy that grants a tunnel and then intercepts it cannot win.
+        """
         verifies = context and context.verify_mode == ssl.CERT_REQUIRED
         head_start = HEAD_START if verifies and not self.last_way else LONG_HEAD_START
         ways = [direct := asyncio.create_task(self._direct(context))]
@@ -33,7 +36,8 @@ class Dialer:
 
         try:
             await asyncio.wait(ways, timeout=0 if self.last_way == "proxy" else head_start)
-            # A node that was reached directly has most likely stopped, and a hung proxy must not delay the failover.
+            # If the direct way worked last time and fails now, the node has most likely stopped.
+            # The proxy is then left out, so that a hung one cannot delay the failover.
             if _reached(direct) or (direct.done() and self.last_way == "direct"):
                 winner = direct
             else:
@@ -101,6 +105,7 @@ def _failure(way: asyncio.Task[Connection]) -> BaseException | None:
 
 
 def _reached(way: asyncio.Task[Connection]) -> bool:
+    """Whether a server has answered on this way, even if only with a TLS error."""
     return way.done() and isinstance(way.exception(), ssl.SSLError | None)
 
 

@@ -84,6 +84,7 @@ def differences(given: Any, back: Any, path: str, within: tuple[int, ...] = ()) 
 
 
 def _may_become(given: Any, back: Any) -> bool:
+    """Whether a value loses nothing by this change of its type."""
     if type(back) not in _JSON_TYPES:
         return given is not None and type(given) in _JSON_TYPES
     # Libraries hand out texts and numbers of their own classes, such as the text of a LangChain message.

@@ -1,4 +1,4 @@
-"""Finds the files to attach, and the places for those that arrive. No link leads out of a given directory."""
+"""Finds the files to attach, and prepares the paths of downloads. It follows no link out of a given directory."""
 
 import hashlib
 import os
@@ -34,7 +34,7 @@ class LocalFile:
     name: str
     path: str
     size: int
-    state: tuple[int, ...]
+    state: tuple[int, ...]  # It differs once the file has changed.
     executable: bool
 
     def open(self) -> BufferedReader:
@@ -74,8 +74,9 @@ def _is_program(path: str, status: os.stat_result) -> bool:
 
 
 def find(attach: Attach, outputs: Path | None = None) -> Found:
-    """A file gets its base name, and a directory's files stand below its name. Those of `outputs` do not.
+    """List the files to attach, each with its name.
 
+    A file gets its base name. The names of a directory's files begin with that of the directory, except in `outputs`.
     Where files would collide, as images/1.png and masks/1.png do, they keep the directories that differ.
     """
     if isinstance(attach, str | bytes | os.PathLike):
@@ -100,6 +101,7 @@ def _files_of(given: File) -> list[LocalFile]:
 
 
 def _apart(walked: dict[str, list[LocalFile]]) -> dict[str, list[LocalFile]]:
+    """Put the parent directories that differ in front of the names that would collide."""
     names = Counter(file.name for files in walked.values() for file in files)
     for base in {name.partition("/")[0] for name, count in names.items() if count > 1}:
         parents = {path: Path(path).parent for path in walked if os.path.basename(path) == base}
@@ -111,7 +113,11 @@ def _apart(walked: dict[str, list[LocalFile]]) -> dict[str, list[LocalFile]]:
 
 
 def _walk(path: str, name: str, status: os.stat_result, above: tuple[str, ...] = ()) -> Iterator[LocalFile]:
-    """`above` has the directories that lead to the path, without links. LocalFile notices a later swap of a target."""
+    """Yield the regular files at or below a path.
+
+    `above` has the real paths of the directories that lead to it. If a link's target is swapped after this check,
+    LocalFile notices that when it reads.
+    """
     if above and stat.S_ISLNK(status.st_mode):
         path = os.path.realpath(path)
         if not (os.path.exists(path) and Path(path).is_relative_to(above[0])) or path in above:

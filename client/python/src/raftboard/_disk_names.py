@@ -1,4 +1,7 @@
-"""Finds the names that this disk cannot hold, or would take for other names, as internal/worker/diskname does."""
+"""Finds file names that this disk forbids, or treats as equal, such as a.txt and A.txt.
+
+The Go worker does the same in internal/worker/diskname.
+"""
 
 import os
 import re
@@ -10,7 +13,8 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
-COMPARED_SPELLINGS = 8  # A disk that tells so many spellings of one name apart is not asked about every further pair.
+# A new spelling of a name is tried against only so many others, because each trial writes to the disk.
+COMPARED_SPELLINGS = 8
 _NOT_ON_WINDOWS = re.compile(r'[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]|conin\$|conout\$) *(\.|$)', re.I)
 
 
@@ -87,6 +91,7 @@ class NameSet:
             raise FileExistsError(f"{problem}: rename that, or use another directory")
 
     def _takes_for_one(self, name: str, other: str) -> bool:
+        """Find out by a trial whether the disk treats two names as the same."""
         self._directory.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=".raftboard-", dir=self._directory) as trial:
             Path(trial, other).mkdir()

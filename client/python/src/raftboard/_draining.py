@@ -1,4 +1,7 @@
-"""Makes SIGTERM and Ctrl-C drain the workers of strict boards. A second signal has its usual effect."""
+"""Makes SIGTERM and Ctrl-C drain the workers of strict boards: they finish their jobs, and claim no more.
+
+A second signal has its usual effect.
+"""
 
 import os
 import signal
@@ -33,7 +36,7 @@ _in_main_thread: set[object] = set()
 class _Handler:
     def __init__(self, previous: Callable[[int, FrameType | None], object]) -> None:
         self.previous = previous
-        self.has_told_workers = False
+        self.has_told_workers = False  # On Windows, `_hear_ctrl_c` has told them of this signal already.
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
         has_told, self.has_told_workers = self.has_told_workers, False
@@ -53,7 +56,10 @@ class _Handler:
 
 
 def _hear_ctrl_c() -> bool:
-    """On Windows, Python runs no handler while the main thread is in a call, such as a job's request to a model."""
+    """Tell the workers of Ctrl-C from another thread, and return whether that is all it should do.
+
+    On Windows, Python runs no handler while the main thread is in a call, such as a job's request to a model.
+    """
     if not isinstance(handler := signal.getsignal(signal.SIGINT), _Handler):
         return False
     goes_on = handler.has_told_workers = handler.tell_workers(signal.SIGINT)
@@ -67,7 +73,10 @@ if sys.platform == "win32":
 
 
 def _is_programs_own(handler: object) -> bool:
-    """Such a handler hears every signal, so that a server beside the worker stops too."""
+    """Whether the program installed this handler.
+
+    It then gets every signal, so that a server beside the worker stops.
+    """
     is_of_asyncio_run = isinstance(handler, partial) and getattr(handler.func, "__module__", "") == "asyncio.runners"
     return not is_of_asyncio_run and handler not in (signal.default_int_handler, _sigterm.handle)
 

@@ -25,7 +25,7 @@ class Watched(Protocol):
 
 
 class EndedLeases:
-    """Asks about all leases of a session in one read, for as long as it holds any. It runs on the engine."""
+    """Asks every second which of a session's leases have ended, for as long as it holds any. It runs on the engine."""
 
     def __init__(self, ask: Callable[[list[str]], Awaitable[Object]]) -> None:
         self._ask = ask

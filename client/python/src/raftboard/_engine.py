@@ -1,8 +1,8 @@
-"""The background thread that does all network I/O, and the two ways to wait for it.
+"""The engine, which is the background thread that does all network I/O, and the two ways to wait for it.
 
-Every public method is written once, as a coroutine that runs in the caller's thread and awaits only
-its Runner. The asyncio runner suspends it. The blocking runner never does, so `drive` can run it
-without an event loop. User code never runs on the engine, and so cannot hold up a lease's renewal.
+Every public method is written once, as a coroutine that runs in the caller's thread and awaits only its Runner. The
+asyncio runner suspends it. The blocking runner never does, so `drive` can run it without an event loop. User code never
+runs on the engine, and so cannot hold up a lease's renewal.
 """
 
 import asyncio
@@ -213,7 +213,7 @@ class BlockingRunner(Runner):
         return future.result()
 
     async def let_others_run(self) -> None:
-        """Threads need no turn."""
+        """Other threads run without being given a chance."""
 
     async def compute(self, function: Callable[..., T], *arguments: Any) -> T:
         return function(*arguments)

@@ -1,4 +1,7 @@
-"""The items that triggers will still add to a queue."""
+"""Waits for the items that triggers will still add to a queue.
+
+A *feeder* is an unfinished item whose completion will make a trigger post to the queue.
+"""
 
 from collections.abc import Awaitable, Callable
 
@@ -11,11 +14,13 @@ from ._rules import Queue
 
 
 class TriggerWait:
-    """Counts a queue with its feeders for one wait, and says once why they prolong it."""
+    """Counts a queue together with its feeders for one wait, and logs once why they make the wait longer."""
 
     def __init__(self, pattern: str) -> None:
         self._pattern = pattern
-        self._posted_before: int | None = 0  # None for an older node, which knows no feeders.
+        # Only feeders that were posted before the first count are awaited, and its answer gives this position. It is
+        # None for an older node, which knows no feeders.
+        self._posted_before: int | None = 0
         self._said_owed = self._said_feeders = False
 
     async def count(self, send: Callable[[Request], Awaitable[Object]]) -> Queue:

@@ -14,14 +14,14 @@ from ._records import Attachment
 
 MAX_BYTES = 10 << 30
 MAX_FILES = 64  # Each takes a descriptor, of which macOS gives a process 256.
-DISK_SHARE = 4  # The cache takes at most this fraction of the free space.
+DISK_SHARE = 4  # The cache takes at most a quarter of the free space.
 PIECE = 1 << 20
 
 
 @dataclass
 class Cached:
     size: int
-    busy: bool = False
+    busy: bool = False  # A job is filling or copying it.
     file: IO[bytes] | None = None  # Until a download has succeeded, there is none.
     reading: threading.Lock = field(default_factory=threading.Lock)  # The thread of a cancelled job may still copy.
 
@@ -32,7 +32,7 @@ class Cached:
         return bool(file)
 
     def fill(self, source: IO[bytes]) -> None:
-        """A disk that takes no copy only costs another download."""
+        """Store a copy. If the disk refuses, that only costs another download."""
         with suppress(OSError), ExitStack() as closing:
             _copy(source, file := closing.enter_context(tempfile.TemporaryFile()))
             self.file, _ = file, closing.pop_all()
@@ -50,7 +50,11 @@ class FileCache:
         self._lock = threading.Lock()
 
     def take(self, file: Attachment) -> tuple[Cached | None, bool]:
-        """Return the entry, which is the caller's until it resets `busy`, or else whether it is worth waiting for."""
+        """Reserve a file's entry, which is the caller's until it resets `busy`.
+
+        Without an entry, the second result says whether another job has it, so that waiting helps. Otherwise there is
+        no room.
+        """
         with self._lock:
             if file.sha256 not in self._entries and not self._make_room(file.size):
                 return None, False
@@ -66,6 +70,7 @@ class FileCache:
         while used + size > limit or len(self._entries) >= MAX_FILES:
             if size > limit or not (idle := self._idle()):
                 return False
+            # For bytes, drop the oldest file. For a descriptor, drop the smallest of the older half.
             older = idle[: 1 if used + size > limit else (len(idle) + 1) // 2]
             used -= self._drop(min(older, key=lambda sha256: self._entries[sha256].size))
         return True

@@ -1,4 +1,4 @@
-"""Tells whether a thread is given the input with which it began."""
+"""Tells whether a LangGraph thread is resumed with the same input with which it began."""
 
 from typing import Any
 

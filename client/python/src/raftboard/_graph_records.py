@@ -1,9 +1,14 @@
-"""Keeps JSON records of any size, which share their large parts. The coroutines run on the engine.
+"""Stores the JSON records of LangGraph checkpoints, which may have any size. The coroutines run on the engine.
 
-A record is records/THREAD/..., and names chunks in chunks/THREAD/. A chunk never changes, and its name is never
-used again. A writer reuses one only in a commit that checks that some record with that chunk is still there.
-So once no record names a chunk, none ever will, and it can be deleted beside a running graph. Chunks that go
-ahead of their record are covered by an empty one, BATCH.TIME, whose deletion makes the writer start again.
+A record is stored below records/THREAD/. Its large parts are moved into chunks below chunks/THREAD/, which the records
+of one thread share.
+
+Deleting unused chunks is safe while a graph runs. A chunk never changes, and its name is never used again. A writer
+reuses a chunk only in a commit which checks that some record with that chunk is still there. So once no record names a
+chunk, none ever will.
+
+Chunks that do not fit into their record's commit are uploaded before it. An empty record, BATCH.TIME, protects them
+meanwhile. If that record is deleted, the writer starts again.
 """
 
 import asyncio
@@ -46,7 +51,11 @@ async def retried(work: Callable[[], Awaitable[T]]) -> T:
 
 @dataclass
 class Memory:
-    """`chunks` leads from a place, a thread and a digest to that chunk, and to a record that names it."""
+    """What a saver remembers between calls, so that it does not upload a chunk twice.
+
+    The keys of `chunks` are the hash of a place, a thread and the digest of some content. The values are the name of
+    the chunk with that content, and a record that names it.
+    """
 
     value_limit: int = 8 * CHUNK_BYTES
     chunks: OrderedDict[tuple[int, str, str], tuple[str, Row]] = field(default_factory=OrderedDict)
@@ -63,10 +72,12 @@ class Records:
 
     @property
     def lock(self) -> asyncio.Lock:
-        """Writers take turns, because LangGraph stores a node's output and the state that holds it at once."""
+        """Writers wait for each other, because LangGraph stores a node's output and the next state at the same time."""
         return _locks.setdefault((self.place, self.folder), asyncio.Lock())
 
     async def load(self, row: Row, member: str) -> Any:
+        """Return one member of a record, with the content of its chunks put back in."""
+
         async def fetch(chunk: str, within: tuple[str, ...]) -> Any:
             if chunk in within:
                 raise Error.make("bad_request", f"a chunk of {row.name} holds itself", "call delete_thread")
@@ -97,7 +108,10 @@ class Records:
         return await unfold(row.value[member])
 
     async def store(self, name: str, record: Object, versions: dict[str, int]) -> None:
-        """Store a record if `versions` hold. After Changed, the next try relies on none of the same chunks."""
+        """Store a record if the records in `versions` still have those versions, and otherwise raise Changed.
+
+        After an error it forgets the chunks that it used, so the next try relies on none of them.
+        """
         versions, used, new = dict(versions), dict[str, str](), dict[str, Any]()
         batch = secrets.token_hex(10)
 
@@ -164,7 +178,10 @@ class Records:
 
 
 def _fold(tree: Any, limit: int, chunk_for: Callable[[Any], str]) -> Any:
-    """Make a tree small by moving its large parts into chunks, which `keep` names."""
+    """Make a JSON value small by moving its large parts into chunks.
+
+    `chunk_for` returns the chunk's name for a part.
+    """
     small, room = min(limit // 4, INLINE_BYTES), min(limit, CHUNK_BYTES)
     if len(encode(tree)) <= small:
         return tree

@@ -1,4 +1,4 @@
-"""LangGraph's checkpointer. Each call is written once, for asyncio, and its blocking twin drives it."""
+"""LangGraph's checkpointer. Each method is written once, for asyncio, and `_blocking` makes its blocking form."""
 
 import copy
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
@@ -201,7 +201,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             await self._run(self._thread(thread_id).prune(keep_latest=strategy == "keep_latest"))
 
     async def _note_changed_files(self, place: Steps, thread: str) -> None:
-        """An attempt that skipped the nodes which wrote the job's files would be done without them."""
+        """Record that the graph has changed the job's files, so that a later attempt starts it afresh.
+
+        That attempt would otherwise skip the nodes which wrote the files, and complete the item without them.
+        """
         known = _known_threads.get(place.hold, {})
         if known.get(thread) not in (None, place.hold.workspace.files_of_result()):
             await self._run(place.commit({f"wrote-files/{thread}": place.hold.grant["generation"]}, {}))
@@ -209,7 +212,10 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             place.hold.attempt_log.write("the graph has changed the job's files, so a later attempt starts it afresh\n")
 
     async def _newest(self, folder: str, count: int | None) -> list[list[Row]]:
-        """Read at least so many checkpoints of a namespace. One has all its tasks once the next has begun."""
+        """Read at least so many checkpoints of a namespace, each with its tasks, the newest first.
+
+        A checkpoint's rows are known to be complete only once the listing has reached the next checkpoint.
+        """
         limit = count and 8 * count
         while True:
             found = checkpoints(rows := await self._run(self._place().below(folder, limit or None)))
@@ -298,6 +304,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             raise
 
     def _place(self, hold: Hold | None = None) -> Keys | Steps:
+        """Return where the checkpoints go: below the saver's prefix, or into the steps of the caller's item."""
         session = self._board._session
         if self._prefix:
             return Keys(session, self._prefix)
@@ -316,6 +323,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         return Thread(place, digest(str(thread_id)), self._memory)
 
     def _twin(self) -> "RaftboardSaver":
+        """Return a copy of the saver that waits by blocking."""
         twin = copy.copy(self)
         twin._run = BlockingRunner()
         return twin

@@ -60,7 +60,7 @@ def _hints_inside(hint: Any) -> list[Any]:
 
 
 def _is_data_class(hint: Any) -> bool:
-    """A secret is none, because LangGraph would store its text."""
+    """Whether a state may hold this class. A secret does not count, because LangGraph would store its text."""
     if not isinstance(hint, type) or is_secret(hint):
         return False
     is_model_or_named_tuple = hasattr(hint, "model_fields") or hasattr(hint, "_fields")

@@ -1,4 +1,7 @@
-"""The two places for checkpoints: an item's steps, and keys. The coroutines run on the engine."""
+"""The two places that can store LangGraph checkpoints: an item's steps, and keys.
+
+Both classes have the same three methods. The coroutines run on the engine.
+"""
 
 import asyncio
 import re
@@ -81,7 +84,11 @@ class Keys:
 
 @dataclass(frozen=True)
 class Steps:
-    """Steps have no versions, so a hash of the value stands in. Only the holder writes them, under a lock."""
+    """Stores records as steps of an item.
+
+    Steps have no versions, so a hash of the value stands in. Checking it before the write is enough, because only the
+    holder of the lease writes steps, and does so under a lock.
+    """
 
     hold: Hold
 

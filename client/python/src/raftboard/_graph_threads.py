@@ -1,8 +1,8 @@
-"""Lays out a thread's checkpoints as records. The coroutines run on the engine.
+"""Lays out the checkpoints of a LangGraph thread as records. The coroutines run on the engine.
 
-The folder NAMESPACE/ID has a checkpoint, and after it one record for each task that ran from there. Each has a small
-member `about` and a large one, `data`. A checkpoint holds the whole state, except for delta channels: their values
-come from its ancestors' tasks, so it `needs` its parent.
+The folder NAMESPACE/ID has a checkpoint, and after it one record for each task that ran from there. Each record has a
+small member `about` and a large one, `data`. A checkpoint holds the whole state, except for LangGraph's delta channels.
+Their values come from the tasks of earlier checkpoints, so such a checkpoint names its parent in `needs`.
 """
 
 from contextlib import suppress
@@ -16,7 +16,7 @@ from ._records import Object
 
 
 def position(checkpoint_id: str) -> str:
-    """Listings ascend, and the newest checkpoint must come first."""
+    """Turn a checkpoint's id into a name that sorts the newest first, because the board lists in ascending order."""
     try:
         return f"{2**128 - 1 - UUID(str(checkpoint_id)).int:032x}"
     except ValueError:
@@ -38,7 +38,10 @@ class Thread(Records):
         return f"{self.folder}/{digest(namespace)}" + (f"/{position(checkpoint_id)}" if checkpoint_id else "")
 
     async def put(self, about: Object, data: Object, *, copied: bool = False) -> None:
-        """Store a checkpoint, or the writes of a task by their indexes, of which only negative ones replace others."""
+        """Store a checkpoint, or the writes of a task.
+
+        Writes go by their index. As in LangGraph, a write replaces a stored one only if its index is negative.
+        """
         own = f"{self.folder_of(about['namespace'], about['id'])}/checkpoint"
         name = own.removesuffix("checkpoint") + f"task.{digest(about['task'])}" if "task" in about else own
         basis = f"{self.folder_of(about['namespace'], about['parent'])}/checkpoint" if about.get("parent") else own
@@ -102,6 +105,6 @@ class Thread(Records):
                         older = None if channel in older["channels"] else by_id.get((space, older["parent"]))
         kept = {self.folder_of(space, at) for space, at, _ in needed}
         newest = {digest(space): position(at) for space, at in latest.items()}
-        # Tasks that are ahead of the newest checkpoint belong to one that is on its way.
+        # Tasks that are newer than the newest checkpoint stay, because their checkpoint is still being stored.
         arrived = (row for row in rows if position_of(row) >= newest.get(row.name.split("/")[2], "z"))
         return [row for row in arrived if row.name.rpartition("/")[0] not in kept]

@@ -1,4 +1,7 @@
-"""Spells LangGraph's msgpack as JSON, so that hooks can read it and nothing in it escapes the list of types."""
+"""Converts between LangGraph's msgpack and JSON.
+
+As JSON, a checkpoint can be read by the nodes' hooks, and every class in it is checked against the allowed ones.
+"""
 
 import math
 import sys
@@ -106,6 +109,7 @@ class Values:
         return tree
 
     def _spell(self, value: Any) -> Any:
+        """Turn unpacked msgpack into JSON. What JSON lacks becomes an object with one key that begins with $."""
         match value:
             case _Extension(code, data):
                 return {"$type": [code, self._checked(code, self._spell(_unpack(data)))]}
@@ -123,6 +127,7 @@ class Values:
         return value
 
     def _restore(self, tree: Any) -> Any:
+        """Undo `_spell`."""
         match tree:
             case {"$type": [code, content]}:
                 value = ormsgpack.Ext(code, _pack(self._restore(self._checked(code, content))))
@@ -139,7 +144,7 @@ class Values:
             case dict():
                 return {key: self._restore(each) for key, each in tree.items()}
             case list():
-                return tuple(self._restore(each) for each in tree)  # It may be a key.
+                return tuple(self._restore(each) for each in tree)  # A tuple, since it may be a dict's key.
         return tree
 
     def _checked(self, code: int, content: Any) -> Any:

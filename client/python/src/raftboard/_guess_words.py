@@ -1,6 +1,7 @@
-"""Words from redis-py, etcd3, Celery, queues and our command line, each with the way to do that here.
+"""Names that people try because they know redis-py, etcd3, Celery or our command line, each with advice.
 
-The tests run the code in backticks, so it may use only the usual placeholders, such as `key` and `value`.
+_guesses.py puts the advice into its errors. The key of an entry lists several such names, with spaces between them. The
+tests run the code in backticks, so it may use only the usual placeholders, such as `key` and `value`.
 """
 
 _READ = "write `entry.value if (entry := board.get(key)) else default`, because get returns None for a missing key"

@@ -1,4 +1,4 @@
-"""Answers a guessed attribute or argument with the usual exception, whose text says what to write instead."""
+"""Raises the usual exception for an attribute or argument that does not exist, with advice on what to write instead."""
 
 import inspect
 from collections.abc import Callable, Iterable, Mapping
@@ -44,7 +44,7 @@ def _as_call(name: str, member: object) -> str:
 
 
 class Guiding:
-    """A missing attribute stays missing for `hasattr` and `dir`."""
+    """A base class that adds advice to an AttributeError. The attribute stays missing for `hasattr` and `dir`."""
 
     _is_async = False
 
@@ -108,7 +108,10 @@ def _check_durations(method: str, parameters: Mapping[str, inspect.Parameter], o
 
 
 def explaining_arguments(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
-    """For a method of a lease. It refuses only what Python would, because a lease may be that of any board."""
+    """Add advice to the TypeError of a lease's method.
+
+    It refuses only calls that Python would refuse anyway, because the lease's board need not be strict.
+    """
     signature = inspect.Signature(list(inspect.signature(method).parameters.values())[1:])
 
     @wraps(method)

@@ -1,4 +1,4 @@
-"""Python's words for the next step after the usual first mistakes. The node's own hints name HTTP routes."""
+"""Words the hints of common refusals as Python calls. The node's own hints name HTTP routes."""
 
 import re
 from collections.abc import Sequence
@@ -47,7 +47,7 @@ def delete_hint(key: str) -> str:
 
 
 def name_hint(problem: Object, request: Request, namespaces: Sequence[Object]) -> str:
-    """Clear all obstacles at once: the spelling, the choice of the call, and a missing namespace."""
+    """Give one hint that mends all that is wrong with a key or a pattern: its spelling, the call and its namespace."""
     role, name = _named_in(request, problem)
     if role == "key" and (url := re.search("https?://", name)):
         folder = name[: url.start()].replace(":", "/").strip("/") or "urls"

@@ -1,4 +1,4 @@
-"""Renewing and ending a lease on the engine, where a caller's cancellation cannot cut it short."""
+"""Renews and ends a lease. This runs on the engine, where a caller's cancellation cannot cut it short."""
 
 import asyncio
 import math
@@ -27,11 +27,10 @@ from ._workspace import Workspace
 
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
-# How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
+# These map an operation of a txn, and a cause that the board records, to the value of `Hold.ended`.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
-NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 keeps the limit that the lease has.
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
-
+NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 would keep the limit that the lease has.
 Cause = TypeVar("Cause", bound=BaseException | None)
 
 
@@ -68,7 +67,10 @@ class _RejectedReason(Exception):
 
 
 async def with_reason(cause: Cause, send: Callable[[Cause | Exception], Awaitable[object]]) -> None:
-    """A failure must get through even if its reason does not, or the item would never be parked."""
+    """Send a failure, and repeat it with a neutral reason if a node's hook rejects the real one.
+
+    The failure must get through, or the item would never be parked.
+    """
     try:
         await send(cause)
     except Error as error:
@@ -78,6 +80,7 @@ async def with_reason(cause: Cause, send: Callable[[Cause | Exception], Awaitabl
 
 
 def is_posted(grant: Object) -> bool:
+    """Whether the lease is that of a posted item, and not of a key that only serves as a lock."""
     return "input" in grant or "input_gone" in grant
 
 
@@ -97,7 +100,7 @@ class JobAgent(Protocol):
 
 
 class Hold:
-    """One lease, which is renewed until it ends."""
+    """The private state behind one lease, which it renews until the lease ends. Users see a Lease, which wraps it."""
 
     def __init__(self, session: Session, grant: Object, sent: float, renewal: Request) -> None:
         self.session, self.grant = session, grant
@@ -109,8 +112,8 @@ class Hold:
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
-        self.unfit_values: list[BaseException] = []  # The same for its result and its steps.
-        self.failed_waits: list[tuple[BaseException, str]] = []  # Their errors and names.
+        self.unfit_values: list[BaseException] = []  # Such errors about its result, steps, posts or waits.
+        self.failed_waits: list[tuple[BaseException, str]] = []  # The error and the name of each wait that failed.
         self.rejections: list[BaseException] = []  # Refusals of work that the job has finished.
         self.board_retries = False  # Its worker has `retry_for`, so the board chooses the pause after a failure.
         self.pause: float | None = None  # The seconds for which its ending has delayed the item.
@@ -119,21 +122,23 @@ class Hold:
         self.steps = StepLedger()
         self.gate = WaitGate(grant["key"])
         self.in_batch = False
-        self.ended = ""  # How the holder ended it.
-        self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
-        self.ending = self.adopted = False
+        self.ended = ""  # How the holder ended it, as the name of a count of WorkSummary, such as "done".
+        self.ended_elsewhere = ""  # The same, if the holder went around this client, for example with a model's tool.
+        self.ending = False  # A request that may end it is on its way.
+        self.adopted = False  # Another process or client has claimed it.
         self.given_up = False  # Its job is told that it is lost, but the board has yet to get it back.
         self.worker_limit = False  # The attempt limit of a worker would park the item, however this attempt ends.
         self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
-        self.over = asyncio.Event()
+        self.over = asyncio.Event()  # Set when the lease is lost or ended.
         self.attempt_log = AttemptLog(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self.agent: JobAgent | None = None  # While a worker's job runs.
-        self.separate = False  # Otherwise only the calls that name the lease are those of that agent.
+        # All calls of the job are those of `agent`. Otherwise only those that name the lease are.
+        self.separate = False
         self._loss: LeaseLost | None = None
-        self._expiry: LeaseLost | None = None
+        self._expiry: LeaseLost | None = None  # The loss, if only this client's clock has shown it.
         self._renewal = replace(renewal, key="", renews=self.ttl)
         self._renewer: asyncio.Task[None] | None = None
         holds_of(session)[grant["key"], grant["generation"]] = self
@@ -158,7 +163,7 @@ class Hold:
 
     @property
     def settled(self) -> bool:
-        """Whether this client knows that the lease has left its loop."""
+        """Whether this client knows that the lease has ended on the board. A detached lease lives on."""
         return self.ended not in ("", "detached")
 
     def is_hopeless(self, cause: object, shared: bool = False) -> bool:
@@ -167,7 +172,7 @@ class Hold:
         return (is_final and not shared) or self.is_unfit(cause)
 
     def is_runaway(self, cause: object) -> bool:
-        """Each attempt would grant a graph its whole recursion limit again."""
+        """Whether a LangGraph graph has hit its recursion limit, which each further attempt would grant it anew."""
         return is_recursion_limit(cause) and self.is_strict
 
     def is_unfit(self, cause: object) -> bool:
@@ -232,7 +237,10 @@ class Hold:
             self.remember_cause(cause)
 
     def remember_cause(self, cause: BaseException) -> None:
-        """Below feature level 5, only a failure has a reason on the board."""
+        """Put the cause of a postponement, a stop or a loss where a person can find it.
+
+        Below feature level 5, the board stores a reason only for a failure.
+        """
         has_no_reason = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
         if has_no_reason and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
             self.attempt_log.remember_cause(cause)
@@ -244,7 +252,10 @@ class Hold:
         self.workspace.remove(succeeded=(self.ended or self.ended_elsewhere) in ("done", "detached"))
 
     def loss(self) -> LeaseLost | None:
-        """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
+        """Return the error that says how the lease was lost, or None. Any thread may ask.
+
+        It reads the clock itself, because the engine may not have run since the process was paused.
+        """
         if self.ended:
             return None
         if not self._loss and self.limit_at <= min(now(), self.expires):
@@ -255,7 +266,10 @@ class Hold:
         return self._loss
 
     def final_loss(self) -> LeaseLost | None:
-        """Leave out a loss by this client's clock alone. After an outage the board still takes a finished result."""
+        """Like `loss`, but ignore an expiry by this client's clock.
+
+        After an outage the board may still take a result.
+        """
         return None if (loss := self.loss()) is self._expiry else loss
 
     def halt(self) -> str:
@@ -309,6 +323,7 @@ class Hold:
             await self.refused(LeaseLost.halt(ending["key"], ending["cause"]))
 
     async def refused(self, error: LeaseLost) -> None:
+        """Note that the lease is lost, and wake those who wait for that."""
         if how := OWN_CAUSES.get(error.cause):
             self.ended_elsewhere = how
         self._loss = error
@@ -344,7 +359,10 @@ class Hold:
         self.over.set()
 
     async def lift_worker_limit(self) -> None:
-        """Prepare a release at a node before 0.5.0, which lacks ignore_claim_limit."""
+        """Remove the lease's attempt limit, so that a release does not park the item.
+
+        Only a node before 0.5.0 needs this, because it lacks ignore_claim_limit.
+        """
         claim = {"key": self.name, "ttl_ms": self.grant["ttl_ms"], "max_attempts": NO_ATTEMPT_LIMIT}
         # The handle guards the txn, so the claim cannot take the item anew.
         request = replace(post("txn", ops=[{"claim": claim}]), query={"lease": self.grant["lease"]})
@@ -356,7 +374,7 @@ class Hold:
         self.worker_limit = False
 
     async def finish(self, request: Request, how: str) -> Object:
-        """Send the request even if the lease seems lost, because only the board knows."""
+        """Send the request that ends the lease, even if the lease seems lost, because only the board knows."""
         await self.flush_additions()
         self.ending = True
         try:

@@ -35,7 +35,7 @@ class Node:
     def __init__(self, url: SplitResult, config: Config, cluster_id: str = "") -> None:
         self.url = url
         self.own_url: SplitResult | None = None  # As the cluster lists the node.
-        self.members_version = "none"  # Of the list of members that it has sent last.
+        self.members_version = "none"  # Of the last list of cluster members that this node has sent.
         self.is_learned = bool(cluster_id)
         self._cluster_id = cluster_id
         self._tls = config.tls if url.scheme == "https" else None
@@ -78,7 +78,7 @@ class Node:
             raise ConnectionError("it does not show the ID of this cluster")
 
     async def _fetch_authorities(self) -> bytes:
-        """Nothing vouches for this connection, so it carries no credential and is never used again."""
+        """Download the cluster's CA certificates. This connection is unverified, so it carries no credential."""
         connection = await self._open(unverified_context())
         connection.bytes_left = MAX_UNVERIFIED_BYTES
         response = await self._round_trip(connection, "GET", "/ca.crt", {}, b"")

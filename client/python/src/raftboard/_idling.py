@@ -1,4 +1,4 @@
-"""Says for whom an idle worker waits, because the lease of a dead worker lasts for minutes."""
+"""Logs whose item an idle worker waits for. If that holder has died, its lease still lasts for minutes."""
 
 import math
 from contextlib import suppress

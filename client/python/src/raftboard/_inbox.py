@@ -110,7 +110,7 @@ def _job(session: Session, lease: _Attempt | None) -> Object:
 
 
 def _listener(session: Session, lease: _Attempt | None) -> JobAgent | None:
-    """The job that has its own position in the news."""
+    """Return the agent of the caller's job, if that job has its own position in the news."""
     hold = lease._hold if isinstance(lease, Grant) else separate_job(session)
     return hold.agent if hold and hold.separate else None
 
@@ -236,6 +236,7 @@ class InboxCalls(Client):
         return await self._send(replace(request, query={**request.query, "item": None, "generation": None}))
 
     async def _accepted(self, request: Request) -> Object:
+        """Send a write, and raise unless its outcome is "ok"."""
         answer = await self._send_as_job(request)
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

@@ -11,7 +11,7 @@ from ._request import get
 
 
 async def inherited_grant(client: Client, handle: str) -> Object:
-    """Return what the answer to the worker's claim said. Claiming again could be granted a new lease."""
+    """Rebuild the answer to the worker's claim from variables and reads. Claiming again could grant a new lease."""
     key = setting(None, "KEY")
     rows = (await client._send(get("claims", pattern=key, limit=1)))["claims"]
     record = rows[0] if rows else {}  # The first heartbeat reports a lease that has ended.
@@ -41,7 +41,10 @@ async def inherited_grant(client: Client, handle: str) -> Object:
 
 
 async def _retry_for_ms(client: Client, process: Object) -> int:
-    """Return the `--retry-for` of a worker, or 0. The item knows only that of the worker that failed it."""
+    """Return the `--retry-for` of the worker in `process`, or 0.
+
+    The item's own record would not do, because it has the value of the worker that failed it last.
+    """
     if "worker_id" not in process:
         return 0
     try:

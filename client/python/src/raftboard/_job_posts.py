@@ -23,7 +23,7 @@ from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
 
-_OWN_CHECKPOINT = "*"  # Later runs may skip the post, but no step can be named for it.
+_OWN_CHECKPOINT = "*"  # Sent in place of a step's name, if later runs may skip the post but no step can be named.
 _LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern")  # Every attempt would meet them.
 
 
@@ -75,7 +75,11 @@ def lease_of_parent(session: Session, handle: str | None) -> str:
 
 
 def child_members(session: Session, handle: str | None) -> Object:
-    """The members of a post of children. The board needs the step to tell a post that later runs skip."""
+    """Return what a post of children adds to its body.
+
+    It names the enclosing step, because the board must know that a later run may skip this post together with that
+    step.
+    """
     place = place_of_caller()
     hold = None if place.origins else _hold_of_poster(session, handle)
     may_be_thread_of_step = bool(hold and hold.steps.running())
@@ -141,7 +145,11 @@ def _warn_of_unknown_job() -> None:
 
 
 def name_call(session: Session, handle: str, body: Object) -> str:
-    """The name depends on what is posted and on the step, not on the order, which may differ between attempts."""
+    """Return the name under which the board recognizes this post in a later attempt.
+
+    It depends on what is posted and on the enclosing steps, but not on the order of the calls, which may differ between
+    attempts. Equal calls get rising numbers.
+    """
     is_inherited = handle == setting(None, "LEASE")
     place = place_of_caller()
     files = sorted((file["name"], file["sha256"]) for file in body.get("attachments", ()))
@@ -159,7 +167,10 @@ def name_call(session: Session, handle: str, body: Object) -> str:
 
 
 def _shared_number(handle: str, digest: str, input_dir: str) -> int:
-    """The processes of a job of `raftboard work` take their numbers by creating files beside its input."""
+    """Number a call under a lease that several processes may use.
+
+    The processes of a job of `raftboard work` each take a number by creating a file beside the job's input directory.
+    """
     calls = _borrowed_calls.setdefault(handle, _Calls())
     lowest = calls.next_number(digest)
     with suppress(OSError):

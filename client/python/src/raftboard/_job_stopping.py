@@ -92,6 +92,7 @@ class JobThreads:
         self._closed = False
 
     def run(self, job: Callable[[], T], hold: Held) -> T:
+        """Run a job in another thread and return its result. Raise TimeoutError if it had to be interrupted or left."""
         outcome: Future[T] = Future()
         news: queue.SimpleQueue[object] = queue.SimpleQueue()  # Ctrl-C could leave the lock of an Event held.
 

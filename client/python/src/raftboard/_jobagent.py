@@ -1,7 +1,8 @@
-"""Makes a worker's job an agent of its own.
+"""Makes a worker's job an agent of its own, with its own locks, inbox and views of shared files.
 
-The job acts in the loop that holds its items, so the board binds its locks and messages to them. An agent's name is
-the nonce of its loop. Once a job has used that loop, the slot closes it and takes a new one.
+The board keeps leases in a *loop*, which is one client's session on the board. The job acts in the loop that holds its
+items, so the board binds its locks and messages to them. A request chooses that loop by sending the loop's nonce as its
+agent's name. Once a job has acted in a loop, the worker closes it and opens a new one for the next job.
 """
 
 from collections.abc import Iterator, Sequence
@@ -21,11 +22,11 @@ from ._session import Session
 @dataclass
 class _AgentInLoop:
     claim: Claim
-    began_rev: int
-    news_rev: int = 0  # The board keeps only one such position for a name.
+    began_rev: int  # The newest revision that the client had seen when the job began.
+    news_rev: int = 0  # The job has had the news up to here. The board keeps only one such position for each name.
 
     async def news_position(self) -> int:
-        """Another job may have moved the name's position since this one began."""
+        """Return the revision after which news is fresh. Another job may have moved the name's position meanwhile."""
         return self.news_rev or min(self.began_rev, int((await self.claim.session.send(get("news")))["after_rev"]))
 
     async def send(self, request: Request) -> Object:
@@ -49,6 +50,11 @@ class _AgentInLoop:
 
 @contextmanager
 def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
+    """Give the leases an agent while their job runs.
+
+    The job's calls stay those of the client if that has named an agent, or is not strict and runs only one job at a
+    time.
+    """
     session = claim.session
     acts_as_client = not session.config.strict and sum(session.slots.copy().values()) == 1
     shared = session.config.agent or session.config.parent_agent or acts_as_client

@@ -24,14 +24,17 @@ from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
 from ._workspace import Patience
 
-GIVE_BACK_TIME = 2.0  # Before a time limit.
+GIVE_BACK_TIME = 2.0  # A stuck transfer gives up so many seconds before the attempt's time limit.
 CACHE_POLL = 0.02
 LOOK_EVERY = 0.25
 MAX_POSTPONEMENT = 3600.0
 
 
 class Outage:
-    """The time that a worker has lost since files last moved. Longer delays keep that from starving other items."""
+    """Adds up the time that a worker has lost since files last moved.
+
+    Items with files are delayed for twice that time, so that they do not starve the other items.
+    """
 
     def __init__(self) -> None:
         self._lost = self._counted_until = 0.0
@@ -45,7 +48,7 @@ class Outage:
 
 
 class JobTransfer(Transfer):
-    """It ends with its lease, and repeats a request for as long as its patience lasts."""
+    """A transfer for a job. It ends when the lease does, and repeats a failed request until its patience runs out."""
 
     def __init__(self, hold: Hold, run: Runner, progress: Progress | None, patience: Patience) -> None:
         super().__init__(hold.session, run, progress)
@@ -56,6 +59,7 @@ class JobTransfer(Transfer):
             raise loss
 
     async def _waits_out(self, error: Error) -> bool:
+        """Whether to keep trying after this error, however long it lasts."""
         return False
 
     async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:
@@ -107,7 +111,11 @@ class JobTransfer(Transfer):
                 return answer
 
     async def _watch_lease(self) -> Object:
-        """A transfer that moves runs into the time limit, or an item that needs more time would come back for ever."""
+        """Raise if the lease is lost, or if a request is stuck shortly before the time limit.
+
+        Only a stuck request gives the item back without using an attempt. A transfer that still moves runs into the
+        limit, because an item that needs more time would otherwise come back for ever.
+        """
         stuck_at = max(now() + 2 * PIECE_TIME, self._hold.limit_at - GIVE_BACK_TIME)
         while now() < stuck_at:
             await asyncio.sleep(LOOK_EVERY)
@@ -117,7 +125,11 @@ class JobTransfer(Transfer):
 
 
 class OutputTransfer(JobTransfer):
-    """The work is over, so only the board's word ends the lease. A worker waits while more jobs would be wasted."""
+    """Uploads the outputs of a job that has succeeded.
+
+    The work is paid for, so this goes on until the board itself says that the lease is lost. A worker also waits out a
+    fault for as long as further jobs would only be wasted.
+    """
 
     _told = False
 
@@ -157,6 +169,7 @@ class OutputTransfer(JobTransfer):
 
 @contextmanager
 def _leaving_to_other_disks() -> Iterator[None]:
+    """Mark a file name that this disk cannot hold, so that the item is left to other workers."""
     try:
         yield
     except UnfitName as error:
@@ -220,7 +233,10 @@ def _kept_output_of(hold: Hold) -> KeptOutput:
 
 
 def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
-    """The files move only when the attempt ends, because the job may correct them and try again."""
+    """Arrange for outputs that could not be stored to be kept on this machine.
+
+    The files move only when the attempt ends, because the job may correct them and try again.
+    """
     space = hold.workspace
     if not space.inherited:
         place = _kept_output_of(hold)
@@ -235,6 +251,7 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
 
 
 async def _note_after(hold: Hold, run: Runner, cause: BaseException) -> None:
+    """Save the item's `after` list with the kept output, so that a later attempt can tell whether it has changed."""
     if hold.workspace.unstored and isinstance(cause, Exception) and not hold.loss():
         with suppress(Error):
             after = await run(_after_of(hold))

@@ -1,4 +1,8 @@
-"""Holds the output of jobs that succeeded but could not store it, in the folder of internal/worker/kept."""
+"""Keeps the output of a job on this machine if the job succeeded but its files could not be stored.
+
+A later attempt can then store that output instead of running the job again. The Go worker uses the same folder, in
+internal/worker/kept.
+"""
 
 import hashlib
 import json
@@ -58,7 +62,7 @@ def sizes_in(top: Path) -> dict[str, int]:
 
 
 def sweep() -> bool:
-    """Remove the outputs that are too old, and say whether the others have reached a bound."""
+    """Remove the outputs that are too old, and return whether the others have reached the limit on number or bytes."""
     sizes = []
     for place in root().iterdir() if _root_is_ours() else ():
         with suppress(OSError, ValueError):  # Another worker writes or removes it.
@@ -70,19 +74,20 @@ def sweep() -> bool:
 
 
 class KeptOutput:
-    """The place for the output of the item of a grant."""
+    """The directory for the kept output of one item."""
 
     def __init__(self, board: object, grant: Object) -> None:
         self._grant, self._place = grant, root() / _hash([board, grant["key"]])
         self.files = self._place / "files"
-        self.after: list[str] = []  # The item's list, if the cluster could be asked for it.
+        self.after: list[str] = []  # The item's `after` list, if the cluster could be asked for it.
         self.refused: dict[str, int] = {}  # The sizes of the files when they could not be stored.
         needs = [[need["key"], need.get("result_ref")] for need in grant.get("needs", ())]
         version = grant.get("posted_version") or grant.get("version")
+        # It changes when the item's input, its note or a prerequisite's result does.
         self._task = _hash([version, grant.get("retried", {}).get("note", ""), needs])
 
     def keep(self, outputs: Path, completion: Object) -> None:
-        """Without a completion, the files are only for a person."""
+        """Move the outputs here. Without a completion, no later attempt uses them, and they are only for a person."""
         root().mkdir(0o700, exist_ok=True)
         if not _root_is_ours():
             raise PermissionError(f"{root()} is not private to this user: remove it, or set TMPDIR")
@@ -92,6 +97,7 @@ class KeptOutput:
         if sizes.keys() != self.refused.keys() or any(sizes[name] < size for name, size in self.refused.items()):
             completion = {}  # The job has changed its files since. Only a log may grow.
         outputs = outputs.parent.resolve() / outputs.name
+        # Links within the outputs become relative, so that they survive the move.
         for link in [] if outputs.is_symlink() else list(outputs.rglob("*")):
             if link.is_symlink() and (target := Path(os.path.realpath(link))).is_relative_to(outputs):
                 with suppress(PermissionError):  # The link then breaks, and the job runs again.
@@ -117,7 +123,7 @@ class KeptOutput:
         new.replace(self._place / "result.json")
 
     def find(self) -> Object | None:
-        """Return the record if the output is whole, and answers what this attempt is asked."""
+        """Return the saved record if the output is whole, and was made for the same task that this attempt has."""
         with suppress(OSError, ValueError):
             record: Object = json.loads((self._place / "result.json").read_bytes()) if _root_is_ours() else {}
             if not record.get("completion"):
@@ -128,7 +134,7 @@ class KeptOutput:
                 if attempt["ended_by"] in ("completed", "cancelled", "forced"):
                     break
                 if attempt["generation"] == record["generation"]:
-                    self._write(record)  # An item lists only its last few attempts.
+                    self._write(record)  # It now names this attempt, since an item lists only its last few.
                     return record
         return None
 

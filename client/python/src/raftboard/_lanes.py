@@ -1,4 +1,8 @@
-"""Numbered idempotency keys. A board keeps only the newest key of a lane, so a client never runs out."""
+"""Numbered idempotency keys, which make the retries of a write safe.
+
+A *lane* is a series of such keys. The board remembers only the newest key of each lane, so any number of writes takes
+only one record there.
+"""
 
 import secrets
 
@@ -9,7 +13,7 @@ class Lane:
     def __init__(self) -> None:
         self.name = f"lane:{secrets.token_hex(12)}:"
         self.counter = 0
-        self.crowded = False  # The board has asked the client to free the lane when it closes.
+        self.crowded = False  # The board has many lanes, and has asked the client to free this one when it closes.
         self.unanswered = False  # A request may still arrive, and only the lane's record stops it.
 
     def next_key(self) -> str:

@@ -1,4 +1,4 @@
-"""Lets the last report of an attempt ride on the request that ends it, so that it costs no commit."""
+"""Sends the last report of an attempt inside the request that ends its lease, so that it costs no extra commit."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -13,7 +13,11 @@ from ._session import MAX_BODY_BYTES, Session
 async def send_with_reports(
     session: Session, request: Request, bodies: Sequence[tuple[AttemptLog, bytes]], join: Callable[[list[bytes]], bytes]
 ) -> Object:
-    """`join` makes the request's body of those of its endings. The reporter later sends what could not ride."""
+    """Send a request that ends leases, with each attempt's last report added to its part of the body.
+
+    `bodies` has the log and the JSON object of each ending, and `join` makes the request's body from such objects. The
+    reporter later sends the reports that did not get through in this way.
+    """
     reports = session.reporter.last_reports(attempt_log for attempt_log, _ in bodies)
     if not reports:
         return await session.send(request)

@@ -1,4 +1,8 @@
-"""Reads the form of grants that the header Raftboard-Lean-Grants asks for. Older nodes ignore that header."""
+"""Reads the compact answer to a claim, which the header Raftboard-Lean-Grants asks for.
+
+It begins with the handles of the leases, so that the client can renew them while large inputs still arrive. It also
+leaves out a `value` that equals the `input`. Older nodes ignore the header.
+"""
 
 import re
 
@@ -12,7 +16,7 @@ def announced_leases(start: bytes) -> Object | None:
 
 
 def restore_values(answer: Object, body: bytes) -> None:
-    """Give each grant its value back. It is decoded anew, so that a job can change its input alone."""
+    """Give each grant its `value` back. It is decoded anew, so that a job that changes its input does not change it."""
     if answer.pop("renew", None):
         for grant, copy in zip(_grants(answer), _grants(decode(body)), strict=True):
             if grant.pop("value_is_input", False):

@@ -96,7 +96,7 @@ class ItemGrant(Grant):
 
     @property
     def handle(self) -> str:
-        """The name of this lease for every client, face and node."""
+        """The name of this lease for every client, interface and node."""
         return str(self.json.get("lease") or self._held.grant["lease"])
 
     @property
@@ -218,6 +218,7 @@ class ItemGrant(Grant):
 
     @property
     def _claimed(self) -> Object:
+        """The whole answer to the claim. A refused claim and an adopted lease have none, so this raises for them."""
         answer: Object = answer_of(self)
         is_whole_grant = self._hold and "attempt" in answer
         if not is_whole_grant and self.handle:  # After a refusal, `handle` raises the right error.

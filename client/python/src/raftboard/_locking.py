@@ -1,4 +1,4 @@
-"""Getting, renewing and giving back locks on paths. A lock is held as a lease is."""
+"""Gets, renews and gives back locks on paths. It reuses the code for leases, in the classes Claim and Hold."""
 
 import asyncio
 import math
@@ -17,6 +17,7 @@ ANY_GENERATION = 2**63
 
 
 def _least_left(answer: Object) -> float:
+    """Return the milliseconds until the first of the paths expires."""
     return max(1.0, float(min(row["expires_in_ms"] for row in answer["locks"])))
 
 
@@ -53,6 +54,7 @@ class LockHold(Hold):
             self._following = asyncio.create_task(self._follow(self._item))
 
     async def _follow(self, item: Hold) -> None:
+        """Stop renewing the lock when its item's lease ends."""
         await item.over.wait()
         if item.ended == "detached":  # Somebody else renews it now.
             self._item, self.expires = None, item.expires
@@ -74,7 +76,7 @@ class LockHold(Hold):
 
 
 class LockClaim(Claim):
-    """One attempt to lock paths, in a loop of its own."""
+    """One attempt to lock paths. It has its own loop (a session on the board), so it excludes every other block."""
 
     route = "locks"
 
@@ -92,7 +94,10 @@ class LockClaim(Claim):
         await self._unlock(hold, [row["path"] for row in hold.grant["locks"]])
 
     async def _unlock(self, hold: Hold, paths: list[str]) -> None:
-        """With its paths named, a retry gets the first answer, whose count shows whether they were still held."""
+        """Release the paths by name.
+
+        A retry then gets the first answer, whose count shows whether they were still held.
+        """
         answer = await self.session.send(post(f"locks/{hold.grant['lock']}/release", paths=paths))
         if answer["unlocked"] < len(set(paths)):
             lost = LeaseLost.make("no_lease", f"{hold.grant['key']} ended before its block did", "check those paths")
@@ -103,7 +108,11 @@ class LockClaim(Claim):
 
 
 class ItemLockClaim(LockClaim):
-    """A lock for an item. All of an item's locks share its loop, so the last block to leave a path unlocks it."""
+    """A lock for an item.
+
+    The board has one holder for all locks of an item, namely the item's loop. So the client counts the open blocks of
+    each path, and the last block to leave a path unlocks it.
+    """
 
     def __init__(self, session: Session, paths: Paths, lease: str, item: Hold | None = None) -> None:
         super().__init__(session, paths, lease=lease)
@@ -145,6 +154,7 @@ class ItemLockClaim(LockClaim):
         await super().close(cause)
 
     def _unused(self) -> list[str]:
+        """Return the paths of this claim that no open block holds any more."""
         return sorted(path for lease, path in self._counted if (lease, path) not in self.session.item_locks)
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:

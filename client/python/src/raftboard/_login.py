@@ -20,7 +20,11 @@ class Login:
     token: str = field(repr=False)
 
     def urls(self) -> list[str]:
-        """A string names only gRPC ports. The pin protects the token if something else has the usual HTTP port."""
+        """Guess the HTTP URLs, because a login string names only gRPC ports.
+
+        If another server has the usual HTTP port, it fails the check of the pinned certificate, and so never gets the
+        token.
+        """
         addresses = [endpoint.rpartition(":") for endpoint in self.endpoints]
         return [f"https://{host}:{_HTTP_PORT}" for host, _, port in addresses if port == _GRPC_PORT]
 

@@ -74,9 +74,12 @@ def masked(text: str, secrets: Collection[str]) -> str:
 
 
 def settled(text: str, secrets: Collection[str]) -> int:
-    """Where the end of a text begins that may become a secret with the next write, or is one."""
+    """Return how much of a text can be masked and sent now.
+
+    The rest is held back, because it is a secret or may become one with the next write.
+    """
     if text.endswith("\n"):
         return len(text)
     starts = (n for secret in secrets for n in range(len(secret) + 1) if text.endswith(secret[:n]))
     end = len(text) - max(starts, default=0)
-    return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0  # It must not cut another.
+    return end if masked(text, secrets).startswith(masked(text[:end], secrets)) else 0  # Cut no other secret.

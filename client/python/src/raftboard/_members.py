@@ -20,10 +20,10 @@ PAUSE = 1.0
 
 
 class Members:
-    """The URLs that calls try: all configured ones, and the learned ones at which the cluster has answered.
+    """The nodes that calls try: all configured ones, and the learned ones at which the cluster has answered.
 
-    A learned URL is a spare until a node fails. It is then checked in the background, so that an address which
-    this machine cannot reach costs a call no time.
+    The cluster announces the URLs of its members. Such a learned URL is only a spare until a node fails. It is then
+    checked in the background, so that an address which this machine cannot reach costs a call no time.
     """
 
     def __init__(self, config: Config, credentials: Callable[[], dict[str, str]]) -> None:
@@ -32,7 +32,7 @@ class Members:
         self._files = NodeFiles(config)
         self.nodes = [Node(url, config) for url in config.urls]  # The first is in use.
         self._cluster_id = ""  # As the first node has told it.
-        self._applied = 0
+        self._applied = 0  # The log index of the newest list, so that a node that lags cannot bring an older one back.
         self._announced: list[SplitResult] = []
         self._checks: dict[SplitResult, asyncio.Task[None]] = {}
         self._watch: asyncio.Task[None] | None = None
@@ -68,6 +68,7 @@ class Members:
         self._files.save(self._cluster_id, [url.geturl() for url in self._announced])
 
     def move_on(self, failed: Node) -> None:
+        """Put a node that has failed last, and check whether a spare answers."""
         failed.close_idle()
         failed.dialer.last_way = ""
         if failed in self.nodes:
@@ -124,7 +125,10 @@ class Members:
         return credentials() if credentials else None
 
     async def _wait_at(self, node: Node, headers: dict[str, str]) -> bool:
-        """Wait for a change, and tell whether this node will also know of the next one."""
+        """Wait for a change of the members at one node.
+
+        Return whether it has answered, and is still a member itself.
+        """
         known = node.members_version
         query = urlencode({"version": known, "wait_ms": round(WATCH_TIME * 1000)})
         try:

@@ -1,7 +1,7 @@
-"""Rebuilds the answers of OpenAI's and Anthropic's clients, and of others from the same generator.
+"""Rebuilds the response objects of OpenAI's and Anthropic's clients from stored JSON.
 
-These clients do not validate what a server sends. When an answer goes back to the server as part of a conversation,
-they send only the fields that it came with.
+It also serves other clients from the same code generator. These clients do not validate what a server sends. When a
+response goes back to the server as part of a conversation, they send only the fields that it came with.
 """
 
 from typing import Any
@@ -21,7 +21,10 @@ def has_shape_of(kind: Any, stored: Any, refusal: Any) -> bool:
 
 
 def restore_as_received(value: Any, stored: Any) -> None:
-    """Undo what storing did to the answers in a value: it named every field, and none by its alias."""
+    """Make the responses in a value as they were received.
+
+    The stored JSON has every field, even those that the server left out, and uses their names instead of their aliases.
+    """
     if isinstance(value, list) and isinstance(stored, list):
         for pair in zip(value, stored, strict=False):
             restore_as_received(*pair)

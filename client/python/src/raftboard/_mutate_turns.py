@@ -1,6 +1,7 @@
 """Lets the callers of `mutate` in one process take turns on a key.
 
-Turns only save conflicts. The version that each write names is what keeps the value right.
+This only avoids conflicts, so it is safe to give up on the order. The version that each write names is what keeps the
+value right.
 """
 
 import asyncio
@@ -14,13 +15,15 @@ from ._errors import Unavailable
 
 MAX_STANDSTILL = 10.0  # When a line has not moved for so long, all who wait in it go ahead.
 
-Place = tuple[Engine, str, str]  # With the board and the key. A forked child has its own engine.
+Place = tuple[Engine, str, str]  # The engine, the board and the key. A forked child has its own engine.
 
 _lines: dict[Place, "_Line"] = {}  # Only the engine touches these.
 _enclosing: ContextVar[tuple["_Turn", ...]] = ContextVar("raftboard_turns", default=())
 
 
 class _Line:
+    """The callers that wait for one key. The first has its turn."""
+
     def __init__(self, place: Place) -> None:
         self._place = place
         self.turns: deque[_Turn] = deque()
@@ -31,6 +34,7 @@ class _Line:
         self._timer = asyncio.get_running_loop().call_later(MAX_STANDSTILL, self.dissolve)
 
     def dissolve(self) -> None:
+        """Let all callers go ahead at once."""
         self._timer.cancel()
         del _lines[self._place]
         for turn in self.turns:

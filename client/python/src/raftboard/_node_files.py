@@ -1,4 +1,7 @@
-"""Files on this machine that know the cluster's nodes better than a client's settings do."""
+"""Reads and writes the files on this machine that have newer URLs of the cluster's nodes than a client's settings.
+
+`raftboard work` keeps one such file for its jobs, and a saved profile has another.
+"""
 
 import json
 import os
@@ -14,7 +17,10 @@ from ._records import Object
 
 
 class NodeFiles:
-    """A file counts only if the client got its URLs from the same source. Other URLs may lead to another cluster."""
+    """A file is used only if the client got its URLs from the same worker or profile.
+
+    Others may be another cluster's.
+    """
 
     def __init__(self, config: Config) -> None:
         self._configured = {url.geturl() for url in config.urls}

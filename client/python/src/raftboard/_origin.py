@@ -1,6 +1,7 @@
-"""Knows the item whose work a write is, so that the board can end a circle of triggers.
+"""Knows on which item the caller works, so that a request can name that item as its origin.
 
-It lives in a context variable, which asyncio copies to the engine's task for each call.
+The board needs this to count how many triggers in a row have led to an item, and so to end a circle of triggers. The
+origins are in a context variable, which asyncio copies to the engine's task for each call.
 """
 
 import os
@@ -15,6 +16,8 @@ from ._engine import T
 
 @dataclass(eq=False)
 class Origin:
+    """An item that some code works on."""
+
     key: str
     board: str
     incarnation: str
@@ -76,6 +79,10 @@ def own_origins() -> tuple[Origin, ...]:
 
 
 def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ()) -> Iterator[Origin]:
+    """Return the caller's items on one board, the innermost first. That of `raftboard work` comes last.
+
+    `of_parent` has those of the code that submitted the caller to a thread pool.
+    """
     origins, own = _origins.get() or of_parent, setting(None, "KEY")
     if key := own or setting(None, "BATCH_ITEM"):
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")

@@ -1,4 +1,4 @@
-"""The paths under which files are locked."""
+"""Normalizes the paths of locks, so that all who mean the same file lock the same path."""
 
 import os
 import posixpath
@@ -15,7 +15,10 @@ _MAX_PATHS = 256
 
 
 def path_list(paths: Paths) -> list[str]:
-    """A string is one path. Each gets forward slashes, and accents are composed, so that all systems agree."""
+    """Return the paths to lock, together with the targets of links among them.
+
+    A string is one path. Each gets forward slashes, and accents are composed, so that all systems agree.
+    """
     several = [paths] if isinstance(paths, str | PurePath) else paths
     names = [path.as_posix() if isinstance(path, PurePath) else os.fspath(path) for path in several]
     names = [name.replace(os.sep, "/") for name in names]

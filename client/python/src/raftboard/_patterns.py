@@ -14,7 +14,10 @@ def _later_parts(pattern: str) -> list[str]:
 
 
 class KeyFinder:
-    """Finds the keys of many patterns. A list may have a last step for each of thousands of groups."""
+    """Finds the keys that match each of many patterns, without comparing every key with every pattern.
+
+    A list of items may have thousands of groups, each with a last item that comes after a pattern.
+    """
 
     def __init__(self, keys: Collection[str], patterns: Collection[str]) -> None:
         self._sorted = sorted(keys) if patterns else []
@@ -25,7 +28,7 @@ class KeyFinder:
                 self._containing[part].append(key)
 
     def candidates(self, pattern: str) -> Sequence[str]:
-        """The keys that share the rarest literal part of one of the patterns."""
+        """Return the keys that have the rarest literal part of a pattern. It must be one that the constructor got."""
         prefix = pattern.partition("*")[0]
         start, end = bisect_left(self._sorted, prefix), bisect_left(self._sorted, prefix + "\U0010ffff")
         fewest = min((self._containing[part] for part in _later_parts(pattern)), key=len, default=None)

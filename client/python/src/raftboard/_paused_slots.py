@@ -1,4 +1,7 @@
-"""Which pauses of a worker's slots get a warning: the first of each slot since its last success."""
+"""Warns when the board pauses one of a worker's slots, which are its parallel places for a job.
+
+Only the first pause of each slot since its last success gets a warning.
+"""
 
 from ._engine import log, now
 

@@ -23,7 +23,7 @@ Strategy = Literal["merge", "local", "remote", "escalate"]
 
 
 class PhaseClaim(Claim):
-    """A lock has its own loop, because two threads that shared one would both be granted it."""
+    """The claim of a phase's lock. It opens its own loop on the board, since all who share a loop share its locks."""
 
     def __init__(self, session: Session, phase: str, ttl: float | None) -> None:
         super().__init__(session, ttl_ms=millis(ttl))

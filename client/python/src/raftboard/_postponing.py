@@ -1,4 +1,7 @@
-"""Gives an item back for later. No refusal of its reason or its pause may cost the item an attempt."""
+"""Builds the requests that give an item back for later.
+
+If the board refuses the reason or the pause of such a request, a plainer one follows, so the item loses no attempt.
+"""
 
 from dataclasses import replace
 
@@ -35,12 +38,13 @@ def release_for(attempt_log: AttemptLog, cause: BaseException, delay: float) -> 
 
 
 def release_until_budget(attempt_log: AttemptLog) -> Request:
+    """Give back an item that was granted past a spent budget only so that its kept output could be stored."""
     reason = "its job has to run again, so it waits for its budget"
     return post(f"claims/{attempt_log.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
 
 
 def plainer_release(request: Request, refusal: Error) -> Request | None:
-    """Leave out what a hook or an older cluster has refused, if there is any."""
+    """Return the release without the members that a hook or an older cluster has refused, or None if it has none."""
     old_node = _features.RELEASE_DETAILS.is_missing(refusal)
     if not request.path.endswith("/release"):
         return None

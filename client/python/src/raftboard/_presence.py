@@ -1,4 +1,8 @@
-"""The loops of a worker, which tell the board where it runs and what it serves. The coroutines run on the engine."""
+"""Tells the board where a worker runs and what it serves. The coroutines run on the engine.
+
+The worker does that when it opens a *loop*, which is a session on the board that holds leases. Each *slot*, which runs
+one job at a time, has a loop of its own. One more loop stands for the whole worker.
+"""
 
 import asyncio
 import os
@@ -27,7 +31,8 @@ MAX_RETIRED = 64  # Older loops end by themselves.
 class Presence:
     def __init__(self, session: Session, pattern: str, back_off_alone: bool, draining: Callable[[], bool]) -> None:
         self._session, self._draining = session, draining
-        self.policy: Object = {}  # It is empty once the cluster has refused it.
+        # The worker's options that the board acts on. It is empty once the cluster has refused it.
+        self.policy: Object = {}
         self._process: Object = {
             "host": re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname())[:64],
             "pid": os.getpid(),
@@ -37,8 +42,9 @@ class Presence:
         }
         self._told_of: set[str] = set()  # The reasons for waiting that were logged since the last success.
         self._paused_slots = PausedSlots()
-        self.spares: dict[int, tuple[str, str]] = {}  # Ids and nonces, by slot. They are empty and unused.
-        self.retired: deque[str] = deque(maxlen=MAX_RETIRED)  # They may still hold a lease, such as a detached one.
+        self.spares: dict[int, tuple[str, str]] = {}  # The id and the nonce of an empty loop, by slot.
+        # Loops that no slot uses again. They may still hold a lease, such as a detached one.
+        self.retired: deque[str] = deque(maxlen=MAX_RETIRED)
         self._worker_loop = ""
         self._renewer: asyncio.Task[None] | None = None
 
@@ -46,6 +52,7 @@ class Presence:
         self._process["pattern"] = pattern
 
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
+        """Open the loop with this nonce, or renew it. An older cluster is told less about the worker."""
         self._renewer = self._renewer or asyncio.create_task(self._renewal_loop())
         process = self._process | given(slot=slot)
         if self.policy:
@@ -74,7 +81,7 @@ class Presence:
         return str((await self._session.send(request))["loop"])
 
     async def _renewal_loop(self) -> None:
-        """The loop of a slot falls silent during a long job, so one more stands for the whole worker."""
+        """Renew the loop of the whole worker, because that of a slot falls silent during a long job."""
         renew_at, drained = now() + RENEW_EVERY, False
         while True:
             draining = self._draining()  # It is read early, so that a worker whose jobs end at once sends nothing.
@@ -85,7 +92,7 @@ class Presence:
                     self._worker_loop = await self.open_loop(self._process["worker_id"])
 
     async def end_loop(self, loop: str) -> None:
-        """The board forgets a worker's failures with its last loop, so another must stand for it first."""
+        """Close a slot's loop. The worker's own is opened first, since the board forgets its failures with its last."""
         with suppress(Error):  # The loop then ends by itself.
             self._worker_loop = self._worker_loop or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))
@@ -108,7 +115,7 @@ class Presence:
             self._paused_slots.note_success(slot)
 
     async def close(self) -> None:
-        """Other workers would leave their retries to this one for as long as one of its loops lives."""
+        """Close the empty loops. While one lives, other workers would leave their retries to this worker."""
         if self._renewer:
             self._renewer.cancel()
         with suppress(TimeoutError):
@@ -125,7 +132,10 @@ class Presence:
 
 @dataclass(frozen=True)
 class Slot:
-    """Each slot has its own loop, because the board takes failures that overlap in one loop for those of a batch."""
+    """One of a worker's parallel places for a job.
+
+    Each has its own loop, because the board counts failures that overlap in one loop as those of a single batch.
+    """
 
     presence: Presence
     number: int

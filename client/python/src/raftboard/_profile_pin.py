@@ -1,4 +1,8 @@
-"""A later login may give a profile's name, and so its files, to another cluster. Neither may get the other's token."""
+"""Checks that the files of a saved profile still belong to the cluster that a client began with.
+
+A later login may give the profile's name, and so its files, to another cluster. Neither cluster may get the other's
+token.
+"""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Lets a strict board work on a queue under the name that `post_to` takes."""
+"""Lets a strict board take a queue's name, such as "emails", in place of the pattern "emails/**"."""
 
 from ._patterns import may_overlap
 from ._request import get
@@ -27,7 +27,10 @@ async def queue_pattern(session: Session, name: str) -> str:
 
 
 async def pattern_in_key(session: Session, key: str) -> str | None:
-    """Return the pattern that the key of a claim stands for, if any. "emails/" may come from an empty variable."""
+    """Return the pattern that the key of a claim stands for, if any.
+
+    A key that ends in a slash stands for none, because it may come from f"emails/{name}" with an empty name.
+    """
     if not session.config.strict or key.endswith("/"):
         return None
     pattern = await queue_pattern(session, key)

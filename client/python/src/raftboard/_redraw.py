@@ -8,12 +8,15 @@ _CONTROL = re.compile(r"(\x1b\[[0-?]{0,32}[@-~]|\x1b[78]|[\r\n\b])")
 
 
 class Rows:
-    """Holds the unfinished line, and the rows above it to which the cursor has returned."""
+    """A small model of a terminal.
+
+    It holds the unfinished line, and the rows above it to which the cursor has returned.
+    """
 
     def __init__(self) -> None:
         self._rows, self._row = [""], 0
-        self._lines = 0  # That have ended since the cursor last moved up.
-        self._back = False  # The next text replaces its row.
+        self._lines = 0  # The lines that have ended since the cursor last moved up.
+        self._back = False  # The cursor has gone back, so the next text replaces its row.
 
     def __bool__(self) -> bool:
         return any(self._rows)
@@ -35,18 +38,19 @@ class Rows:
         return self.flush() if len(self._rows[self._row]) > MAX_ROW_LENGTH else ""
 
     def _obey(self, code: str) -> str:
+        """Apply a control character or an ANSI escape sequence, and return the output that has become final."""
         distance = self._lines if code[-1] == "H" else int(code[2:-1]) if code[2:-1].isdigit() else 1
         if code == "\n":
             return self._newline()
         if code == "\b":
             self._rows[self._row] = self._rows[self._row][:-1]
             return ""
-        if code[-1] in "AFH":  # Empty rows stand for those that have been passed on.
+        if code[-1] in "AFH":  # The cursor moves up. Empty rows stand for those that are final already.
             self._rows[:0] = [""] * min(distance - self._row, MAX_ROWS - len(self._rows))
             self._row, self._lines = max(self._row - distance, 0), 0
-        elif code[-1] in "BE":
+        elif code[-1] in "BE":  # The cursor moves down.
             self._row = min(self._row + distance, len(self._rows) - 1)
-        elif code[-1] not in "\rGDu8":
+        elif code[-1] not in "\rGDu8":  # It does not move the cursor back within its row either.
             return self._print(code, False)
         self._back = True
         return ""

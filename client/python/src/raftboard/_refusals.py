@@ -1,4 +1,4 @@
-"""Outcomes other than "ok". A strict board raises them, with the next step in Python's terms."""
+"""Handles outcomes other than "ok". A strict board raises them, with a hint that names Python calls."""
 
 from contextlib import AbstractContextManager, nullcontext
 

@@ -1,4 +1,7 @@
-"""Sends the journals of all a session's attempts, in one bounded request a second or with the endings of leases."""
+"""Sends the logs, progress and counts of all a session's attempts.
+
+They go in one request of bounded size each second, or together with the request that ends a lease.
+"""
 
 import asyncio
 import math
@@ -14,25 +17,26 @@ from ._records import Object
 
 REPORT_EVERY = 1.0
 ADDITIONS_EVERY = 0.1  # A kill loses the costs that are unsent, but each report is a commit.
-WHILE_OFF_EVERY = 10.0  # A board that keeps no output still shows when a job last printed.
+WHILE_OFF_EVERY = 10.0  # A board that keeps no output gets a report this often, to show when a job last printed.
 TRY_AGAIN_AFTER = 60.0  # The cluster may be upgraded meanwhile, or the board may begin to keep output.
-GIVE_UP_AFTER = 600.0  # For so long, the last words of an attempt wait for the end of an outage. Counts wait on.
+GIVE_UP_AFTER = 600.0  # For so long, the log of an ended attempt waits for the end of an outage. Counts wait longer.
 LAST_COUNTS_TIME = 60.0  # For so long, a worker that stops waits for the board to take its counts.
 MAX_REPORTS = 1024
-LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10
+LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10  # The bounds and the first value of `_room`.
 
 
 class Reporter:
-    """All but `add` and `hurry` runs on the engine."""
+    """All methods but `add` and `hurry` run on the engine."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, send: Callable[[list[Object]], Awaitable[Object]]) -> None:
         self._loop, self._send = loop, send
-        self._pending: dict[AttemptLog, None] = {}  # Those that may have news, in the order of their turns.
+        # The logs that may have something new, in the order in which they are sent.
+        self._pending: dict[AttemptLog, None] = {}
         self._unanswered: set[AttemptLog] = set()
         self._task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
         self._hurried = False
-        self._room = FIRST_BYTES
+        self._room = FIRST_BYTES  # The bytes of output in one request. It adapts to the speed of the link.
         self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
         self._warned: set[str] = set()
 
@@ -42,7 +46,7 @@ class Reporter:
             self._loop.call_soon_threadsafe(self._start)
 
     def hurry(self) -> None:
-        """Send the next report early, because it has a cost."""
+        """Send the next report early, because a job has added a cost that a crash would lose."""
         self._hurried = True
 
     async def _rest(self) -> None:
@@ -65,7 +69,7 @@ class Reporter:
                 log.exception("sending the logs of jobs failed unexpectedly, and is tried again")
 
     async def flush(self, timeout: float, attempt_logs: Sequence[AttemptLog] | None = None) -> None:
-        """Send some journals now, by default the closed ones. What an outage leaves is tried again later."""
+        """Send some logs now, by default the closed ones. What an outage leaves is tried again later."""
         if attempt_logs is None:
             attempt_logs = [attempt_log for attempt_log in self._pending.copy() if attempt_log.closed_at < math.inf]
         with suppress(TimeoutError):
@@ -123,7 +127,7 @@ class Reporter:
             self.add(attempt_log)
 
     def _make_reports(self, attempt_logs: Sequence[AttemptLog], room: int, ending: bool = False) -> list[Report]:
-        """Give each journal an equal part of the room, and what the short ones leave to the long ones."""
+        """Give each log an equal part of the room, and what the short ones leave to the long ones."""
         reports: list[Report] = []
         with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
         for attempt_log in sorted(attempt_logs, key=lambda attempt_log: attempt_log.unsent_bytes):
@@ -135,7 +139,7 @@ class Reporter:
         return reports
 
     async def _send_round(self, only_changes: bool = False) -> bool:
-        """Send one request, and return whether that has settled anything."""
+        """Send one request, and return whether any report was delivered or given up."""
         async with self._sending:
             for attempt_log in self._pending.copy():
                 self._requeue(attempt_log)
@@ -156,6 +160,7 @@ class Reporter:
             return bool(reports)
 
     def _settle(self, reports: Iterable[Report]) -> None:
+        """Treat these reports as sent, whether the board has taken them or they are given up."""
         for report in reports:
             report.attempt_log.settle_cause(logs_off=self._logs_off_at > -math.inf)
             self.delivered([report])

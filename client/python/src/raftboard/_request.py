@@ -15,13 +15,13 @@ class Request:
     body: bytes = b""
     query: Object = field(default_factory=dict)
     wait: float = 0  # How long the node may hold the request.
-    key: str | None = None  # None takes a lane's key, and "" sends none.
-    as_agent: bool = False
+    key: str | None = None  # The idempotency key. None lets the session choose one, and "" sends none.
+    as_agent: bool = False  # It acts as the session's agent.
     job_agent: str = ""  # The name of a job that acts in place of the session's agent.
-    renews: float = 0  # The duration of the lease that the request renews.
+    renews: float = 0  # The duration of the lease that the request renews. Such a request does not queue behind others.
     on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
     plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
-    piece: range | None = None  # The bytes of a file that it moves. Those of a download come as `data`.
+    piece: range | None = None  # The bytes of a file that it moves. A download's answer has them as `data`.
 
     @property
     def on_board(self) -> bool:
@@ -29,7 +29,7 @@ class Request:
 
     @property
     def kind(self) -> str:
-        """Requests of one kind tend to have answers of one size. It is empty for a plain write."""
+        """A label under which the Window estimates the size of the answer. It is empty for a plain write."""
         route = self.path.partition("/")[0]
         if self.method == "GET":
             return "" if route == "loops" else f"GET {route}"

@@ -29,6 +29,7 @@ def check_retry_for(
 
 
 def warn_of_hard_limits(seconds: float, namespaces: Iterable[Object], board: str) -> None:
+    """Warn of each namespace whose max_attempts would park an item before `retry_for` is over."""
     for space in namespaces:
         limit = space.get("max_attempts", 0)
         attempts, paused = 1, 0
@@ -47,7 +48,10 @@ def warn_of_hard_limits(seconds: float, namespaces: Iterable[Object], board: str
 
 
 def outlook(hold: Hold, batch_of: str = "") -> str:
-    """End the log line of a failure. `batch_of` is the worker's pattern, if the line is about a whole batch."""
+    """Return the end of a failure's log line, which says what happens to the item next.
+
+    `batch_of` is the worker's pattern, if the line is about a whole batch.
+    """
     if hold.ended != "failed" or hold.pause is None:
         return ""
     if hold.asked_to_park or (hold.board_retries and not hold.pause):
@@ -71,6 +75,7 @@ def tell_of_overdue(holds: Iterable[Hold]) -> None:
 
 
 def warn_of_ride_out(workers: Object) -> None:
+    """Warn of items whose last attempts the board holds back because all workers fail. That is called a ride-out."""
     for wait in workers.get("retry_waits", ()):
         if wait["rides_out"]:
             log.warning(

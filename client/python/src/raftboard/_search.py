@@ -93,5 +93,5 @@ class SearchCalls(Client):
 
     @property
     def _search_wait(self) -> float:
-        """A search waits for its turn at the node. Trying it again would lose that turn and its work."""
+        """A node queues searches, so the client waits long. A second try would lose its place, and the work done."""
         return self._config.timeout

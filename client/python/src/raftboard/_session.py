@@ -1,4 +1,7 @@
-"""Failover and exactly-once retries. The coroutines of this module run on the engine."""
+"""Sends requests, with failover between nodes and with retries that apply a write only once.
+
+The coroutines of this module run on the engine.
+"""
 
 import asyncio
 import os
@@ -33,13 +36,15 @@ from ._tls import NotPinned, ProfileTLS
 from ._tries import Try
 from ._window import Window
 
-FIRST_TRY = 2.0  # Without progress. It doubles after each try that runs out of time.
-MAX_EXCUSED_TRIES = 4  # A transfer that always breaks off must still end.
+FIRST_TRY = 2.0  # The seconds that a try may go without progress. They double after each try that runs out of time.
+# Only so many tries extend the deadline by their time of transfer, so that a transfer that always breaks off still
+# ends.
+MAX_EXCUSED_TRIES = 4
 MAX_IN_FLIGHT = 64
 MAX_BODY_BYTES = 4 << 20
 LANES_PER_REQUEST = 256
 AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
-RENEST_TIME = 60.0
+RENEST_TIME = 60.0  # So often, a subagent opens its loop under its parent's again.
 WARN_EVERY = 60.0
 QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goes on.
 
@@ -66,7 +71,7 @@ class Session:
         self.token = config.token
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.members = Members(config, self.credentials)
-        self.slots: dict[object, int] = {}  # Of each worker that runs.
+        self.slots: dict[object, int] = {}  # The concurrency of each worker that runs.
         self.phases_read: dict[str, int] = {}
         self.counted_empty: deque[str] = deque(maxlen=1000)  # Patterns, so that a program that polls is warned once.
         self.unanswered_posts: dict[str, tuple[str, str]] = {}  # The lease and the call, by idempotency key.
@@ -76,9 +81,9 @@ class Session:
         self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
         self.piece_sizes: dict[str, int] = {}  # By method, since a link may be thin in one direction only.
-        self._rev = 0  # The highest that an answer has shown.
-        self._went_back: Object | None = None
-        self._has_loop = False
+        self._rev = 0  # The highest revision that an answer has shown.
+        self._went_back: Object | None = None  # The error for all further calls, once the board has lost writes.
+        self._has_loop = False  # A node has opened a loop, which is a session on the board, for this client's agent.
         self._next_warning = 0.0
         self._parent_loop = ""
         self._nested_until = 0.0
@@ -165,7 +170,10 @@ class Session:
         self._nested_until = began + RENEST_TIME
 
     async def _check_rev(self, seen: int) -> None:
-        """Ask the board itself, because some answers rightly name an earlier revision."""
+        """Raise Gone if the board's revision has fallen below `seen`.
+
+        It asks the board itself, because some answers rightly name an earlier revision.
+        """
         try:
             board = await self.send(get(f"/v1/boards/{self.config.board}"))
         except Error:  # The caller must still get its answer, and the next one is checked again.
@@ -182,6 +190,7 @@ class Session:
             raise Gone(self._went_back)
 
     async def _run_in_lane(self, call: "Call", lane: Lane) -> Object:
+        """Run a call whose idempotency key comes from this lane, and then free the lane for the next call."""
         reusable = True
         try:
             return await call.run()
@@ -240,12 +249,12 @@ class Call:
     def __init__(self, session: Session, request: Request, key: str, deadline: float) -> None:
         self.session, self.request, self.key, self.deadline = session, request, key, deadline
         self.unanswered = 0  # Tries that may have been applied.
-        self.crowded = False
+        self.crowded = False  # The board has asked the client to free its lanes.
         self.causes: dict[Node, Exception] = {}
         self.wait_left = request.wait
         self.on_board, self.kind = request.on_board, request.kind
         self.rev = 0  # Of the answer, if it is about the session's incarnation of the board.
-        self.shows_present = False
+        self.shows_present = False  # The answer is about the board as it is now, so its revision must not be old.
         self._excuses_left = MAX_EXCUSED_TRIES
         self._renewing: asyncio.Task[None] | None = None
         board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
@@ -272,6 +281,7 @@ class Call:
 
     @property
     def in_doubt(self) -> bool:
+        """Whether a write may have been applied without an answer saying so."""
         return self.unanswered > 0 and self.request.method != "GET" and self.request.piece is None
 
     async def run(self) -> Object:
@@ -340,7 +350,10 @@ class Call:
         raise self._failure()
 
     def _patience(self, timeouts: int) -> float:
-        """Leave time for the other nodes, and be more patient with a cluster that is merely slow."""
+        """Return the seconds that the next try may go without progress.
+
+        It leaves time for the other nodes, and grows after timeouts, for a cluster that is merely slow.
+        """
         limit = min(
             FIRST_TRY, self.request.renews / 6 or FIRST_TRY, self.session.config.timeout / len(self.session.nodes)
         )
@@ -409,6 +422,7 @@ class Call:
                 await self.session.send(renewal)
 
     def _misconfigured(self) -> bool:
+        """Whether every node has failed in a way that no retry can mend."""
         if not self.causes:
             return False
         lasting = ssl.SSLError | NotANode | ClientRefused | NotPinned

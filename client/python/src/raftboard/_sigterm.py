@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 from ._engine import PARTING_TIME, Coro, Engine
 
-Parting = Callable[[], Coro[None]]
+Parting = Callable[[], Coro[None]]  # It gives a worker's items back.
 
 _workers: dict[object, tuple[Engine, Parting]] = {}
 _in_main_thread: set[object] = set()
@@ -19,7 +19,10 @@ _ending: list[Future[None]] = []
 
 @contextmanager
 def before_sigterm(engine: Engine, parting: Parting) -> Iterator[None]:
-    """Only the main thread can set a handler, which then serves the workers of all threads."""
+    """Make SIGTERM run `parting` before the process ends, for the length of the block.
+
+    Only the main thread can set a handler, which then serves the workers of all threads.
+    """
     _workers[worker := object()] = engine, parting
     if is_main := threading.current_thread() is threading.main_thread():
         _in_main_thread.add(worker)

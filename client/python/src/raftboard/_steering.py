@@ -14,7 +14,7 @@ from ._records import Object, Record, encode, given, millis
 from ._request import Request
 from ._transfer import Progress
 
-STEERING_TIME = 600.0  # One request takes all steps, however many items there are.
+STEERING_TIME = 600.0  # The node changes all selected items within one request, however many there are.
 
 _UNCHANGED: Any = ...  # None is a value.
 

@@ -99,6 +99,7 @@ def _raise_fatal(holds: Sequence[Hold]) -> None:
 
 
 def _cancel_orphans(hold: Hold) -> None:
+    """Cancel the async steps that went on after their callers were cancelled."""
     for call in hold.steps.running():
         if call.orphan:
             with suppress(RuntimeError):  # Its event loop is closed.

@@ -30,6 +30,8 @@ if hasattr(os, "register_at_fork"):
 
 @dataclass
 class StepName:
+    """What the attempt has done with one name of a step."""
+
     text: str
     calls: int = 0
     under_way: int = 0
@@ -42,6 +44,8 @@ class StepName:
 
 @dataclass(eq=False)
 class StepCall:
+    """One call of `lease.step`."""
+
     name: StepName
     started: bool = False  # Its function has been called.
     orphan: asyncio.Task[Any] | None = None  # It goes on in this task, although its caller was cancelled.
@@ -59,7 +63,9 @@ class StepLedger:
         self.resumed = False  # It has skipped a step of an earlier attempt.
         self.has_checkpoints = False  # A graph stores its nodes as steps.
         self.graph_runs: Counter[str] = Counter()  # By the id of the graph's thread.
-        self.knows_all = False  # The item had no steps at its grant to a worker, and the job has not seen the handle.
+        # No step can exist that this client has not stored: the item had none when a worker was granted it, and the job
+        # has not seen the handle, with which another process could store one.
+        self.knows_all = False
         self.confirmed_at = now()
         self._forks = _forks  # A forked child has the handle without asking for it here.
         self._names: dict[str, StepName] = {}
@@ -85,7 +91,7 @@ class StepLedger:
         call.ended.set_result(None)
 
     def is_known_new(self, name: StepName) -> bool:
-        """Whether a read would neither find the step nor refuse it."""
+        """Whether the step can skip its read, because that would neither find a stored result nor be refused."""
         is_new = self.knows_all and self._forks == _forks and name.calls == 1
         is_valid = bool(_NAME.fullmatch(name.text)) and len(name.text.encode()) <= MAX_NAME_BYTES
         return is_new and is_valid and now() - self.confirmed_at < CONFIRMED_FOR

@@ -53,7 +53,11 @@ async def run_step(
 
 
 def _may_outlive_caller(hold: Hold, run: Runner) -> bool:
-    """Programs for 0.5.0 may rely on a step running in their own task. A lock ends with the task that has taken it."""
+    """Whether the step runs in a task of its own, so that it can finish after a sibling has failed.
+
+    Only a strict board does that, because programs for 0.5.0 may rely on a step running in their own task. A step
+    inside a lock does not, because the lock ends with the task that has taken it.
+    """
     is_async = not isinstance(run, BlockingRunner)
     return is_async and hold.session.config.strict and not is_inside_lock()
 
@@ -161,9 +165,10 @@ class _Step:
             self._warn(f"does not survive as JSON: {loss}")
 
     async def _hand_in(self, data: bytes) -> None:
+        """Store the result, even if the caller is cancelled meanwhile."""
         storing = self.hold.session.engine.clean_up(self._store(data))
         try:
-            if await self.run.wait_for(storing):  # The answer to a read would take as long to reach this thread.
+            if await self.run.wait_for(storing):  # The lease holds, as surely as a read would show.
                 self.hold.steps.confirmed_at = now()
         except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
             with suppress(Exception):  # The caller must get its own exception.
@@ -188,7 +193,10 @@ class _Step:
                 self.call.name.forgotten = True
 
     def _unfit(self, error: Exception) -> Exception:
-        """Every attempt would meet this error, so it parks the item. Catching it helps only without strictness."""
+        """Make an error park the item, since every attempt would meet it.
+
+        On a strict board, catching it does not help.
+        """
         self.hold.unfit_values.append(error)
         if self.hold.is_strict:
             self.hold.steps.fatal = self.hold.steps.fatal or error

@@ -12,7 +12,11 @@ from ._step_ledger import StepCall, StepLedger
 
 
 class _Waiter(asyncio.Future[None]):
-    """Asyncio does not say why it cancels a task. But it calls this `cancel` while the canceller is on the stack."""
+    """What the caller of a step awaits. It decides whether a cancellation reaches the step's task.
+
+    Asyncio does not say why it cancels a task. But it calls this `cancel` while the canceller is on the stack, so a
+    TaskGroup can be recognized there.
+    """
 
     def __init__(self, task: asyncio.Task[Any], ledger: StepLedger, call: StepCall) -> None:
         super().__init__()

@@ -64,6 +64,7 @@ def _advice(given: Any, data: bytes) -> str:
 
 
 def _hint_for(value: Any) -> Any:
+    """Build the type annotation that describes a value."""
     kind: Any = type(value)
     if fields_of(value) is not None:
         return _with_parameter(value)

@@ -75,7 +75,7 @@ async def report_repeat(hold: Hold, name: str) -> None:
 
 
 async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
-    """Keep trying until the `loss`, because neither an outage nor a full board is a fault of the item."""
+    """Keep trying until `loss` returns an error, because neither an outage nor a full board is a fault of the item."""
     worker, failures = hold.workspace.worker, 0
     feature = _features.WAITS if request.path.endswith("/wait") else _features.STEPS
     while True:

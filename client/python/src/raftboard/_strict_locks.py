@@ -1,4 +1,4 @@
-"""How a strict board waits for a lock: it says for whom, and never waits for the caller itself."""
+"""How a strict board waits for a lock. It logs who is in the way, and refuses a wait for the caller's own lock."""
 
 import asyncio
 import math
@@ -43,6 +43,8 @@ def _covers(directory: str, path: str) -> bool:
 
 
 class _Block:
+    """One `with` block of a lock, from the start of its wait to its end."""
+
     def __init__(self, claim: LockClaim, run: Runner) -> None:
         self.claim = claim
         self.owner = threading.current_thread() if isinstance(run, BlockingRunner) else asyncio.current_task()
@@ -60,7 +62,7 @@ class _Block:
         return any(_covers(a, b) or _covers(b, a) for a, b in product(self.paths, other.paths))
 
     def shares_loop_with(self, other: "_Block") -> bool:
-        """The board grants a path to all blocks of one item, or of one batch, at once."""
+        """Whether both blocks belong to one item or one batch. The board grants a path to all such blocks at once."""
         ours, theirs = self.claim, other.claim
         if not (isinstance(ours, ItemLockClaim) and isinstance(theirs, ItemLockClaim)):
             return False
@@ -81,6 +83,8 @@ class _Block:
             self._watcher = asyncio.create_task(self._tell_of_loss(self.claim.holds[0]))
 
     async def _wait_for_siblings(self) -> None:
+        """Wait for the job's other threads and tasks that hold these paths. The board cannot tell them apart."""
+
         def is_in_the_way(other: _Block) -> bool:
             return other.owner is not self.owner and self.shares_loop_with(other) and self.overlaps(other)
 

@@ -1,4 +1,4 @@
-"""The files for TLS, which may be replaced while the client runs, and a server's refusal of them."""
+"""Loads the files for TLS, which may be replaced while the client runs, and recognizes a server's refusal."""
 
 import base64
 import hashlib
@@ -61,7 +61,7 @@ class TLSFiles:
 
 
 class ProfileTLS(TLSFiles):
-    """A later login may give the profile's name to another cluster, and neither may get the other's token."""
+    """The files of a saved profile. It refuses to reload them once a later login has given them to another cluster."""
 
     def __init__(self, cacert: str, authorities: frozenset[bytes], cert: str, key_file: str) -> None:
         self._authorities = authorities  # As they were read last.
@@ -87,7 +87,7 @@ class PinnedTLS(TLSFiles):
         super().__init__("", cert, key_file)
 
     def offer(self, bundle: bytes) -> None:
-        """The bundle may be anybody's, so the other certificates in it count for nothing."""
+        """Trust the pinned certificate of a bundle. The bundle is unverified, so its other certificates are ignored."""
         pinned = [der for der in _certificates(bundle) if hashlib.sha256(der).digest() == self._pin]
         if not pinned:
             raise NotPinned("it lacks the pinned authority: it is another cluster, or the authority was replaced")

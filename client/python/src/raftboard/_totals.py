@@ -44,6 +44,7 @@ class Totals:
         return Totals(values, self.rising.union(amounts))
 
     def with_sums_of(self, other: "Totals") -> "Totals":
+        """Take over the totals of the names that have been added to in `other`."""
         sums = {name: other.values[name] for name in other.rising}
         return Totals({**self.values, **sums}, self.rising | other.rising)
 

@@ -55,7 +55,7 @@ class Transfer:
         return await self._run(self._send(request))
 
     async def _send(self, request: Request) -> Object:
-        """A node keeps no copy of a piece, so it cannot repeat one that its store has refused."""
+        """Send a request. If the store refuses a piece, send that again, because the node keeps no copy of it."""
         until, failures = now() + REPEAT_TIME, 0
         repeats = (PIECE_REPEATS if request.piece[0] else 1) if request.body and request.piece else 0
         while True:
@@ -92,7 +92,7 @@ class Transfer:
             raise
 
     async def check_limits(self, versions: Sequence[Found]) -> None:
-        """Refuse what is too large before any of it is sent."""
+        """Refuse what is too large before any of it is sent. `versions` has the files of each write."""
         local = [file for found in versions for file in found if isinstance(file, LocalFile)]
         if len(versions) < 2 and sum(file.size for file in local) <= LEAST_PIECE:  # Asking would take longer.
             return

@@ -11,12 +11,18 @@ from ._http import PROBE_TIME, Node
 T = TypeVar("T")
 
 LOOK_EVERY = 0.25
-LEAST_RATE = 8 << 10  # Bytes a second of an upload that a proxy has taken in, whose progress cannot be seen.
+# The lowest rate, in bytes a second, that is assumed for an upload which a proxy has buffered. Its progress cannot be
+# seen.
+LEAST_RATE = 8 << 10
 STALL_TIME = 30.0  # TCP can pause one connection for so long on a crowded link.
 
 
 class Try:
-    """One request to one node."""
+    """One request to one node.
+
+    It fails after `patience` seconds without progress. While large transfers with the same node explain the delay, it
+    waits for up to `crowded_patience` seconds.
+    """
 
     def __init__(self, node: Node, credentials: dict[str, str], patience: float, crowded_patience: float) -> None:
         self._node, self._credentials = node, credentials
@@ -64,6 +70,10 @@ class Try:
             self.excused += 0 if left > 0 else LOOK_EVERY
 
     async def _until_stuck(self, connection: Connection, wait: float, on_arriving: Callable[[bytes], None]) -> None:
+        """Return once the exchange has made no progress for too long.
+
+        Meanwhile, add the time of transfers to `excused`.
+        """
         node, counted = self._node, self._began
         while True:
             moved = max(self._began, connection.moved_at())
@@ -71,8 +81,9 @@ class Try:
                 on_arriving(connection.arriving)
             elif wait:
                 moved = max(moved, self._began + wait)
+            # Up to this moment, the try's time does not count against the call's timeout.
             alive = moved if connection.is_large else counted
-            if moved > now():  # The node holds the request, or it hangs.
+            if moved > now():  # This is a long poll, so only a probe can tell whether the node hangs.
                 alive = counted = now()
                 if now() - self._began >= PROBE_TIME and not await self._lives(PROBE_TIME):
                     return
@@ -93,6 +104,8 @@ class Try:
         return now() - since < self._crowded_patience and now() - self._node.transfer_moved_at() < self._patience
 
     async def _lives(self, patience: float) -> bool:
+        """Whether the node has lately answered any call, or answers a probe now."""
+
         def heard() -> bool:
             return now() - self._node.heard_at < patience or now() - self._node.transfer_moved_at() < patience
 

@@ -1,4 +1,7 @@
-"""Logs the refusals that a board has returned as values, unless the program looks at them."""
+"""Warns of refusals that the program ignores.
+
+A board that is not strict returns a refusal as a false value. The warning is dropped once the program tests that value.
+"""
 
 import weakref
 from collections.abc import Iterator

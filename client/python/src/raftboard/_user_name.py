@@ -31,6 +31,7 @@ def name_for(account: str, uid: int) -> str:
 
 
 def _folded(account: str) -> str:
+    """Turn an account's name into a valid name on the board, or return "" if nothing usable is left."""
     user = re.split(r"[/\\]", account)[-1].lower()
     name = re.sub(r"[^a-z0-9_-]", "-", user).lstrip("-_0123456789")[:48]
     return "" if name in _RESERVED else name

@@ -1,4 +1,8 @@
-"""Keeps the steps and posts of an attempt apart from its waits, which may end it. Any thread may use the gate."""
+"""Keeps the steps and posts of an attempt from running while one of its waits begins.
+
+A wait may give the item back, which would cut a running step or post short. So the wait shuts this gate, lets the
+running calls finish, and holds new ones back until it has its answer. Any thread may use the gate.
+"""
 
 import asyncio
 import threading
@@ -16,7 +20,8 @@ class WaitGate:
         self.suspended_at = ""  # The name of the wait that has ended the attempt.
         self.one_wait_at_a_time = asyncio.Lock()  # Overlapping waits go one after the other.
         self.failed_calls = 0
-        self.unfinished: dict[object, object] = {}  # The name of each wait from its call on, even if never awaited.
+        # The name of each wait that was called and is not over, even if nobody awaits it.
+        self.unfinished: dict[object, object] = {}
         self._key = key
         self._running: set[object] = set()
         self._held_back: dict[object, Future[None]] = {}
@@ -51,7 +56,7 @@ class WaitGate:
 
     @property
     def is_busy(self) -> bool:
-        """Once this is false behind a shut gate, it stays so."""
+        """Whether a step or a post runs. While the gate is shut, this stays false once it has become false."""
         with self._lock:
             return bool(self._running)
 

@@ -96,7 +96,7 @@ class WaitResults(dict[str, Any]):
 
     rows: dict[str, Awaited]
     failed: dict[str, Awaited]
-    _is_of_one = False
+    _is_of_one = False  # Testing its truth is a mistake, as the class's description explains.
 
     @classmethod
     def _of(cls, keys: Sequence[str], rows: Iterable[Object], *, is_bare_key: bool) -> Self:

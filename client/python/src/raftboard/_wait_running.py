@@ -23,7 +23,7 @@ from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
 P = ParamSpec("P")
 
 LOOK_EVERY = 0.01
-HOLD_BACK_TIME = 10.0
+HOLD_BACK_TIME = 10.0  # After so long, new steps and posts may start again, in case a running one needs them.
 TELL_AFTER = 60.0
 FAILING_TIME = 0.25  # For the exception of a step to reach the top of its job.
 UNWINDING_TIME = 10.0  # For the `finally` blocks of a suspended job. Then its worker stops it.
@@ -73,7 +73,7 @@ def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
 
 
 def refuse_unfinished_waits(hold: Hold) -> None:
-    """Doom an attempt that is about to succeed without having waited."""
+    """Make an attempt park its item if it is about to succeed although one of its waits is not over."""
     if not (hold.ended or hold.gate.suspended_at):
         for name in hold.gate.unfinished.copy().values():
             _refusal(hold, name, "was not over when the job ended: write `await` before it, or await its task")
@@ -123,7 +123,7 @@ def _millis_of(duration: object) -> int | None:
 
 @contextmanager
 def _parking(hold: Hold, name: object) -> Iterator[None]:
-    """Every attempt would make the same mistake."""
+    """Make a TypeError of the block park the item, because every attempt would make the same mistake."""
     try:
         yield
     except TypeError as error:
@@ -133,7 +133,7 @@ def _parking(hold: Hold, name: object) -> Iterator[None]:
 
 
 def _refusal(hold: Hold, name: object, problem: str) -> Exception:
-    """It parks the item even if the job catches it, because that job would go on without having waited."""
+    """Return an error that parks the item even if the job catches it, since that job would go on without its wait."""
     hold.steps.fatal = hold.steps.fatal or ValueError(f"the wait {name!r:.80} {problem}")
     return hold.steps.fatal
 
@@ -152,6 +152,7 @@ def _under_way(hold: Hold, name: str, *, is_sleep: bool) -> Iterator[None]:
 
 
 def _problem_of_place(hold: Hold) -> str:
+    """Say why the caller cannot wait where it is, or return ""."""
     place = place_of_caller()
     if hold.in_batch or (hold.adopted and setting(None, "BATCH_ITEM")):
         return "is in a batch, whose other items cannot wait with it: take such items one by one, as with board.work"
@@ -264,6 +265,7 @@ async def _all_rows(hold: Hold, name: str, page: Object) -> list[Object]:
 
 
 def _warn_of_marks(hold: Hold, results: WaitResults) -> None:
+    """Warn of results that are invalidated, or rest on a record that is."""
     marks = [mark for row in results.rows.values() if (mark := row.result_mark)]
     for mark in marks[:MAX_MARK_WARNINGS]:
         if mark.invalidated:

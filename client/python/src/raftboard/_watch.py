@@ -19,16 +19,16 @@ POLL_TIME = 20.0
 
 
 def _with_keys_below(pattern: str) -> list[str]:
-    """A colon names something other than a key."""
+    """Add the pattern of the keys below a plain name. A name with a colon, such as msg:17, is no key."""
     if not re.fullmatch(r"[^/*:][^*:]*", pattern):
         return [pattern]
     return [f"{pattern}**"] if pattern.endswith("/") else [pattern, f"{pattern}/**"]
 
 
 class AsyncWatch:
-    """An iterator over events. It holds no connection between steps, so it needs no closing.
+    """An iterator over events. It holds no connection between events, so it needs no closing.
 
-    A watch of the present begins at its first step. Await the watch to make it begin at once.
+    Without a revision or a cursor, it begins when you ask for the first event. Await the watch to begin at once.
     """
 
     def __init__(self, client: Client, query: Object, start: Object, timeout: float | None) -> None:

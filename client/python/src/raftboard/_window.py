@@ -1,4 +1,7 @@
-"""Bounds the bytes in flight, so that a thin link finishes one transfer after another and has room for renewals."""
+"""Limits the bytes of large requests and answers that are in flight at once.
+
+A slow link then finishes one transfer after another, and has room left for the renewals of leases.
+"""
 
 import asyncio
 import math
@@ -13,12 +16,17 @@ FIRST_GUESS = 128 << 10
 
 
 class Window:
-    """It expects each answer to be as large as the recent ones of its kind. The kind "" has only small answers."""
+    """Admits requests by their weight, which is their size plus the expected size of the answer.
+
+    It expects an answer to be as large as the recent ones of the same `Request.kind`. The kind "" has only small
+    answers. Small requests weigh nothing, and never wait.
+    """
 
     def __init__(self) -> None:
         self._expected: dict[str, int] = {"": 0}
         self._line: deque[tuple[str, int, asyncio.Future[int]]] = deque()
         self._used = 0
+        # The bytes that the link has lately carried, which decay over TRANSIT_TIME, and when that was computed.
         self._carried = self._carried_at = 0.0
 
     @property
@@ -41,6 +49,7 @@ class Window:
             raise
 
     def note(self, kind: str, sent: int, received: int, took: float) -> None:
+        """Learn from a finished request how large its kind's answers are, and how much the link carries."""
         if kind:
             self._expected[kind] = max(received, self._expected.get(kind, 0) * 3 // 4)
         # The early bytes of a slow transfer are old by now. Counted as new, transfers that end together would

@@ -1,4 +1,8 @@
-"""The worker loop."""
+"""The worker behind `work`, which claims items, runs their jobs and ends their leases.
+
+A worker has one *slot* for each job that may run at once. A slot works in *series*: it claims an item, and each
+completion claims the next one in the same request, until one brings none.
+"""
 
 import asyncio
 import concurrent.futures
@@ -55,10 +59,12 @@ from ._work_options import WorkOptions
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
-MAX_SLOTS = 65_536  # That the board tells apart.
+MAX_SLOTS = 65_536  # The board tells only so many apart.
 WARN_AT_ATTEMPT = 3
 DEFAULT_ATTEMPTS = 3
-WITHOUT_STORE_DELAY = 10.0  # It lets the other items pass, and hardly holds up a new run that has a store.
+# The delay of an item with files while the cluster has no store. It lets the other items pass, and hardly holds up a
+# new run that has a store.
+WITHOUT_STORE_DELAY = 10.0
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 C = TypeVar("C", bound=Claim)
@@ -112,7 +118,7 @@ class BaseWorker(ABC, Generic[C]):
         self._files = WorkerFiles(FileCache(), self.options.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
         self._idle = IdleWait(self._session, self.pattern)
-        self._offer_limit_at = 0.0
+        self._offer_limit_at = 0.0  # Until then, claims leave out max_attempts, which the cluster has refused.
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
@@ -122,7 +128,8 @@ class BaseWorker(ABC, Generic[C]):
         )
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
-        self._idle_wait = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
+        # A board allows only so many waits, so one idle slot takes this and waits for all.
+        self._idle_wait = asyncio.Lock()
 
     @property
     def _stopping(self) -> bool:
@@ -215,8 +222,8 @@ class BaseWorker(ABC, Generic[C]):
         return self._give_all_back(StopWork("the worker got SIGTERM, and gave the item back"))
 
     async def _give_all_back(self, cause: BaseException) -> None:
-        """The slots cannot do it, because their jobs may never return."""
-        async with self._idle_wait:  # The idle slots leave the line first, or they would be granted these items.
+        """Give back the items of all slots. The slots cannot do it themselves, because their jobs may never return."""
+        async with self._idle_wait:  # The idle slots stop waiting first, or they would be granted these items.
             idle = [claim for claim in self._claims.copy() if not claim.holds]
             await asyncio.gather(*(claim.close(cause) for claim in idle))
             await asyncio.gather(*(claim.abandon(cause) for claim in self._claims.copy()))
@@ -319,6 +326,7 @@ class BaseWorker(ABC, Generic[C]):
 
     @contextmanager
     def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
+        """Wrap one call of the function. Afterwards, clean up after its leases and count how each has ended."""
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
             hold.workspace.worker = self._files
@@ -350,7 +358,11 @@ class BaseWorker(ABC, Generic[C]):
                 self._counts.update(map(counted_as, holds))
 
     def _claims_with_completion(self, claim: Claim) -> bool:
-        """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
+        """Whether a completion should also claim the next item.
+
+        It does not after a job has acted as an agent, because the next job needs a new loop on the board. Nor does it
+        once it is time to offer max_attempts again, which only a new series can do.
+        """
         if self._stopping or claim.was_agent:
             return False
         must_offer_limit_again = self._offers_limit and not claim.body["max_attempts"]
@@ -363,11 +375,12 @@ class BaseWorker(ABC, Generic[C]):
             async with self._idle_wait:
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
-        if claim.slot and claim.pauses_slot:  # It pauses without the turn, which a healthier slot needs.
+        if claim.slot and claim.pauses_slot:  # It pauses outside the lock, which a healthier slot needs.
             await self._presence.log_reason_for_waiting(claim.answer, claim.slot.number)
             await first(claim.pause(), self._until_stopped())
 
     async def _until_stopped(self) -> None:
+        """Return when the worker stops. With `until_empty`, count the queue meanwhile, and stop when it is empty."""
         count_at = 0.0
         while not self._stopping:
             await asyncio.sleep(STOP_POLL)
@@ -401,6 +414,7 @@ class BaseWorker(ABC, Generic[C]):
             self._error = self._error or stuck_error(self.pattern, queue)
 
     def _stop_if_rest_lacks_store(self, queue: Queue) -> None:
+        """Stop with an error if only items are left whose files need a store, which the cluster lacks."""
         set_aside = self._lacking_store.copy()
         unblocked = sum(queue.counts[status] for status in ("ready", "delayed", "held")) - queue.for_others
         if set_aside and unblocked <= len(set_aside) + stranded_in(queue) and not queue.open:
@@ -410,7 +424,10 @@ class BaseWorker(ABC, Generic[C]):
             self._error = self._error or StuckWithoutStore(queue.json | problem | {"message": message})
 
     async def _end_without_job(self, lease: AsyncLease) -> bool:
-        """End an attempt whose job need not run, or must not because its budget is spent. Say whether it has ended."""
+        """End the attempt if its job need not run, or must not because its budget is spent.
+
+        Return whether it has ended.
+        """
         if await self._store_kept_output(lease):
             return True
         if not lease._held.grant.get("finish_only"):
@@ -448,6 +465,7 @@ class BaseWorker(ABC, Generic[C]):
 
     @asynccontextmanager
     async def _storing_failed(self, holds: Sequence[Hold]) -> AsyncIterator[None]:
+        """After the block, store the output directories of failed jobs if `keep_failed` asks for that."""
         loss = None
         try:
             yield
@@ -460,6 +478,7 @@ class BaseWorker(ABC, Generic[C]):
             raise loss
 
     async def _deliver(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
+        """Complete the item with the job's result. If that cannot be stored, fail or postpone the attempt instead."""
         try:
             if not lease._held.ended:
                 with lease._held.handing_in():
@@ -522,7 +541,10 @@ class BaseWorker(ABC, Generic[C]):
                 await lease._finish(release_for(lease._held.attempt_log, cause, delay), "postponed")
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
-        """A `shared` error has ended a whole batch, so it does not show that this item is hopeless."""
+        """Fail the attempt.
+
+        A `shared` error has ended a whole batch, so it does not show that this item is hopeless.
+        """
         lease.check()
         if lease._held.ended and is_clean_exit(error):
             return

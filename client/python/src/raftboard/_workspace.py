@@ -37,7 +37,10 @@ class WorkerFiles:
 
 
 def _change_in_tree() -> str:
-    """Under `work --git`, only the worker's program can tell the job's changes from those that it began with."""
+    """Name a file that the job has changed under `work --git`, or return "".
+
+    Only the worker's program can tell the job's changes from those that it began with.
+    """
     if not (program := os.environ.get("RAFTBOARD_TREE_CHECK")):
         return ""
     check = subprocess.run([program, "tree-changes"], stdin=subprocess.DEVNULL, capture_output=True, check=False)
@@ -54,12 +57,14 @@ class Workspace:
         self.sent = False  # An upload of outputs has begun.
         self.moved_files = False
         self.worker: WorkerFiles | None = None
-        self.unstored: tuple[KeptOutput, Object] | None = None  # Where the outputs go in the end, and their completion.
-        self.inherited = self.left_to_worker = False
+        # Set if the outputs could not be stored: where they will be kept, and the completion that goes with them.
+        self.unstored: tuple[KeptOutput, Object] | None = None
+        self.inherited = False  # The directories are those of `raftboard work`.
+        self.left_to_worker = False  # That command is to store the outputs and complete the item.
         self.shared_patience: Patience | None = None
         self._key, self.began = key, now()
         self._root: Path | None = None
-        self._maker = 0
+        self._maker = 0  # The id of the process that has made the directories.
         self._removed = False
         self._lock = threading.Lock()
 

@@ -184,6 +184,7 @@ class RaftboardStore(BaseStore):
 
 
 async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits | None:
+    """Search the values of items, or return None if the node cannot rank."""
     query: Object = {"pattern": pattern, "limit": limit, "offset": offset}
     try:
         with _features.RANKED_SEARCH.required(), _features.SEARCH_IN_MEMBER.unless_missing():
@@ -292,7 +293,7 @@ def _compare(value: Any, name: str, operand: Any) -> bool:
 
 
 def _value_of(entry: Entry) -> Any:
-    """LangGraph's items have no place for a mark, so it goes to the log."""
+    """Return the stored item. LangGraph has no field to say that it was invalidated, so that goes to the log."""
     if entry.invalidated or entry.rests_on_invalidated:
         log.warning("%s@%d is invalidated, or rests on a record that is", entry.key, entry.version)
     return entry.value
