@@ -75,9 +75,7 @@ class AttemptLog:
         self._pending_cause = ""  # It goes into the progress if the board turns out to keep no output.
         self._log_owner: AttemptLog | None = None  # In a batch, one item has the log and the progress of all.
         # The other items of the batch. Once this log has content, their reports point to it.
-        self._unannounced_sharers: Sequence[
-            AttemptLog
-        ] = ()  # They name this one as their carrier once it has something to show.
+        self._unannounced_sharers: Sequence[AttemptLog] = ()
 
     @cached_property
     def logger(self) -> logging.Logger:

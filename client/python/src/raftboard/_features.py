@@ -2,7 +2,7 @@
 
 Release 0.N.0 brought feature level N. A node of an earlier release refuses a route or a field as unknown. A node that
 is new enough refuses with the code not_active while the cluster runs at a lower level, as during an upgrade. No other
-module interprets these refusals: each asks a row of the table below.
+module interprets these refusals: each asks this one, mostly through a row of the table below.
 """
 
 from collections.abc import Callable, Iterator

@@ -199,9 +199,8 @@ class ItemGrant(Grant):
         Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
         Report what a call has cost with `add` instead. A number or a dict in place of the text is shown as text.
         """
-        if isinstance(text, Mapping) and self._held.steps.is_first_time(
-            (set_totals, "")
-        ):  # It may hold costs for a budget.
+        # A dict may hold costs that the caller means to count against a budget.
+        if isinstance(text, Mapping) and self._held.steps.is_first_time((set_totals, "")):
             self._held.warn("progress shows a dict only as text: to count, write lease.progress(pages=3)")
         set_totals(self._held, None if text is None else str(text), counts)
 

@@ -29,10 +29,8 @@ def release_later(
 
 def release_for(attempt_log: AttemptLog, cause: BaseException, delay: float) -> Request:
     if limit := disk_limit_of(cause):
-        reason = attempt_log.line(str(cause))
-        return post(
-            f"claims/{attempt_log.handle}/release", retry_after_ms=millis(delay), disk_limit=limit, reason=reason
-        )
+        path, reason = f"claims/{attempt_log.handle}/release", attempt_log.line(str(cause))
+        return post(path, retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
     pause = pause_of(cause)
     return release_later(attempt_log, None if delay == pause else delay, pause, why_postponed(cause))
 

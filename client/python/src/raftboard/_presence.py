@@ -92,7 +92,10 @@ class Presence:
                     self._worker_loop = await self.open_loop(self._process["worker_id"])
 
     async def end_loop(self, loop: str) -> None:
-        """Close a slot's loop. The worker's own is opened first, since the board forgets its failures with its last."""
+        """Close a slot's loop.
+
+        The worker's own loop is opened first, because the board forgets a worker's failures when its last loop ends.
+        """
         with suppress(Error):  # The loop then ends by itself.
             self._worker_loop = self._worker_loop or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))

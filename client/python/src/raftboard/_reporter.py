@@ -80,9 +80,7 @@ class Reporter:
     async def flush_counts(self) -> None:
         """Wait for the regular reports to deliver the counts of ended attempts, because budgets rest on them."""
         deadline = now() + LAST_COUNTS_TIME
-        while any(
-            attempt_log.has_unsent_counts and attempt_log.closed_at < math.inf for attempt_log in self._pending.copy()
-        ):
+        while any(each.has_unsent_counts and each.closed_at < math.inf for each in self._pending.copy()):
             if now() > deadline:
                 return log.warning("the counts of some attempts have not reached the board, so its sums may lack them")
             await asyncio.sleep(0.1)
@@ -91,9 +89,7 @@ class Reporter:
         """Make the reports that go with a request which ends these attempts."""
         if now() - self._unsupported_at < TRY_AGAIN_AFTER:
             return []
-        return self._make_reports(
-            [attempt_log for attempt_log in attempt_logs if attempt_log.has_last_report], MOST_BYTES, ending=True
-        )
+        return self._make_reports([each for each in attempt_logs if each.has_last_report], MOST_BYTES, ending=True)
 
     @property
     def has_old_node(self) -> bool:
@@ -105,9 +101,9 @@ class Reporter:
 
     def drop_rising(self, reports: Iterable[Report], refusal: Error) -> bool:
         """Make reports fit for the older node that has refused them, and return whether that has changed any."""
-        newer = [
-            report for report in reports if "rising" in report.json and _features.RISING_COUNTS.is_missing(refusal)
-        ]
+        if not _features.RISING_COUNTS.is_missing(refusal):
+            return False
+        newer = [report for report in reports if "rising" in report.json]
         for report in newer:
             del report.json["rising"]
             self.note_old_node()

@@ -123,9 +123,8 @@ class BaseWorker(ABC, Generic[C]):
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
-        self._needs_schema = bool(self.options.retry_for) or (
-            self._max_attempts is None and self._session.config.strict
-        )
+        needs_default_limit = self._max_attempts is None and self._session.config.strict
+        self._needs_schema = bool(self.options.retry_for) or needs_default_limit
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
         # A board allows only so many waits, so one idle slot takes this and waits for all.
