@@ -1,4 +1,7 @@
-"""Lets the board itself add amounts, for a process that shares a lease and cannot know the attempt's totals."""
+"""Sends the amounts of `lease.add` to the board one by one, and lets the board sum them up.
+
+A lease that came from another process needs this, because its new holder cannot know the attempt's totals.
+"""
 
 import asyncio
 import threading
@@ -6,10 +9,12 @@ from collections.abc import Mapping
 from concurrent.futures import Future
 from dataclasses import replace
 
+from . import _features
 from ._engine import backoff, linger, log
-from ._errors import Error, NotDone, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import Error, NotDone, RateLimited, Unavailable, UnknownOutcome
 from ._records import Object
-from ._session import Session, post
+from ._request import post
+from ._session import Session
 from ._totals import Totals
 
 
@@ -25,7 +30,7 @@ class BoardAdditions:
 
     def add(self, amounts: Mapping[str, float]) -> None:
         with self._lock:
-            has_delivery = bool(self._unsent.values)
+            has_delivery = bool(self._unsent.values)  # A delivery that has yet to begin takes these amounts too.
             self._unsent = self._unsent.plus(amounts).checked()
             if amounts and not has_delivery:
                 self._last_delivery = self._session.clean_up(self._deliver())
@@ -43,7 +48,7 @@ class BoardAdditions:
             with self._lock:
                 amounts, self._unsent = self._unsent.values, Totals()
             try:
-                with needs_new_node("0.6.0", "feature level 6"):
+                with _features.ADDED_COUNTS.required():
                     await self._send(amounts)
             except Error as error:  # Failing the job would only make it pay again.
                 log.warning("the sums of %s lack %s, which the board refused: %s", self._grant["key"], amounts, error)

@@ -5,13 +5,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ._errors import Error, NotFound, is_unknown_to_node
+from . import _features
+from ._errors import Error, NotFound
 from ._inbox import _Attempt, _job
 from ._jobagent import separate_job
 from ._lease import ItemGrant
 from ._records import Object, Result, SharedFile, encode
+from ._request import Request, get, post
 from ._search import SearchCalls
-from ._session import Request, get, post
 
 LONGEST_TOOL_WAIT = 3600.0
 
@@ -25,7 +26,7 @@ class AgentCalls(SearchCalls):
         about: str | None = None,
         lease: _Attempt | None = None,
     ) -> str:
-        """Return what others wrote, as fenced text that fits a budget of tokens.
+        """Return what others wrote, as quoted text that fits within `limit_tokens`.
 
         With `about`, the pins are followed by what matches those words, the best first, and patterns are optional.
         With a `lease`, in a worker's job and under `raftboard work`, the other jobs of your name count as others.
@@ -39,7 +40,7 @@ class AgentCalls(SearchCalls):
         try:
             return await read(job)
         except Error as error:
-            if not job or not (is_unknown_to_node(error) or error.code == "not_active"):
+            if not job or not _features.JOB_VIEWS.is_missing(error):
                 raise
         return await read({"mine": True})  # A node before 0.5.0 cannot tell jobs apart.
 
@@ -102,7 +103,7 @@ class AgentCalls(SearchCalls):
     async def read_file(self, path: str) -> SharedFile | None:
         """Read a shared file by its path or id, or an earlier version as "f-3@2". A missing file gives None.
 
-        The text is plain, without the fence for a model. Reading the current version counts as a view.
+        The text is plain, without the quoting for a model. Reading the current version counts as a view.
         """
         try:
             answer = await self._send_as_agent(Request("GET", f"files/{path.lstrip('/')}"))
@@ -141,6 +142,7 @@ class AgentCalls(SearchCalls):
         return await self._observe(Request("POST", f"tools/{name}", encode(dict(arguments)), wait=wait), lease)
 
     async def _send_as_agent(self, request: Request, lease: ItemGrant | None = None) -> Object:
+        """Send a request as the agent of the caller's job if that has one, and otherwise as the client's agent."""
         hold = separate_job(self._session) if lease is None else lease._held
         if hold and hold.session is self._session and (agent := hold.agent):
             return await self._run(agent.send(request))
@@ -149,6 +151,7 @@ class AgentCalls(SearchCalls):
         return await self._send(replace(request, as_agent=True))
 
     async def _observe(self, request: Request, lease: ItemGrant | None) -> str:
+        """Return a tool's text for the model. A refusal that has such a text is not raised."""
         try:
             return str((await self._send_as_agent(request, lease))["text"])
         except Error as error:

@@ -9,9 +9,9 @@ from ._batchworker import BatchJob, BatchWorker, one_for_each, returned_for
 from ._block import claim_block
 from ._causes import Permanent, StopWork
 from ._errors import Error, LeaseLost, refusal
-from ._holding import writes_under
+from ._job_context import writes_under
+from ._job_stopping import run_until_halted
 from ._jobfiles import share_patience, store_outputs
-from ._jobs import run_until_halted
 from ._lease import AsyncLease, ItemGrant
 from ._queue import QueueCalls
 from ._queue_names import queue_pattern
@@ -20,7 +20,8 @@ from ._refusals import checked, checked_grant, refused
 from ._step_ending import outcomes_after_steps
 from ._summary import WorkSummary
 from ._unseen import NoLeases
-from ._worker import Flag, some
+from ._work_options import Flag, WorkOptions
+from ._worker import name_some
 
 
 class BatchCalls(QueueCalls):
@@ -97,11 +98,11 @@ class BatchCalls(QueueCalls):
         rows = await self._run(finish_each(self._session, endings))
         if not_json:
             first = not_json[min(not_json)]
-            first.add_note(f"Convert the result of {some(not_json)} to JSON. The other results were sent.")
+            first.add_note(f"Convert the result of {name_some(not_json)} to JSON. The other results were sent.")
             raise first
         if not_stored:
             first = not_stored[min(not_stored)]
-            first.add_note(f"The files of {some(not_stored)} were not stored. The other results were sent.")
+            first.add_note(f"The files of {name_some(not_stored)} were not stored. The other results were sent.")
             raise first
         for position, row in lost.items():
             rows.insert(position, row)
@@ -109,7 +110,7 @@ class BatchCalls(QueueCalls):
         if unfinished and self._raises:
             problem = unfinished[min(unfinished)] | {"results": rows}
             first = refusal(problem) if "code" in problem else refused(problem)
-            first.add_note(f"The board has refused {some(unfinished)}. The other results were stored.")
+            first.add_note(f"The board has refused {name_some(unfinished)}. The other results were stored.")
             raise first
         return [checked({"outcome": row.get("code"), **row}, strict=False) for row in rows]
 
@@ -145,6 +146,7 @@ class BatchCalls(QueueCalls):
 
         The job is stopped after `time_limit` seconds, or once all its items are cancelled.
         """
+        options = WorkOptions.from_arguments(locals())
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(leases)
@@ -152,9 +154,8 @@ class BatchCalls(QueueCalls):
                 raise StopWork(
                     "AsyncBoard.work_batch needs an async function: use Board, from connect(), for a plain one"
                 )
-            with leases[0]._held.journal.capturing(capture_output):
+            with leases[0]._held.attempt_log.capturing(capture_output):
                 return returned_for(leases, await run_until_halted(results, BatchJob(leases)))
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self, pattern, *options, drain_timeout, retry_for, call, size)
-        return await worker.run(concurrency)
+        worker = BatchWorker(self, pattern, options, call, size)
+        return await worker.run()

@@ -6,21 +6,22 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
+from . import _features
 from ._causes import StopWork, postponement
 from ._claiming import Claim
 from ._engine import now
-from ._errors import Error, LeaseLost, RateLimited, Unavailable, is_unknown_to_node, needs_new_node, refusal
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, refusal
 from ._holding import Hold, failure_request
+from ._last_reports import send_with_reports
 from ._postponing import release_for
 from ._records import Object, decode, encode
-from ._riding import send_with_reports
-from ._session import MAX_BODY_BYTES, Request, Session, post
+from ._request import Request, post
+from ._session import MAX_BODY_BYTES, Session
 
 MAX_BATCH = 256
 FINISH = "claims/finish"
-BATCH_FIELDS = ("count", "retries_alone")
 ITEM_OVERHEAD = 512  # Bytes for a handle and the names around it.
-RENEWALS_MEET_IN = 0.01
+RENEWALS_MEET_IN = 0.01  # For so many seconds, a heartbeat waits for others to share its request.
 
 
 def check_size(name: str, size: int) -> None:
@@ -30,7 +31,7 @@ def check_size(name: str, size: int) -> None:
 
 @dataclass(frozen=True)
 class Ending:
-    """One item of a batch: the request that would end its lease alone, and the count of WorkSummary for that."""
+    """How one item of a batch ends. `request` would end its lease alone, and `how` names its count in WorkSummary."""
 
     hold: Hold
     request: Request
@@ -54,7 +55,7 @@ class Ending:
         if isinstance(outcome, StopWork):
             return cls.giving_back(hold)
         if (delay := postponement(outcome)) is not None:
-            return cls(hold, release_for(hold.journal, outcome, delay), "postponed")
+            return cls(hold, release_for(hold.attempt_log, outcome, delay), "postponed")
         request = failure_request(hold, outcome, None if park else retry_after, park, hold.kind_of(outcome))
         return cls(hold, request, "failed")
 
@@ -92,16 +93,19 @@ def _joined(endings: Sequence[Ending], bodies: Sequence[bytes]) -> bytes:
 
 
 async def send_endings(session: Session, endings: Sequence[Ending], request: Request) -> Object:
-    """Send a finish_request, and note which leases it ends. The answer is empty if they have to go one by one."""
+    """Send a finish_request, and note which leases it ends.
+
+    The answer is empty if the request is too large or the cluster too old. The caller then ends the leases one by one.
+    """
     for ending in endings:
         await ending.hold.flush_additions()
     for ending in endings:
         ending.hold.ending = True
     try:
-        bodies = [(ending.hold.journal, ending.request.body) for ending in endings]
+        bodies = [(ending.hold.attempt_log, ending.request.body) for ending in endings]
         answer = await send_with_reports(session, request, bodies, partial(_joined, endings))
     except Error as error:
-        if is_unknown_to_node(error) or error.code in ("too_large", "not_active"):
+        if _features.BATCH_ENDINGS.is_missing(error) or error.code == "too_large":
             return {}
         raise
     finally:
@@ -129,7 +133,7 @@ async def finish_each(session: Session, endings: Sequence[Ending]) -> list[Objec
 
 async def _finish_alone(ending: Ending) -> Object:
     try:
-        with needs_new_node():
+        with _features.POSTPONING.required():
             return await ending.hold.finish(ending.request, ending.how)
     except (Unavailable, RateLimited):
         raise
@@ -157,7 +161,7 @@ class SharedRenewals:
         try:
             row = (await asyncio.shield(self._round))[handle]
         except Error as error:
-            if not is_unknown_to_node(error):
+            if not _features.BATCHES.is_missing(error):
                 raise
             return await self._session.send(heartbeat)
         if "code" in row:
@@ -179,7 +183,7 @@ class BatchClaim(Claim):
     def __init__(self, session: Session, count: int, **body: object) -> None:
         super().__init__(session, count=count, **body)
         self._count = count
-        self._old_node = False
+        self._old_node = False  # The node grants only one item for each request.
         self._granted_to: str | None = None  # The loop of the last grant.
         self._endings: Sequence[Ending] = ()
 
@@ -188,7 +192,10 @@ class BatchClaim(Claim):
         await self._fill()
 
     async def again(self) -> None:
-        """Claim what is ready once `holds` is empty. A new loop for each batch would use up the board's loops."""
+        """Claim the next batch once `holds` is empty.
+
+        It reuses the loop, since a board allows only so many of those.
+        """
         try:
             await self._add(post(self.route, **self.body, loop=self._granted_to))
         except Error as error:
@@ -197,6 +204,7 @@ class BatchClaim(Claim):
         await self._fill()
 
     async def _fill(self) -> None:
+        """At a node without batches, claim further items one by one until the batch is full."""
         while self._old_node and self.answer["outcome"] == "ok" and 0 < len(self.holds) < self._count:
             if self.body.get("retries_alone") and self.holds[-1].grant["attempt"] > 1:
                 return
@@ -239,11 +247,10 @@ class BatchClaim(Claim):
         try:
             self.answer = await self.session.send(request)
         except Error as error:
-            if not is_unknown_to_node(error):
+            if not _features.BATCHES.is_missing(error):
                 raise
             self._old_node = True
-            body = {name: value for name, value in decode(request.body).items() if name not in BATCH_FIELDS}
-            self.answer = await self.session.send(replace(request, path=Claim.route, body=encode(body)))
+            self.answer = await self.session.send(_features.as_single_claim(request))
         if self.answer["outcome"] == "ok":
             self._granted_to = self.answer.get("loop")
         return self.answer

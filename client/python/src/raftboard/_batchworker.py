@@ -20,14 +20,15 @@ from ._causes import (
 from ._claiming import ChainedClaim, Claim
 from ._engine import log, now
 from ._errors import Error, LeaseLost, Unavailable, UnknownOutcome
-from ._holding import Hold, warn_of_inputs, writes_under
+from ._holding import Hold, warn_of_inputs
+from ._job_context import writes_under
 from ._jobagent import as_agent
 from ._jobfiles import excusing_full_disk, share_patience
 from ._lease import AsyncLease
 from ._records import Object
 from ._retrying import outlook
 from ._step_ending import finishing_steps, outcomes_after_steps
-from ._worker import BaseWorker, logging_cause, passes, some
+from ._worker import BaseWorker, is_transient, logging_cause, name_some
 
 
 class BatchJob:
@@ -36,7 +37,7 @@ class BatchJob:
     def __init__(self, leases: Sequence[AsyncLease]) -> None:
         self._holds = [lease._held for lease in leases]
         self.session = self._holds[0].session
-        self.name = some(lease.key for lease in leases)
+        self.name = name_some(lease.key for lease in leases)
         self.limit_at = max(hold.limit_at for hold in self._holds)
         self.halted: Future[None] = Future()
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
@@ -67,9 +68,13 @@ def one_for_each(results: object, count: int) -> list[Any]:
     return listed
 
 
+def _is_over(lease: AsyncLease) -> bool:
+    return bool(lease._held.ended or lease._held.ended_elsewhere or lease.lost)
+
+
 def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
     """Like one_for_each, but a function that has ended every lease itself need not return anything."""
-    if results is None and all(lease._held.ended or lease._held.ended_elsewhere or lease.lost for lease in leases):
+    if results is None and all(map(_is_over, leases)):
         results = [None] * len(leases)
     if isinstance(results, Iterator):  # What a generator raises is a failure of the job, and not of its results.
         results = list(results)
@@ -82,21 +87,24 @@ def returned_for(leases: Sequence[AsyncLease], results: object) -> list[Any]:
 
 
 def next_call(holds: Sequence[Hold]) -> list[Hold]:
-    """Choose the items on their first attempt, or else one other, since that may end every batch that has it.
+    """Choose the items for the next call of the function: all that are on their first attempt, or else a single one.
 
-    Below feature level 3 a claim can end with a retried item. That one then waits here, because giving it back
-    would send it to the end of the queue.
+    A retried item runs alone, because it may be the one that makes the function fail. Below feature level 3 a claim can
+    end with a retried item. That item then waits here, because giving it back would send it to the end of the queue.
     """
     living = [hold for hold in holds if not hold.loss()]
     return [hold for hold in living if hold.grant["attempt"] <= 1] or living[:1]
 
 
+def _lacks_result(hold: Hold, outcome: Any) -> bool:
+    if hold.ended:
+        return hold.ended != "done"
+    return hold.loss() is not None or isinstance(outcome, BaseException)
+
+
 def keep_log_for_failures(holds: Sequence[Hold], outcomes: Sequence[Any]) -> None:
-    failed = [
-        hold.journal
-        for hold, outcome in zip(holds, outcomes, strict=True)
-        if hold.ended != "done" and (hold.ended or hold.loss() or isinstance(outcome, BaseException))
-    ]
+    """Move the batch's one log to an item that has no result, because the done items may be purged much earlier."""
+    failed = [hold.attempt_log for hold, outcome in zip(holds, outcomes, strict=True) if _lacks_result(hold, outcome)]
     if failed:
         failed[0].take_over(failed[1:])
 
@@ -114,8 +122,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
         return BatchClaim(self.client._session, self.size, retries_alone=True, **body)
 
     async def _acquire(self, claim: Claim) -> None:
-        """Let a slot that waits in line fill its batch first. Under a running limit, each would get a part."""
-        async with self._turn:
+        """Let the slot that already waits fill its batch first. Under a running limit, each would get only a part."""
+        async with self._idle_wait:
             pass
         await super()._acquire(claim)
 
@@ -128,17 +136,17 @@ class BatchWorker(BaseWorker[BatchClaim]):
                         await self._attempt(claim, ready)
             claim.holds = [hold for hold in claim.holds if hold not in holds or hold.given_up]
             # Items that were claimed along with the results would use up their time while a result waits for room.
-            if not claim.holds and self._chains(claim) and not self._turn.locked():
+            if not claim.holds and self._claims_with_completion(claim) and not self._idle_wait.locked():
                 await self.client._run(claim.again())
 
     async def _fetch_inputs(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> Sequence[AsyncLease]:
         """End the attempts whose output was kept or whose files do not come, and return the others."""
         failed: dict[AsyncLease, Exception] = {}
-        late_at = now() + (leases[0]._held.limit_at - now()) / 10
+        late_at = now() + (leases[0]._held.limit_at - now()) / 10  # A tenth of the time limit.
         claimed, patience = len(leases), leases[0]._held.workspace.patience()
         for lease in leases:
             lease._held.workspace.shared_patience = patience
-        leases = [lease for lease in leases if not await self._deliver_kept(lease)]
+        leases = [lease for lease in leases if not await self._end_without_job(lease)]
         for lease in leases:
             lease._held.workspace.shared_patience = None
         outage = None  # The batch waits for a store only once.
@@ -153,17 +161,17 @@ class BatchWorker(BaseWorker[BatchClaim]):
                 failed[lease], outage = error, error if isinstance(error, Unavailable) else None
                 if lease._held.workspace.close():  # The others may need the room.
                     await self.client._run.compute(lease._held.remove_workspace)
-        if (failed or len(leases) < claimed) and now() > late_at:  # The others do better in a new batch.
+        if (failed or len(leases) < claimed) and now() > late_at:  # The rest get their full time in a new batch.
             failed = dict.fromkeys(leases, RetryAfter(0, "the files of another item took the batch's time")) | failed
         if failed:
             await self._finish(claim, list(failed), list(failed.values()), shared=False)
         return tuple(lease for lease in leases if lease not in failed)
 
     async def _attempt(self, claim: BatchClaim, leases: Sequence[AsyncLease]) -> None:
-        fatal: BaseException | None = None
+        fatal: BaseException | None = None  # An error that stops the whole worker.
         shared = False  # The call has failed as a whole, so no single item is to blame.
         holds = [lease._held for lease in leases]
-        holds[0].journal.carry([hold.journal for hold in holds[1:]])
+        holds[0].attempt_log.share_with([hold.attempt_log for hold in holds[1:]])
         try:
             warn_of_inputs(holds)
             with writes_under(holds), logging_cause(holds[0]), excusing_full_disk(holds), as_agent(claim, holds):
@@ -171,8 +179,8 @@ class BatchWorker(BaseWorker[BatchClaim]):
                     outcomes = await outcomes_after_steps(holds, await self.function(leases), self.client._run)
             for hold, outcome in zip(holds, outcomes, strict=True):
                 if isinstance(outcome, BaseException):
-                    hold.journal.write_cause(outcome, f"{hold.name}: ")
-                    hold.keep_cause(outcome)
+                    hold.attempt_log.write_cause(outcome, f"{hold.name}: ")
+                    hold.remember_cause(outcome)
             fatal = next((outcome for outcome in outcomes if isinstance(outcome, StopWork)), None)
         except BaseException as error:
             if is_interruption(error) and not is_stray_cancellation(error):
@@ -187,7 +195,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
         try:
             await self._finish(claim, leases, outcomes, shared)
         except Error as error:
-            keys = some(
+            keys = name_some(
                 lease.key
                 for lease, outcome in zip(leases, outcomes, strict=True)
                 if not (lease._held.ended or isinstance(outcome, BaseException))
@@ -201,17 +209,23 @@ class BatchWorker(BaseWorker[BatchClaim]):
             raise fatal
 
     async def _finish(self, claim: BatchClaim, leases: Sequence[AsyncLease], outcomes: list[Any], shared: bool) -> None:
-        """Send what can go together. The rest, and what the board refuses, is treated as the single worker does."""
+        """End as many items as possible in one request.
+
+        End the others, and those that the board refuses, one by one.
+        """
         items = list(zip(leases, outcomes, strict=True))
         endings = []
         for lease, outcome in items:
             hold = lease._held
             if holds_up_files(outcome) or (hold.workspace.outputs and not isinstance(outcome, BaseException)):
                 continue  # Its files must not hold up the other results.
-            if not (hold.ended or hold.is_stopped or (lease.lost and isinstance(outcome, BaseException))):
-                with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
-                    park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
-                    endings.append(Ending.of(hold, outcome, retry_after=self.retry_after, park=park))
+            if hold.ended or hold.is_stopped:
+                continue
+            if lease.lost and isinstance(outcome, BaseException):
+                continue  # Only a result is still sent, because the board may take it after an outage.
+            with suppress(TypeError, ValueError, RecursionError):  # The result is not JSON.
+                park = self._is_last(lease) or hold.is_hopeless(outcome, shared)
+                endings.append(Ending.of(hold, outcome, retry_after=self.options.retry_after, park=park))
         errors: dict[Hold, Error] = {}  # The first is raised at the end, so that it costs no other item its result.
         for part in in_parts(endings):
             try:
@@ -243,7 +257,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
                     break  # Each further item would hold up the stop for a whole timeout.
             await self.client._run(lease._held.stop())
         if lost:
-            log.warning("the worker gives up %s: %s", some(lost), lost[min(lost)].message)
+            log.warning("the worker gives up %s: %s", name_some(lost), lost[min(lost)].message)
         return errors
 
     async def _send(self, claim: BatchClaim, endings: Sequence[Ending]) -> None:
@@ -253,7 +267,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
             try:
                 return await self.client._run(claim.finish(endings, request))
             except Error as error:
-                if not passes(error):
+                if not is_transient(error):
                     return  # Each item meets the refusal again when it is sent alone.
                 if all(ending.hold.final_loss() for ending in endings) or self._stopping:
                     raise
@@ -264,7 +278,7 @@ class BatchWorker(BaseWorker[BatchClaim]):
 
     def _report(self, failed: Sequence[tuple[AsyncLease, BaseException]], shared: bool) -> None:
         if shared and failed:
-            keys = some(lease.key for lease, _ in failed)
+            keys = name_some(lease.key for lease, _ in failed)
             lease, error = failed[0]
             self._failures.add(f"the batch of {keys} failed{outlook(lease._held, self.pattern)}", lease.key, error)
             return

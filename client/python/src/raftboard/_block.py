@@ -1,4 +1,7 @@
-"""The object that a `with` statement enters. It holds nothing itself, so testing its truth is a mistake."""
+"""The context manager that `claim` and `lock` return.
+
+It takes nothing until a `with` statement enters it, so it reports a program that tests its truth or never enters it.
+"""
 
 import warnings
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -15,15 +18,15 @@ F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 
 class Block(Guiding):
-    """The blocking and the asyncio form share their answers to a guess."""
+    """The base of the blocking and the asyncio form, so that both give the same advice for a wrong attribute."""
 
 
 class AsyncBlock(Block, Generic[T]):
     _is_async = True
-    _unused = False  # Wrong arguments end the constructor early.
+    _unused = False  # The default for `__del__`, in case wrong arguments end the constructor early.
 
-    def __init__(self, steps: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
-        self._manager, self._name, self._strict = asynccontextmanager(steps)(), name, strict
+    def __init__(self, generator: Callable[[], AsyncIterator[T]], name: str, strict: bool) -> None:
+        self._manager, self._name, self._strict = asynccontextmanager(generator)(), name, strict
         self._unused = True
 
     def __del__(self) -> None:
@@ -46,6 +49,7 @@ class AsyncBlock(Block, Generic[T]):
         return self.truth("async with")
 
     def truth(self, statement: str) -> bool:
+        """Report a test of the block's truth. `statement` is "with" or "async with"."""
         self._unused = False
         call = f"{self._name}(...)"
         message = f"{call} takes nothing until it is entered: write `{statement} ….{call} as held:`, and test `held`"
@@ -55,19 +59,19 @@ class AsyncBlock(Block, Generic[T]):
         return True
 
 
-def _blocks(steps: Callable[P, AsyncIterator[T]], name: str, strict: bool) -> Callable[P, AsyncBlock[T]]:
-    @wraps(steps)
+def _blocks(generator: Callable[P, AsyncIterator[T]], name: str, strict: bool) -> Callable[P, AsyncBlock[T]]:
+    @wraps(generator)
     def make(*args: P.args, **kwargs: P.kwargs) -> AsyncBlock[T]:
-        return AsyncBlock(lambda: steps(*args, **kwargs), name, strict)
+        return AsyncBlock(lambda: generator(*args, **kwargs), name, strict)
 
     return make
 
 
-def lock_block(steps: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+def lock_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
     """Like `asynccontextmanager`, but a test of the block's truth raises."""
-    return _blocks(steps, "lock", strict=True)
+    return _blocks(generator, "lock", strict=True)
 
 
-def claim_block(steps: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
-    """Like `lock_block`, but it only warns, because programs for earlier releases may tell a block from None so."""
-    return _blocks(steps, steps.__name__, strict=False)
+def claim_block(generator: Callable[P, AsyncIterator[T]]) -> Callable[P, AsyncBlock[T]]:
+    """Like `lock_block`, but it only warns, because older programs may write `if block:` to tell a block from None."""
+    return _blocks(generator, generator.__name__, strict=False)

@@ -12,7 +12,7 @@ from ._board import AsyncBoard
 from ._causes import StopWork
 from ._client import Client
 from ._engine import BlockingRunner, Coro, drive
-from ._jobs import JobThreads
+from ._job_stopping import JobThreads
 from ._lease import AsyncLease, AsyncLock, Grant, ItemGrant, PathGrant
 from ._phases import AsyncPhaseLock
 from ._records import Event
@@ -20,7 +20,8 @@ from ._step_running import Args, run_step
 from ._summary import WorkSummary
 from ._unseen import NoLeases, answer_of
 from ._watch import AsyncWatch
-from ._worker import Flag, Worker
+from ._work_options import Flag, WorkOptions
+from ._worker import Worker
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -28,6 +29,8 @@ U = TypeVar("U")
 
 
 def _adapt(method: Callable[Concatenate[Any, P], T], convert: Callable[[T], U]) -> Callable[Concatenate[Any, P], U]:
+    """Make a blocking method that calls an asyncio method on `self._async`, and converts what that returns."""
+
     @wraps(method)
     def adapted(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> U:
         return convert(method(self._async, *args, **kwargs))
@@ -49,13 +52,13 @@ def _enter(
     return _adapt(method, lambda manager: _Block(manager, convert))
 
 
-async def _awaited(step: Awaitable[T]) -> T:
-    return await step
+async def _awaited(awaitable: Awaitable[T]) -> T:
+    return await awaitable
 
 
 class _Iterator(Generic[T]):
-    def __init__(self, steps: AsyncIterator[T]) -> None:
-        self._steps = steps
+    def __init__(self, iterator: AsyncIterator[T]) -> None:
+        self._iterator = iterator
 
     def __iter__(self) -> Self:
         return self
@@ -65,7 +68,7 @@ class _Iterator(Generic[T]):
 
     def __next__(self) -> T:
         try:
-            return drive(_awaited(anext(self._steps)))
+            return drive(_awaited(anext(self._iterator)))
         except StopAsyncIteration:
             raise StopIteration from None
 
@@ -89,7 +92,7 @@ class _Block(Block, Generic[T, U]):
 
 
 class Watch(_Iterator[Event]):
-    """An iterator over events. It holds no connection between steps, so it needs no closing."""
+    """An iterator over events. It holds no connection between events, so it needs no closing."""
 
     def __init__(self, watch: AsyncWatch) -> None:
         super().__init__(drive(_awaited(watch)))
@@ -140,6 +143,12 @@ class PhaseLock(_BlockingGrant):
 
 def _leases(leases: list[AsyncLease]) -> list[Lease]:
     return leases if isinstance(leases, NoLeases) else [Lease(lease) for lease in leases]
+
+
+def _needs_own_thread(options: WorkOptions, interrupt: bool) -> bool:
+    """A job stays in the caller's thread if it can, so that it may use signals or that thread's SQLite connection."""
+    may_be_stopped = bool(options.time_limit) or interrupt or options.drain_timeout is not None
+    return options.concurrency > 1 or may_be_stopped
 
 
 class Board(Client):
@@ -287,12 +296,12 @@ class Board(Client):
         capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
+        options = WorkOptions.from_arguments(locals())
         threads = JobThreads(interrupt)
-        # A job that runs alone may use what belongs to the caller's thread, such as signals or an SQLite connection.
-        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt or drain_timeout is not None
+        in_own_thread = _needs_own_thread(options, interrupt)
 
         async def call(lease: AsyncLease) -> Any:
-            job = lease._held.journal.capturing(capture_output)(partial(function, Lease(lease)))
+            job = lease._held.attempt_log.capturing(capture_output)(partial(function, Lease(lease)))
             result = threads.run(job, lease._held) if in_own_thread else job()
             if inspect.iscoroutine(result):
                 result.close()
@@ -301,10 +310,9 @@ class Board(Client):
                 )
             return result
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = Worker(self._async, pattern, *options, drain_timeout, retry_for, call)
+        worker = Worker(self._async, pattern, options, call)
         with closing(threads):
-            return drive(worker.run(concurrency))
+            return drive(worker.run())
 
     work.__doc__ = AsyncBoard.work.__doc__
 
@@ -329,8 +337,9 @@ class Board(Client):
         capture_output: bool = False,
         interrupt: bool = False,
     ) -> WorkSummary:
+        options = WorkOptions.from_arguments(locals())
         threads = JobThreads(interrupt)
-        in_own_thread = concurrency > 1 or bool(time_limit) or interrupt or drain_timeout is not None
+        in_own_thread = _needs_own_thread(options, interrupt)
 
         def job(leases: Sequence[AsyncLease]) -> list[Any]:
             results = function(tuple(map(Lease, leases)))
@@ -342,12 +351,11 @@ class Board(Client):
             return returned_for(leases, results)  # A generator does its work only now.
 
         async def call(leases: Sequence[AsyncLease]) -> list[Any]:
-            run = leases[0]._held.journal.capturing(capture_output)(partial(job, leases))
+            run = leases[0]._held.attempt_log.capturing(capture_output)(partial(job, leases))
             return threads.run(run, BatchJob(leases)) if in_own_thread else run()
 
-        options = ttl, until_empty, max_attempts, retry_after, stop, time_limit, back_off_alone, ride_out, keep_failed
-        worker = BatchWorker(self._async, pattern, *options, drain_timeout, retry_for, call, size)
+        worker = BatchWorker(self._async, pattern, options, call, size)
         with closing(threads):
-            return drive(worker.run(concurrency))
+            return drive(worker.run())
 
     work_batch.__doc__ = AsyncBoard.work_batch.__doc__

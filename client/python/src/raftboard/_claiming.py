@@ -1,4 +1,8 @@
-"""Getting leases and giving them back on the engine, where a caller's cancellation cannot cut it short."""
+"""Gets leases and gives them back. This runs on the engine, where a caller's cancellation cannot cut it short.
+
+The board keeps leases and waits in a *loop*, which is one client's session on the board. Closing a loop ends all that
+is in it. A *slot* is one of a worker's parallel places for a job, and has a loop of its own.
+"""
 
 import asyncio
 import math
@@ -7,29 +11,25 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 
+from . import _features
 from ._additions import BoardAdditions
 from ._causes import is_clean_exit, is_interruption, is_suspension, postponement
 from ._engine import PARTING_TIME, Runner, backoff, engine, in_thread, linger, log, now
-from ._errors import (
-    Error,
-    LeaseLost,
-    RateLimited,
-    Unavailable,
-    UnknownOutcome,
-    needs_new_node,
-)
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold, failure_reason, is_posted, retry_delay, with_reason
 from ._postponing import release_for
 from ._presence import Slot
 from ._records import Object, millis
-from ._session import Request, Session, get, post
+from ._request import Request, get, post
+from ._session import Session
 from ._step_ending import ending_steps
 
 MAX_WAIT = 600.0  # Of one request.
 CLEANUP_TIME = 60.0
-MAX_PASSED_OVER_PAUSE = 2.0  # The reason may go away sooner than the board expects.
+# The longest pause of a worker that was passed over. The reason may go away sooner than the board expects.
+MAX_PASSED_OVER_PAUSE = 2.0
 
-# A claim does not wait on after these outcomes with these fields.
+# A claim stops waiting when its answer has one of these pairs of `outcome` and `field`.
 FINAL_ANSWERS = (
     ("not_ready", "cancelled"),
     ("not_ready", "assigned"),
@@ -39,7 +39,7 @@ FINAL_ANSWERS = (
     ("timeout", "slot_paused"),
 )
 
-# With these fields, a worker's claim does not wait in line although the queue has items.
+# With such a `field`, the board passes a worker over although the queue has items, and does not let it wait.
 PASSED_OVER = ("left_to_others", "backing_off", "riding_out")
 
 
@@ -54,20 +54,21 @@ class Claim:
         self.holds: list[Hold] = []
         self.delivered = False  # The user's code has got the leases, so the attempt counts.
         self._refused_release: LeaseLost | None = None
-        self._refused_delay: Error | None = None
-        self._asking: asyncio.Task[None] | None = None
+        self._refused_delay: Error | None = None  # The refusal of a cluster that is too old to postpone an item.
+        self._asking: asyncio.Task[None] | None = None  # The latest request that may be granted leases.
+        # A request whose outcome is unknown. Repeating it shows what it was granted.
         self._unanswered: Request | None = None
         self._loop = ""  # A loop that may have a wait, or a grant of which this client has not heard.
         self.slot: Slot | None = None  # Of the worker that claims.
         self.left_leases = False  # A lease that is no longer among `holds` may still be in the slot's loop.
         self.was_agent = False  # A job has acted in the slot's loop, so no other job may get that.
         self.needs_loop = False  # Closing the slot's loop could end an attempt, such as a detached one.
-        self._slot_loop = self.nonce = ""
+        self._slot_loop = self.nonce = ""  # The id of the slot's loop, and the name under which that was opened.
         self._closing = asyncio.Lock()  # A worker that is interrupted closes the claims of its other threads.
 
     @asynccontextmanager
     async def scope(self, run: Runner) -> AsyncIterator[None]:
-        """Give back what is left when the block ends. This alone runs in the caller's thread."""
+        """Give back what is left when the block ends. This is the only method that runs in the caller's thread."""
         cause: BaseException | None = None
         try:
             async with ending_steps(lambda: self.holds if self.delivered else (), run):
@@ -76,7 +77,7 @@ class Claim:
             cause = error
             if self.delivered and self.session.engine is engine():
                 for hold in self.holds:
-                    if not (hold.ended or hold.journal.to_stderr):
+                    if not (hold.ended or hold.attempt_log.to_stderr):
                         hold.log_cause(error)
             raise
         finally:
@@ -96,7 +97,7 @@ class Claim:
             raise loss
 
     async def acquire(self, wait: float = 0) -> None:
-        """Ask, and if that fails, wait in line."""
+        """Ask for the leases. If none is granted, wait for so many seconds behind earlier claims."""
         if not wait >= 0:
             raise ValueError("wait must be 0 or more seconds")
         deadline, failures = now() + wait, 0
@@ -104,7 +105,7 @@ class Claim:
         await asyncio.shield(self._asking)  # `close` needs the answer.
         while self._worth_waiting and (left := deadline - now()) > 0:
             if self.slot and self.answer.get("field") in PASSED_OVER:
-                await self.slot.presence.hear(self.answer, self.slot.number)
+                await self.slot.presence.log_reason_for_waiting(self.answer, self.slot.number)
                 await self.pause()
                 failures = 0
             try:
@@ -123,7 +124,7 @@ class Claim:
         await asyncio.sleep(min(self.answer["retry_after_ms"] / 1000, MAX_PASSED_OVER_PAUSE))
 
     @property
-    def rests_slot(self) -> bool:
+    def pauses_slot(self) -> bool:
         """Whether only this slot was passed over, so that another of the worker may get an item."""
         return self.answer.get("field") in ("left_to_other_slots", "slot_paused")
 
@@ -138,7 +139,7 @@ class Claim:
     async def _ask(self) -> None:
         while True:
             try:
-                with needs_new_node():
+                with _features.CLAIM_OPTIONS.required():
                     return await self._send(post(self.route, **self.body, loop=await self._loop_of_slot()))
             except Error as error:
                 if not (self._slot_loop and error.code in ("loop_ended", "not_found") and "loop" in error.json):
@@ -187,10 +188,11 @@ class Claim:
         hold.slot = self.slot.number if self.slot else None
         hold.in_batch = "count" in self.body or len(self.answer.get("results", ())) > 1
         hold.steps.knows_all = bool(self.slot and grant.get("no_steps"))
-        self.session.endings.watch(hold)
+        self.session.ended_leases.watch(hold)
         return hold
 
     def _release(self, hold: Hold, cause: BaseException | None) -> Request:
+        """Choose the request that ends a lease which the user's block has left open. `cause` is what that raised."""
         grant = hold.grant
         path = f"claims/{grant['lease']}"
         if is_suspension(cause):  # The job around this block waits, which is no failure of this item.
@@ -199,24 +201,26 @@ class Claim:
             is_lock = "attempt" in grant and not is_posted(grant)  # Others must not wait for a key that is a lock.
             if is_lock or self._refused_delay:
                 return post(f"{path}/release", refund=True)
-            return release_for(hold.journal, cause, delay)
+            return release_for(hold.attempt_log, cause, delay)
         if cause is not None and is_clean_exit(cause) and not is_interruption(cause):
             cause = None
         can_park = is_posted(grant) or (hold.adopted and hold.is_strict)  # A handle alone brings no input.
-        if self.delivered and cause is not None and hold.is_hopeless(cause) and can_park:
-            reason = failure_reason(hold, cause)
-            return post(f"{path}/fail", reason=reason, park=True, failed_wait=hold.failed_wait(cause))
-        if self.delivered and cause is not None and not is_interruption(cause):
-            return post(f"{path}/fail", reason=failure_reason(hold, cause), retry_after_ms=millis(retry_delay(grant)))
+        if self.delivered and cause is not None:  # The user's block has raised.
+            if hold.is_hopeless(cause) and can_park:
+                reason = failure_reason(hold, cause)
+                return post(f"{path}/fail", reason=reason, park=True, failed_wait=hold.failed_wait(cause))
+            if not is_interruption(cause):
+                reason = failure_reason(hold, cause)
+                return post(f"{path}/fail", reason=reason, retry_after_ms=millis(retry_delay(grant)))
         return post(f"{path}/release", refund=cause is not None or not self.delivered)
 
     async def _end(self, hold: Hold, cause: BaseException | None) -> None:
         how = "" if hold.loss() else "given_back"
         try:
-            with needs_new_node():
+            with _features.POSTPONING.required():
                 await with_reason(cause, lambda shown: hold.finish(self._release(hold, shown), how))
         except Error as error:
-            if error.code != "not_active" or postponement(cause) is None or self._refused_delay:
+            if not _features.POSTPONING.is_missing(error) or postponement(cause) is None or self._refused_delay:
                 raise
             self._refused_delay = error
             await self._end(hold, cause)
@@ -242,27 +246,33 @@ class Claim:
         self._loop = self._slot_loop = ""
 
     async def close(self, cause: BaseException | None) -> None:
+        """End the remaining leases and clean up after them.
+
+        A worker's slot gets its loop back if that is surely empty.
+        """
         async with self._closing:
             await self._settle(cause)
         for hold in self.holds:
-            hold.close_journal()
+            hold.close_log()
             try:
                 await hold.flush_additions()
             except Unavailable as error:
                 log.warning("%s, so its sums may lack that", error.message)
             if hold.workspace.close():
                 await in_thread(hold.remove_workspace)
-        if not self.slot:  # A worker's last words go with its next report.
-            await self.session.reporter.flush(PARTING_TIME, [hold.journal for hold in self.holds])
+        if not self.slot:  # A worker sends the rest of its logs with its next regular report.
+            await self.session.reporter.flush(PARTING_TIME, [hold.attempt_log for hold in self.holds])
         elif loop := self._slot_loop:
             self._slot_loop = ""
-            in_doubt = self.left_leases or self._unanswered or self._loop or self.was_agent
+            may_hold_leases = self.left_leases or self._unanswered or self._loop
+            in_doubt = may_hold_leases or self.was_agent  # A job's locks would stay in the loop too.
             if self.was_agent and not self.needs_loop:
                 await self.slot.presence.end_loop(loop)
             else:
                 self.slot.put_back(loop, self.nonce, empty=not in_doubt and all(hold.settled for hold in self.holds))
 
     async def _settle(self, cause: BaseException | None) -> None:
+        """Stop renewing and give the leases back. During an outage, keep trying for CLEANUP_TIME."""
         if self._asking:
             await asyncio.gather(self._asking, return_exceptions=True)
         for hold in self.holds:
@@ -286,6 +296,7 @@ class Claim:
         await self.close(cause)
 
     async def _learn_grants(self) -> None:
+        """Repeat an unanswered request under its idempotency key, to learn which leases must be given back."""
         if self._unanswered:
             with suppress(LeaseLost):
                 await self._request(self._unanswered)
@@ -311,7 +322,7 @@ class ChainedClaim(Claim):
         await asyncio.shield(self._asking)  # `close` needs the answer.
         hold = self.holds[0]
         if not (hold.over.is_set() or hold.needs_renewal):  # This saves the worker a trip to the engine.
-            hold.keep()
+            hold.start_renewing()
 
     async def _request(self, request: Request) -> None:
         if not request.path.endswith("/complete"):
@@ -331,7 +342,7 @@ class ChainedClaim(Claim):
 
 
 class AdoptedClaim(Claim):
-    """A lease that was claimed elsewhere. Its body is the handle."""
+    """A lease that was claimed elsewhere. `body["lease"]` is its handle."""
 
     async def _ask(self) -> None:
         sent = now()
@@ -341,10 +352,10 @@ class AdoptedClaim(Claim):
         self.holds = [hold := self._hold(self.answer, sent)]
         hold.adopted = True
         hold.additions = BoardAdditions(self.session, self.answer)
-        hold.journal.continue_at(printed)
+        hold.attempt_log.continue_at(printed)
 
     async def _printed(self) -> int:
-        """The log goes on where the earlier holder has left it."""
+        """Return the length of the attempt's log, which goes on where the earlier holder has left it."""
         request = get("logs", key=self.answer["key"], generation=self.answer["generation"], raw=True)
         try:
             return int((await self.session.send(request))["next_stderr"])
@@ -365,12 +376,12 @@ class BorrowedClaim(Claim):
         self.holds = [self._hold(self.answer, now())]
         self.holds[0].expires, self.holds[0].slot = math.inf, self.answer.get("slot")
         self.holds[0].board_retries = bool(self.answer.get("retry_for_ms"))
-        self.holds[0].journal.inherit()
+        self.holds[0].attempt_log.inherit()
         self.holds[0].additions = BoardAdditions(self.session, self.answer)
         await self.holds[0].renew()  # This proves that the lease lives.
 
     async def _settle(self, cause: BaseException | None) -> None:
-        # The exception would otherwise only fail the attempt, by the exit status.
+        # The worker sees only an exit status, and would fail the attempt. So this process parks or postpones it.
         parks = any(hold.is_hopeless(cause) if hold.is_strict else hold.is_unfit(cause) for hold in self.holds)
         excused = parks or postponement(cause) is not None
         if excused and not any(hold.workspace.left_to_worker for hold in self.holds):

@@ -1,4 +1,4 @@
-"""Takes a job's counts, and warns where it sets a total although it should add."""
+"""Implements `lease.add` and `lease.progress`, and warns if a job sets a total where it should add to it."""
 
 import sys
 from collections.abc import Mapping
@@ -12,30 +12,32 @@ ADD_EXAMPLE = "lease.add(usd=0.02)"
 
 
 def add_amounts(hold: Hold, amounts: Mapping[str, float | None]) -> None:
+    """Add to the attempt's totals, or let the board add if other processes share the lease and no file of counts."""
     for name, amount in amounts.items():
         if isinstance(amount, bool):
             raise TypeError(f"the count {name} is {amount}: give a number, as in {ADD_EXAMPLE}")
     numbers = checked_counts(amounts, ADD_EXAMPLE)
     if not hold.additions:
-        hold.journal.add(numbers)
+        hold.attempt_log.add(numbers)
         return hold.session.reporter.hurry()
-    if hold.journal.shares_additions:
+    if hold.attempt_log.shares_additions:
         with suppress(OSError):  # The disk with the job's file of counts may be full.
-            return hold.journal.add(numbers)
+            return hold.attempt_log.add(numbers)
     hold.additions.add(numbers)
 
 
 def set_totals(hold: Hold, text: str | None, counts: Mapping[str, float | None]) -> None:
-    with hold.journal.noting_refusal():
-        numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.journal.totals()
-        hold.journal.progress(text, numbers)
+    with hold.attempt_log.noting_refusal():
+        numbers, before = checked_counts(counts, "lease.progress(pages=3)"), hold.attempt_log.totals()
+        hold.attempt_log.progress(text, numbers)
     for name, total in numbers.items():
         doubt = _doubt(hold, before, name, total)
-        if doubt and hold.steps.is_news((set_totals, name)):
+        if doubt and hold.steps.is_first_time((set_totals, name)):
             hold.warn(f"the count {name} {doubt}; to add the cost of one call, use lease.add({name}=AMOUNT)")
 
 
 def _doubt(hold: Hold, before: Totals, name: str, total: float) -> str:
+    """Say why setting this total is probably a mistake, or return ""."""
     if name in before.rising:
         return "was added to and is now set, but a count is the attempt's total"
     if total < before.values.get(name, 0):

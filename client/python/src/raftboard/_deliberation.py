@@ -6,12 +6,12 @@ from typing import Self
 
 from ._client import Client
 from ._records import Object, Record, Result
-from ._session import get, post
+from ._request import get, post
 
 
 @dataclass(frozen=True, kw_only=True)
 class DigestPlan(Record):
-    """The messages from `first` to `through`, which the next digest covers. `text` has them, fenced for a model."""
+    """The messages from `first` to `through`, which the next digest covers. `text` has them, quoted for a model."""
 
     due: bool
     first: int

@@ -84,6 +84,7 @@ def differences(given: Any, back: Any, path: str, within: tuple[int, ...] = ()) 
 
 
 def _may_become(given: Any, back: Any) -> bool:
+    """Whether a value loses nothing by this change of its type."""
     if type(back) not in _JSON_TYPES:
         return given is not None and type(given) in _JSON_TYPES
     # Libraries hand out texts and numbers of their own classes, such as the text of a LangChain message.
@@ -140,6 +141,7 @@ def _explained(found: Difference, model: type, name: str, path: str) -> Differen
         return Difference(path, "is private, so it is not stored", "make it a field, or set it afterwards")
     if field and field.exclude:
         return Difference(path, "is excluded, so it is not stored", "remove exclude=True, or set it afterwards")
-    if field and found.path == path and (field.validation_alias or field.serialization_alias):
+    has_alias = field and (field.validation_alias or field.serialization_alias)
+    if has_alias and found.path == path:
         return found._replace(advice=f"give {model.__name__} populate_by_name=True, without serialize_by_alias")
     return found

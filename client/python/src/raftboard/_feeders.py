@@ -1,27 +1,33 @@
-"""The items that triggers will still add to a queue."""
+"""Waits for the items that triggers will still add to a queue.
+
+A *feeder* is an unfinished item whose completion will make a trigger post to the queue.
+"""
 
 from collections.abc import Awaitable, Callable
 
+from . import _features
 from ._engine import log
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._records import Object
+from ._request import Request, get
 from ._rules import Queue
-from ._session import Request, get
 
 
 class TriggerWait:
-    """Counts a queue with its feeders for one wait, and says once why they prolong it."""
+    """Counts a queue together with its feeders for one wait, and logs once why they make the wait longer."""
 
     def __init__(self, pattern: str) -> None:
         self._pattern = pattern
-        self._posted_before: int | None = 0  # None for an older node, which knows no feeders.
+        # Only feeders that were posted before the first count are awaited, and its answer gives this position. It is
+        # None for an older node, which knows no feeders.
+        self._posted_before: int | None = 0
         self._said_owed = self._said_feeders = False
 
     async def count(self, send: Callable[[Request], Awaitable[Object]]) -> Queue:
         try:
             queue = Queue.parse(await send(get("queue", pattern=self._pattern, feeders=self._posted_before)))
         except Error as error:
-            if self._posted_before is None or not is_unknown_to_node(error):
+            if self._posted_before is None or not _features.FEEDERS.is_missing(error):
                 raise
             self._posted_before = None
             return await self.count(send)
@@ -31,8 +37,8 @@ class TriggerWait:
     def explain(self, queue: Queue) -> None:
         if queue.owed and not self._said_owed:
             self._said_owed = True
-            step = "if the board is full, call purge or raise max_board_bytes"
-            log.warning("waiting for triggers to post %d more of %s: %s", queue.owed, self._pattern, step)
+            advice = "if the board is full, call purge or raise max_board_bytes"
+            log.warning("waiting for triggers to post %d more of %s: %s", queue.owed, self._pattern, advice)
         if queue.feeders.get("awaited") and not self._said_feeders:
             self._said_feeders = True
             log.info("waiting for %s: %s", self._pattern, queue.feeders["note"])

@@ -1,4 +1,4 @@
-"""LangGraph's checkpointer. Each call is written once, for asyncio, and its blocking twin drives it."""
+"""LangGraph's checkpointer. Each method is written once, for asyncio, and `_blocking` makes its blocking form."""
 
 import copy
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
@@ -22,7 +22,7 @@ from ._graph_storage import Changed, Keys, Row, Steps, checked_prefix
 from ._graph_threads import Thread, checkpoints, position, position_of
 from ._graph_values import Values
 from ._holding import Hold
-from ._origin import current_hold
+from ._job_context import current_hold
 from ._records import Object
 
 P = ParamSpec("P")
@@ -108,7 +108,9 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
                 self._report_other_input(thread_id, is_known=bool(began_with), is_new_attempt=is_first_run)
         if resumes and is_first_run and isinstance(place, Steps):
             place.hold.steps.resumed = True
-            place.hold.journal.write(f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n")
+            place.hold.attempt_log.write(
+                f"the thread {thread_id} has run before, so it resumes from its last checkpoint\n"
+            )
         config = {
             **config,
             "configurable": config.get("configurable", {}) | {"thread_id": thread_id, _INPUT: began_with},
@@ -168,7 +170,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         in_order = folder.count("/") > 1 and not (filter or bound)
         for group in await self._newest(folder, limit if in_order else None):
             at, name = position_of(group[0]), group[0].name.split("/")[1]
-            if limit == 0 or (only and at != position(only)) or (bound and at <= position(bound)):
+            if limit == 0 or not _is_selected(at, only, bound):
                 continue
             threads = {name: threads.get(name) or Thread(self._place(), name, self._memory)}
             try:
@@ -199,19 +201,27 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             await self._run(self._thread(thread_id).prune(keep_latest=strategy == "keep_latest"))
 
     async def _note_changed_files(self, place: Steps, thread: str) -> None:
-        """An attempt that skipped the nodes which wrote the job's files would be done without them."""
+        """Record that the graph has changed the job's files, so that a later attempt starts it afresh.
+
+        That attempt would otherwise skip the nodes which wrote the files, and complete the item without them.
+        """
         known = _known_threads.get(place.hold, {})
         if known.get(thread) not in (None, place.hold.workspace.files_of_result()):
             await self._run(place.commit({f"wrote-files/{thread}": place.hold.grant["generation"]}, {}))
             known[thread] = None
-            place.hold.journal.write("the graph has changed the job's files, so a later attempt starts it afresh\n")
+            place.hold.attempt_log.write("the graph has changed the job's files, so a later attempt starts it afresh\n")
 
     async def _newest(self, folder: str, count: int | None) -> list[list[Row]]:
-        """Read at least so many checkpoints of a namespace. One has all its tasks once the next has begun."""
+        """Read at least so many checkpoints of a namespace, each with its tasks, the newest first.
+
+        A checkpoint's rows are known to be complete only once the listing has reached the next checkpoint.
+        """
         limit = count and 8 * count
         while True:
             found = checkpoints(rows := await self._run(self._place().below(folder, limit or None)))
-            if not (count and limit) or len(rows) < limit or len(found) > count:
+            if not (count and limit):  # The listing had no limit.
+                return found
+            if len(rows) < limit or len(found) > count:
                 return found
             limit *= 4
 
@@ -294,6 +304,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
             raise
 
     def _place(self, hold: Hold | None = None) -> Keys | Steps:
+        """Return where the checkpoints go: below the saver's prefix, or into the steps of the caller's item."""
         session = self._board._session
         if self._prefix:
             return Keys(session, self._prefix)
@@ -312,6 +323,7 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         return Thread(place, digest(str(thread_id)), self._memory)
 
     def _twin(self) -> "RaftboardSaver":
+        """Return a copy of the saver that waits by blocking."""
         twin = copy.copy(self)
         twin._run = BlockingRunner()
         return twin
@@ -330,6 +342,13 @@ class RaftboardSaver(BaseCheckpointSaver[int]):
         with suppress(StopAsyncIteration):
             while True:
                 yield drive(anext(found))
+
+
+def _is_selected(at: str, only: str | None, before: str | None) -> bool:
+    """Whether the checkpoint at a position is the `only` one that is wanted, and is older than `before`."""
+    if only and at != position(only):
+        return False
+    return not before or at > position(before)
 
 
 def _warn(place: Keys | Steps, message: str) -> None:

@@ -1,28 +1,25 @@
-"""Python's words for the next step after the usual first mistakes. The node's own hints name HTTP routes."""
+"""Words the hints of common refusals as Python calls. The node's own hints name HTTP routes."""
 
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from ._patterns import may_overlap
 from ._records import Object, decode
-
-if TYPE_CHECKING:
-    from ._session import Request
+from ._request import Request
 
 _QUEUE_ROUTES = ("items", "claims", "results", "queue", "queues")
 _MODE_OF_ROUTE = {"keys": "shared", "append": "append", "find": "append"} | dict.fromkeys(_QUEUE_ROUTES, "leased")
 _CALLS_OF_MODE = {"append": "board.append", "leased": "board.post or board.claim"}
 
 
-def is_about_name(problem: Object, request: "Request") -> bool:
+def is_about_name(problem: Object, request: Request) -> bool:
     """Whether a key or a pattern is malformed or undeclared. Its hint then depends on the namespaces."""
     is_malformed = problem["code"] == "bad_request" and problem.get("field") in ("pattern", "path", "to")
     is_refused = is_malformed or problem["code"] in ("bad_key", "undeclared_namespace")
     return is_refused and request.path.partition("/")[0] in _MODE_OF_ROUTE
 
 
-def python_hint(problem: Object, request: "Request") -> str:
+def python_hint(problem: Object, request: Request) -> str:
     code, field, key = problem["code"], problem.get("field", ""), problem.get("key", "")
     route, _, named = request.path.partition("/")
     if (code, field, route) == ("bad_request", "if_version", "keys"):
@@ -49,8 +46,8 @@ def delete_hint(key: str) -> str:
     )
 
 
-def name_hint(problem: Object, request: "Request", namespaces: Sequence[Object]) -> str:
-    """Clear all obstacles at once: the spelling, the choice of the call, and a missing namespace."""
+def name_hint(problem: Object, request: Request, namespaces: Sequence[Object]) -> str:
+    """Give one hint that mends all that is wrong with a key or a pattern: its spelling, the call and its namespace."""
     role, name = _named_in(request, problem)
     if role == "key" and (url := re.search("https?://", name)):
         folder = name[: url.start()].replace(":", "/").strip("/") or "urls"
@@ -63,27 +60,27 @@ def name_hint(problem: Object, request: "Request", namespaces: Sequence[Object])
     route = request.path.partition("/")[0]
     folder, is_wild = legal.partition("*")[0].rstrip("/"), "*" in legal
     is_folder = not is_wild and ("/" not in legal or name.endswith(("/", ":")))
-    target, step = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
+    target, advice = legal, "" if legal == name else f"write {legal!r} instead of {name!r}"
     if role == "to":
         target = f"{folder}/new"
     elif role != "key":
         if is_folder:
-            target, step = f"{legal}/**", f"write the pattern '{legal}/**' instead of {name!r}"
+            target, advice = f"{legal}/**", f"write the pattern '{legal}/**' instead of {name!r}"
     elif request.path == "items" and (is_wild or is_folder):
-        target, step = f"{folder}/new", f"add an item to the queue with `board.post_to({folder!r}, value)`"
+        target, advice = f"{folder}/new", f"add an item to the queue with `board.post_to({folder!r}, value)`"
     elif is_wild:
-        step = {
+        advice = {
             ("GET", "keys"): f"read all that match with `[entry for entry in board.entries({legal!r})]`",
             ("DELETE", "keys"): f"delete all that match with `board.delete_all({legal!r})`",
             ("POST", "claims"): f"claim one item with `with board.claim(next={legal!r}) as lease: ...`",
         }.get((request.method, route), "name one key, without *")
-    if not step and problem["code"] != "undeclared_namespace":
+    if not advice and problem["code"] != "undeclared_namespace":
         return ""
-    declaring = declaring_step(target, _MODE_OF_ROUTE[route], namespaces)
-    return f"{declaring}, and then {step or 'repeat the call'}" if declaring else step
+    declaring = declaring_advice(target, _MODE_OF_ROUTE[route], namespaces)
+    return f"{declaring}, and then {advice or 'repeat the call'}" if declaring else advice
 
 
-def _named_in(request: "Request", problem: Object) -> tuple[str, str]:
+def _named_in(request: Request, problem: Object) -> tuple[str, str]:
     """Return the argument that was refused, and its text."""
     route, _, key = request.path.partition("/")
     if key and route in ("keys", "append", "results"):
@@ -97,7 +94,7 @@ def _named_in(request: "Request", problem: Object) -> tuple[str, str]:
     return "key", refused
 
 
-def declaring_step(name: str, mode: str, namespaces: Sequence[Object]) -> str:
+def declaring_advice(name: str, mode: str, namespaces: Sequence[Object]) -> str:
     """Suggest the widest namespace for a key or a pattern that overlaps no other, or nothing if it has one."""
     segments = name.split("/")
     folders = ["/".join([*segments[:depth], "**"]) for depth in range(1, len(segments))]

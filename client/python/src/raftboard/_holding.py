@@ -1,48 +1,36 @@
-"""Renewing and ending a lease on the engine, where a caller's cancellation cannot cut it short."""
+"""Renews and ends a lease. This runs on the engine, where a caller's cancellation cannot cut it short."""
 
 import asyncio
 import math
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import Protocol, TypeVar
 from weakref import WeakKeyDictionary, WeakValueDictionary
 
+from . import _features
 from ._additions import BoardAdditions
+from ._attempt_log import AttemptLog
 from ._causes import Permanent, StopWork, describe, ends_worker, is_recursion_limit, is_suspension, postponement
 from ._config import setting
 from ._engine import log, now
-from ._errors import (
-    HALTS,
-    Error,
-    LeaseLost,
-    RateLimited,
-    Unavailable,
-    is_unknown_to_node,
-    unless_node_lacks,
-)
-from ._journal import Journal
-from ._origin import writes_for
-from ._pools import follow_pools
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable
+from ._last_reports import send_with_reports
 from ._postponing import NOT_PAUSED, plainer_release
 from ._records import Object, decode, encode, given, millis
-from ._riding import send_with_reports
-from ._session import Request, Session, post
+from ._request import Request, post
+from ._session import Session
 from ._step_ledger import StepLedger
 from ._wait_gate import WaitGate
 from ._workspace import Workspace
 
-if TYPE_CHECKING:
-    from ._jobagent import JobAgent
-
 REJECTED_REASON = "a hook rejected the reason; see the worker's log"
 
-# How the holder itself can end a lease: by the operation of a txn, and by the cause that the board records.
+# These map an operation of a txn, and a cause that the board records, to the value of `Hold.ended`.
 TXN_ENDINGS = {"complete": "done", "fail": "failed", "release": "given_back"}
-NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 keeps the limit that the lease has.
 OWN_CAUSES = {"completed": "done", "failed": "failed", "released": "given_back"}
-
+NO_ATTEMPT_LIMIT = 2**32 - 1  # A renewal with 0 would keep the limit that the lease has.
 Cause = TypeVar("Cause", bound=BaseException | None)
 
 
@@ -50,7 +38,7 @@ def failure_reason(hold: "Hold", cause: str | BaseException) -> str:
     if isinstance(cause, _RejectedReason):
         return REJECTED_REASON
     cause = hold.steps.fatal or cause
-    return hold.journal.line(cause if isinstance(cause, str) else describe(cause))
+    return hold.attempt_log.line(cause if isinstance(cause, str) else describe(cause))
 
 
 def failure_request(
@@ -60,7 +48,7 @@ def failure_request(
         retry_after = retry_delay(hold.grant)
     hold.asked_to_park = park
     path = f"claims/{hold.grant['lease']}/fail"
-    level6 = given(kind=kind, keeps_output=hold.journal.keeps_output or None, failed_wait=hold.failed_wait(cause))
+    level6 = given(kind=kind, keeps_output=hold.attempt_log.keeps_output or None, failed_wait=hold.failed_wait(cause))
     return post(path, reason=failure_reason(hold, cause), retry_after_ms=millis(retry_after), park=park, **level6)
 
 
@@ -74,20 +62,15 @@ def _causes_of(error: object) -> Iterator[BaseException]:
             found += [cause.__cause__, *(cause.exceptions if isinstance(cause, BaseExceptionGroup) else ())]
 
 
-def _without_kind(request: Request, refusal: Error) -> Request | None:
-    """Below feature level 6, a failure has no kind, and does not say that its output is kept."""
-    is_old = refusal.code == "not_active" or is_unknown_to_node(refusal)
-    if is_old and request.path.endswith("/fail") and (body := decode(request.body)).keys() & {"kind", "keeps_output"}:
-        return replace(request, body=encode(given(**body | {"kind": None, "keeps_output": None})))
-    return None
-
-
 class _RejectedReason(Exception):
     """Stands in for a cause whose text a node's hook does not accept."""
 
 
 async def with_reason(cause: Cause, send: Callable[[Cause | Exception], Awaitable[object]]) -> None:
-    """A failure must get through even if its reason does not, or the item would never be parked."""
+    """Send a failure, and repeat it with a neutral reason if a node's hook rejects the real one.
+
+    The failure must get through, or the item would never be parked.
+    """
     try:
         await send(cause)
     except Error as error:
@@ -97,6 +80,7 @@ async def with_reason(cause: Cause, send: Callable[[Cause | Exception], Awaitabl
 
 
 def is_posted(grant: Object) -> bool:
+    """Whether the lease is that of a posted item, and not of a key that only serves as a lock."""
     return "input" in grant or "input_gone" in grant
 
 
@@ -105,8 +89,18 @@ def retry_delay(grant: Object) -> float:
     return min(2.0 ** min(grant["attempt"] - 1, 16), 300) if is_posted(grant) else 0
 
 
+class JobAgent(Protocol):
+    """The agent as which a worker's job acts. It is implemented in _jobagent.py."""
+
+    news_rev: int
+
+    async def news_position(self) -> int: ...
+
+    async def send(self, request: Request) -> Object: ...
+
+
 class Hold:
-    """One lease, which is renewed until it ends."""
+    """The private state behind one lease, which it renews until the lease ends. Users see a Lease, which wraps it."""
 
     def __init__(self, session: Session, grant: Object, sent: float, renewal: Request) -> None:
         self.session, self.grant = session, grant
@@ -118,8 +112,8 @@ class Hold:
         self.halted.set_running_or_notify_cancel()  # No waiter can cancel it.
         self.oversized: Error | None = None  # The refusal of a result as too large.
         self.unfit_files: Exception | None = None  # A refusal of its outputs that every attempt would meet.
-        self.unfit_values: list[BaseException] = []  # The same for its result and its steps.
-        self.failed_waits: list[tuple[BaseException, str]] = []  # Their errors and names.
+        self.unfit_values: list[BaseException] = []  # Such errors about its result, steps, posts or waits.
+        self.failed_waits: list[tuple[BaseException, str]] = []  # The error and the name of each wait that failed.
         self.rejections: list[BaseException] = []  # Refusals of work that the job has finished.
         self.board_retries = False  # Its worker has `retry_for`, so the board chooses the pause after a failure.
         self.pause: float | None = None  # The seconds for which its ending has delayed the item.
@@ -128,23 +122,25 @@ class Hold:
         self.steps = StepLedger()
         self.gate = WaitGate(grant["key"])
         self.in_batch = False
-        self.ended = ""  # How the holder ended it.
-        self.ended_elsewhere = ""  # How it did so past this client, for example with a model's tool.
-        self.ending = self.adopted = False
+        self.ended = ""  # How the holder ended it, as the name of a count of WorkSummary, such as "done".
+        self.ended_elsewhere = ""  # The same, if the holder went around this client, for example with a model's tool.
+        self.ending = False  # A request that may end it is on its way.
+        self.adopted = False  # Another process or client has claimed it.
         self.given_up = False  # Its job is told that it is lost, but the board has yet to get it back.
         self.worker_limit = False  # The attempt limit of a worker would park the item, however this attempt ends.
         self.reported = False  # The caller has had the loss as an answer, so leaving the block does not raise it.
         self.send_renewal: Callable[[Request], Awaitable[Object]] = session.send
-        self.over = asyncio.Event()
-        self.journal = Journal(session, grant)
+        self.over = asyncio.Event()  # Set when the lease is lost or ended.
+        self.attempt_log = AttemptLog(session, grant)
         self.workspace = Workspace(grant["key"])
         self.slot: int | None = None
         self.agent: JobAgent | None = None  # While a worker's job runs.
-        self.separate = False  # Otherwise only the calls that name the lease are those of that agent.
+        # All calls of the job are those of `agent`. Otherwise only those that name the lease are.
+        self.separate = False
         self._loss: LeaseLost | None = None
-        self._expiry: LeaseLost | None = None
+        self._expiry: LeaseLost | None = None  # The loss, if only this client's clock has shown it.
         self._renewal = replace(renewal, key="", renews=self.ttl)
-        self._keeper: asyncio.Task[None] | None = None
+        self._renewer: asyncio.Task[None] | None = None
         holds_of(session)[grant["key"], grant["generation"]] = self
 
     @property
@@ -167,7 +163,7 @@ class Hold:
 
     @property
     def settled(self) -> bool:
-        """Whether this client knows that the lease has left its loop."""
+        """Whether this client knows that the lease has ended on the board. A detached lease lives on."""
         return self.ended not in ("", "detached")
 
     def is_hopeless(self, cause: object, shared: bool = False) -> bool:
@@ -176,7 +172,7 @@ class Hold:
         return (is_final and not shared) or self.is_unfit(cause)
 
     def is_runaway(self, cause: object) -> bool:
-        """Each attempt would grant a graph its whole recursion limit again."""
+        """Whether a LangGraph graph has hit its recursion limit, which each further attempt would grant it anew."""
         return is_recursion_limit(cause) and self.is_strict
 
     def is_unfit(self, cause: object) -> bool:
@@ -196,7 +192,7 @@ class Hold:
         """Name a failure that waiting does not cure, so that `retry_for` gives it no extra tries."""
         if isinstance(cause, BaseException) and ends_worker(cause):
             return "crash"
-        if self.journal.has_refused_count:  # Every try would pay for something that no budget knows of.
+        if self.attempt_log.has_refused_count:  # Every try would pay for something that no budget knows of.
             return "crash"
         if isinstance(cause, BaseExceptionGroup):
             return next(filter(None, map(self.kind_of, cause.exceptions)), None)
@@ -218,7 +214,7 @@ class Hold:
 
     def warn(self, notice: str) -> None:
         """Write to the attempt's log and to the program's."""
-        self.journal.write(f"{notice}\n")
+        self.attempt_log.write(f"{notice}\n")
         log.warning("%s: %s", self.name, notice)
 
     def encode_result(self, completion: Object) -> bytes:
@@ -237,23 +233,29 @@ class Hold:
         if is_suspension(cause):
             return
         if (self.is_item or self.adopted) and not isinstance(cause, _RejectedReason):
-            self.journal.write_cause(cause)
-            self.keep_cause(cause)
+            self.attempt_log.write_cause(cause)
+            self.remember_cause(cause)
 
-    def keep_cause(self, cause: BaseException) -> None:
-        """Below feature level 5, only a failure has a reason on the board."""
+    def remember_cause(self, cause: BaseException) -> None:
+        """Put the cause of a postponement, a stop or a loss where a person can find it.
+
+        Below feature level 5, the board stores a reason only for a failure.
+        """
         has_no_reason = postponement(cause) is not None or isinstance(cause, StopWork) or self.loss()
         if has_no_reason and isinstance(cause, Exception) and not isinstance(cause, LeaseLost):
-            self.journal.keep_cause(cause)
+            self.attempt_log.remember_cause(cause)
 
-    def close_journal(self) -> None:
-        self.journal.close(last=self.ended != "detached")
+    def close_log(self) -> None:
+        self.attempt_log.close(last=self.ended != "detached")
 
     def remove_workspace(self) -> None:
         self.workspace.remove(succeeded=(self.ended or self.ended_elsewhere) in ("done", "detached"))
 
     def loss(self) -> LeaseLost | None:
-        """Any thread may ask. It reads the clock itself, since the engine may not have run since a pause."""
+        """Return the error that says how the lease was lost, or None. Any thread may ask.
+
+        It reads the clock itself, because the engine may not have run since the process was paused.
+        """
         if self.ended:
             return None
         if not self._loss and self.limit_at <= min(now(), self.expires):
@@ -264,7 +266,10 @@ class Hold:
         return self._loss
 
     def final_loss(self) -> LeaseLost | None:
-        """Leave out a loss by this client's clock alone. After an outage the board still takes a finished result."""
+        """Like `loss`, but ignore an expiry by this client's clock.
+
+        After an outage the board may still take a result.
+        """
         return None if (loss := self.loss()) is self._expiry else loss
 
     def halt(self) -> str:
@@ -284,16 +289,16 @@ class Hold:
         return now() - self.renewed > self.ttl / 3
 
     @property
-    def is_kept(self) -> bool:
-        return self._keeper is not None
+    def is_renewing(self) -> bool:
+        return self._renewer is not None
 
     async def start(self) -> None:
         if self.needs_renewal:  # After a wait, the age of the grant is unknown.
             await self.renew()
-        self.keep()
+        self.start_renewing()
 
-    def keep(self) -> None:
-        self._keeper = asyncio.create_task(self._keep())
+    def start_renewing(self) -> None:
+        self._renewer = asyncio.create_task(self._renewal_loop())
 
     async def renew(self, extend: float | None = None) -> Object:
         sent = now()
@@ -318,6 +323,7 @@ class Hold:
             await self.refused(LeaseLost.halt(ending["key"], ending["cause"]))
 
     async def refused(self, error: LeaseLost) -> None:
+        """Note that the lease is lost, and wake those who wait for that."""
         if how := OWN_CAUSES.get(error.cause):
             self.ended_elsewhere = how
         self._loss = error
@@ -336,7 +342,7 @@ class Hold:
         if not self.halted.done():
             self.halted.set_result(None)
 
-    async def _keep(self) -> None:
+    async def _renewal_loop(self) -> None:
         while not self.loss():
             try:
                 async with asyncio.timeout(min(self.expires, self.limit_at) - now()):
@@ -353,7 +359,10 @@ class Hold:
         self.over.set()
 
     async def lift_worker_limit(self) -> None:
-        """Prepare a release at a node before 0.5.0, which lacks ignore_claim_limit."""
+        """Remove the lease's attempt limit, so that a release does not park the item.
+
+        Only a node before 0.5.0 needs this, because it lacks ignore_claim_limit.
+        """
         claim = {"key": self.name, "ttl_ms": self.grant["ttl_ms"], "max_attempts": NO_ATTEMPT_LIMIT}
         # The handle guards the txn, so the claim cannot take the item anew.
         request = replace(post("txn", ops=[{"claim": claim}]), query={"lease": self.grant["lease"]})
@@ -365,16 +374,16 @@ class Hold:
         self.worker_limit = False
 
     async def finish(self, request: Request, how: str) -> Object:
-        """Send the request even if the lease seems lost, because only the board knows."""
+        """Send the request that ends the lease, even if the lease seems lost, because only the board knows."""
         await self.flush_additions()
         self.ending = True
         try:
-            answer = await send_with_reports(self.session, request, [(self.journal, request.body)], b"".join)
+            answer = await send_with_reports(self.session, request, [(self.attempt_log, request.body)], b"".join)
         except LeaseLost as error:
             await self.refused(error)
             raise
         except Error as error:
-            if plainer := plainer_release(request, error) or _without_kind(request, error):
+            if plainer := plainer_release(request, error) or _features.without_failure_kind(request, error):
                 if "pause_worker_ms" in decode(request.body).keys() - decode(plainer.body):
                     self.session.reporter.warn_once(NOT_PAUSED)
                 return await self.finish(plainer, how)
@@ -398,8 +407,8 @@ class Hold:
     async def stop(self, how: str = "") -> None:
         self.ended = self.ended or how
         self.over.set()
-        if self._keeper:
-            self._keeper.cancel()
+        if self._renewer:
+            self._renewer.cancel()
 
 
 _holds: WeakKeyDictionary[Session, WeakValueDictionary[tuple[str, int], Hold]] = WeakKeyDictionary()
@@ -415,15 +424,6 @@ def listed_holds(session: Session) -> list[Hold]:
     return [hold for reference in holds_of(session).valuerefs() if (hold := reference())]
 
 
-def writes_under(holds: Sequence[Hold]) -> AbstractContextManager[None]:
-    """Of several items the shallowest counts, as on the board, so that no depth grows by mere company."""
-    hold = min((hold for hold in holds if hold.is_item), key=lambda hold: hold.depth, default=None)
-    if not hold:
-        return nullcontext()
-    follow_pools()
-    return writes_for(hold, alone=len(holds) == 1)
-
-
 def warn_of_inputs(holds: Sequence[Hold]) -> None:
     for hold in holds:
         for warning in hold.grant.get("input_warnings", ()):
@@ -437,7 +437,7 @@ async def _send_past_limits(session: Session, txn: Request, released: Sequence[H
         for op in body["ops"]:
             if isinstance(op, dict) and isinstance(op.get("release"), dict) and op["release"].get("key") in keys:
                 op["release"]["ignore_claim_limit"] = True
-        with unless_node_lacks("ignore_claim_limit"):
+        with _features.IGNORE_CLAIM_LIMIT.unless_missing():
             return await session.send(replace(txn, body=encode(body)))
         for hold in released:
             await hold.lift_worker_limit()

@@ -1,11 +1,12 @@
-"""Says for whom an idle worker waits, because the lease of a dead worker lasts for minutes."""
+"""Logs whose item an idle worker waits for. If that holder has died, its lease still lasts for minutes."""
 
 import math
 from contextlib import suppress
 
 from ._engine import log, now
 from ._errors import Error
-from ._session import Session, get
+from ._request import get
+from ._session import Session
 
 QUIET_WAIT = 10.0
 TELL_EVERY = 60.0

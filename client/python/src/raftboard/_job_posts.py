@@ -12,17 +12,18 @@ from itertools import count
 from pathlib import Path
 from weakref import WeakKeyDictionary
 
+from . import _features
 from ._config import setting
 from ._engine import Runner, log
 from ._errors import Error
 from ._holding import Hold, listed_holds
-from ._origin import has_running_job, origins_on, own_origins, writes_for
-from ._pools import place_of_caller
+from ._job_context import hold_of, place_of_caller, writes_for
+from ._origin import has_running_job, origins_on, own_origins
 from ._records import Object, decode, encode, given
 from ._session import Session
 from ._steps import NoSteps
 
-_OWN_CHECKPOINT = "*"  # Later runs may skip the post, but no step can be named for it.
+_OWN_CHECKPOINT = "*"  # Sent in place of a step's name, if later runs may skip the post but no step can be named.
 _LASTING_REFUSALS = ("not_child", "changed_child", "used_child", "mixed_pattern")  # Every attempt would meet them.
 
 
@@ -57,7 +58,7 @@ def lease_of_job(session: Session) -> str | None:
         return None
     if not origin.alone:
         raise ValueError("a batch must say for which of its items it posts: write post_to(queue, value, lease=lease)")
-    if hold := origin.hold:
+    if hold := hold_of(origin):
         may_use = not hold.ended and hold.session.credentials() == session.credentials()
         return str(hold.grant["lease"]) if may_use else None
     return setting(None, "LEASE") or None
@@ -74,7 +75,11 @@ def lease_of_parent(session: Session, handle: str | None) -> str:
 
 
 def child_members(session: Session, handle: str | None) -> Object:
-    """The members of a post of children. The board needs the step to tell a post that later runs skip."""
+    """Return what a post of children adds to its body.
+
+    It names the enclosing step, because the board must know that a later run may skip this post together with that
+    step.
+    """
     place = place_of_caller()
     hold = None if place.origins else _hold_of_poster(session, handle)
     may_be_thread_of_step = bool(hold and hold.steps.running())
@@ -102,7 +107,7 @@ async def between_waits(session: Session, run: Runner, handle: str | None, child
             yield
         failed = False
     except Error as error:
-        if child and error.code == "not_active":
+        if child and _features.CHILDREN.is_missing(error):
             raise NoSteps(error.json) from None
         if error.json.get("field") in _LASTING_REFUSALS:
             hold.unfit_values.append(error)
@@ -117,9 +122,9 @@ def _has_waited(hold: Hold) -> bool:
 
 def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
     for origin in origins_on(session.config.board, session.incarnation, place_of_caller().origins):
-        is_here = origin.alone and origin.pid == os.getpid()
-        if is_here and origin.hold and handle in (None, origin.hold.grant["lease"]):
-            return origin.hold
+        is_here, hold = origin.alone and origin.pid == os.getpid(), hold_of(origin)
+        if is_here and hold and handle in (None, hold.grant["lease"]):
+            return hold
     handle = setting(None, "LEASE") if handle is None else handle
     holds = listed_holds(session) if handle else ()
     return next((hold for hold in holds if hold.grant.get("lease") == handle), None)
@@ -127,7 +132,7 @@ def _hold_of_poster(session: Session, handle: str | None) -> Hold | None:
 
 def was_ended_by_job(handle: str | None) -> bool:
     """Tell a lease that the caller's own job has ended from one that the board has taken away."""
-    holds = (origin.hold for origin in place_of_caller().origins if origin.hold)
+    holds = filter(None, map(hold_of, place_of_caller().origins))
     return any(hold.grant.get("lease") == handle and (hold.ended or hold.ending) for hold in holds)
 
 
@@ -140,7 +145,11 @@ def _warn_of_unknown_job() -> None:
 
 
 def name_call(session: Session, handle: str, body: Object) -> str:
-    """The name depends on what is posted and on the step, not on the order, which may differ between attempts."""
+    """Return the name under which the board recognizes this post in a later attempt.
+
+    It depends on what is posted and on the enclosing steps, but not on the order of the calls, which may differ between
+    attempts. Equal calls get rising numbers.
+    """
     is_inherited = handle == setting(None, "LEASE")
     place = place_of_caller()
     files = sorted((file["name"], file["sha256"]) for file in body.get("attachments", ()))
@@ -149,7 +158,7 @@ def name_call(session: Session, handle: str, body: Object) -> str:
     identity = ["py", setting(None, "STEP") if is_inherited else "", place.steps, place.graph_task, lasting]
     digest = _sha256(json.dumps(identity, sort_keys=True, default=str))
     counted = f"{digest}/{place.graph_run}"  # After an interrupt, a node runs again and repeats its posts.
-    holds = [origin.hold for origin in place.origins if origin.hold]
+    holds = filter(None, map(hold_of, place.origins))
     for hold in *holds, *listed_holds(session):
         is_own = not (is_inherited or hold.adopted) and hold.session.engine is session.engine
         if is_own and hold.grant.get("lease") == handle:
@@ -158,7 +167,10 @@ def name_call(session: Session, handle: str, body: Object) -> str:
 
 
 def _shared_number(handle: str, digest: str, input_dir: str) -> int:
-    """The processes of a job of `raftboard work` take their numbers by creating files beside its input."""
+    """Number a call under a lease that several processes may use.
+
+    The processes of a job of `raftboard work` each take a number by creating a file beside the job's input directory.
+    """
     calls = _borrowed_calls.setdefault(handle, _Calls())
     lowest = calls.next_number(digest)
     with suppress(OSError):

@@ -1,29 +1,32 @@
-"""Makes a worker's job an agent of its own.
+"""Makes a worker's job an agent of its own, with its own locks, inbox and views of shared files.
 
-The job acts in the loop that holds its items, so the board binds its locks and messages to them. An agent's name is
-the nonce of its loop. Once a job has used that loop, the slot closes it and takes a new one.
+The board keeps leases in a *loop*, which is one client's session on the board. The job acts in the loop that holds its
+items, so the board binds its locks and messages to them. A request chooses that loop by sending the loop's nonce as its
+agent's name. Once a job has acted in a loop, the worker closes it and opens a new one for the next job.
 """
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
+from . import _features
 from ._claiming import Claim
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._holding import Hold
-from ._origin import holds_behind
+from ._job_context import holds_behind
 from ._records import Object
-from ._session import Request, Session, get
+from ._request import Request, get
+from ._session import Session
 
 
 @dataclass
-class JobAgent:
+class _AgentInLoop:
     claim: Claim
-    began_rev: int
-    news_rev: int = 0  # The board keeps only one such position for a name.
+    began_rev: int  # The newest revision that the client had seen when the job began.
+    news_rev: int = 0  # The job has had the news up to here. The board keeps only one such position for each name.
 
     async def news_position(self) -> int:
-        """Another job may have moved the name's position since this one began."""
+        """Return the revision after which news is fresh. Another job may have moved the name's position meanwhile."""
         return self.news_rev or min(self.began_rev, int((await self.claim.session.send(get("news")))["after_rev"]))
 
     async def send(self, request: Request) -> Object:
@@ -38,7 +41,7 @@ class JobAgent:
                 return (answer := await send(replace(request, query=query | {"news_rev": await self.news_position()})))
             except Error as error:
                 answer = error.json  # A tool's refusal has news too.
-                if "text" in answer or not is_unknown_to_node(error):  # An older node has only the name's position.
+                if "text" in answer or not _features.JOB_NEWS.is_missing(error):
                     raise
             finally:
                 self.news_rev = max(self.news_rev, answer.get("news_rev", 0))
@@ -47,10 +50,15 @@ class JobAgent:
 
 @contextmanager
 def as_agent(claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
+    """Give the leases an agent while their job runs.
+
+    The job's calls stay those of the client if that has named an agent, or is not strict and runs only one job at a
+    time.
+    """
     session = claim.session
     acts_as_client = not session.config.strict and sum(session.slots.copy().values()) == 1
     shared = session.config.agent or session.config.parent_agent or acts_as_client
-    agent = JobAgent(claim, session._rev)
+    agent = _AgentInLoop(claim, session._rev)
     for hold in holds:
         hold.agent, hold.separate = agent, not shared
     try:
@@ -64,7 +72,8 @@ def separate_job(session: Session) -> Hold | None:
     """Return the lease of the job that the caller runs in, if that job is an agent of its own."""
     for hold in holds_behind():
         if hold.session is session and hold.slot is not None:
-            if hold.separate and not hold.agent and hold.halt() and (loss := hold.loss()):
+            has_job_ended = hold.separate and not hold.agent
+            if has_job_ended and hold.halt() and (loss := hold.loss()):
                 raise loss  # The worker has left this thread behind.
             return hold if hold.agent and hold.separate else None
     return None

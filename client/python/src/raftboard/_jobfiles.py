@@ -10,6 +10,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO
 
+from . import _features
 from ._causes import NoRoomOnDisk, has_wrong_store, holds_up_files, lacks_store
 from ._config import setting
 from ._disk import COMPLETION, NEEDS_DIR, Attach, find
@@ -17,20 +18,23 @@ from ._disk_names import UnfitName, is_too_long
 from ._engine import Runner, backoff, first, in_thread, log, now
 from ._errors import Error, NotDone, RateLimited, Unavailable
 from ._holding import Hold
-from ._kept import Kept, sizes_in, sweep
+from ._kept import KeptOutput, sizes_in, sweep
 from ._records import Attachment, Object, attachments_in, encode
-from ._session import Request, get, post
+from ._request import Request, get, post
 from ._transfer import PIECE_TIME, Progress, Transfer, references
 from ._workspace import Patience
 
-GIVE_BACK_TIME = 2.0  # Before a time limit.
+GIVE_BACK_TIME = 2.0  # A stuck transfer gives up so many seconds before the attempt's time limit.
 CACHE_POLL = 0.02
 LOOK_EVERY = 0.25
 MAX_POSTPONEMENT = 3600.0
 
 
 class Outage:
-    """The time that a worker has lost since files last moved. Longer delays keep that from starving other items."""
+    """Adds up the time that a worker has lost since files last moved.
+
+    Items with files are delayed for twice that time, so that they do not starve the other items.
+    """
 
     def __init__(self) -> None:
         self._lost = self._counted_until = 0.0
@@ -44,7 +48,7 @@ class Outage:
 
 
 class JobTransfer(Transfer):
-    """It ends with its lease, and repeats a request for as long as its patience lasts."""
+    """A transfer for a job. It ends when the lease does, and repeats a failed request until its patience runs out."""
 
     def __init__(self, hold: Hold, run: Runner, progress: Progress | None, patience: Patience) -> None:
         super().__init__(hold.session, run, progress)
@@ -55,6 +59,7 @@ class JobTransfer(Transfer):
             raise loss
 
     async def _waits_out(self, error: Error) -> bool:
+        """Whether to keep trying after this error, however long it lasts."""
         return False
 
     async def _download(self, name: str, file: Attachment, opened: BinaryIO) -> None:
@@ -106,7 +111,11 @@ class JobTransfer(Transfer):
                 return answer
 
     async def _watch_lease(self) -> Object:
-        """A transfer that moves runs into the time limit, or an item that needs more time would come back for ever."""
+        """Raise if the lease is lost, or if a request is stuck shortly before the time limit.
+
+        Only a stuck request gives the item back without using an attempt. A transfer that still moves runs into the
+        limit, because an item that needs more time would otherwise come back for ever.
+        """
         stuck_at = max(now() + 2 * PIECE_TIME, self._hold.limit_at - GIVE_BACK_TIME)
         while now() < stuck_at:
             await asyncio.sleep(LOOK_EVERY)
@@ -116,7 +125,11 @@ class JobTransfer(Transfer):
 
 
 class OutputTransfer(JobTransfer):
-    """The work is over, so only the board's word ends the lease. A worker waits while more jobs would be wasted."""
+    """Uploads the outputs of a job that has succeeded.
+
+    The work is paid for, so this goes on until the board itself says that the lease is lost. A worker also waits out a
+    fault for as long as further jobs would only be wasted.
+    """
 
     _told = False
 
@@ -150,12 +163,13 @@ class OutputTransfer(JobTransfer):
         if waits and not self._told:
             self._told = True
             message = "the job of %s has succeeded, and the worker waits until its files can be stored: %s"
-            self._hold.journal.logger.warning(message, self._hold.name, error)
+            self._hold.attempt_log.logger.warning(message, self._hold.name, error)
         return waits
 
 
 @contextmanager
 def _leaving_to_other_disks() -> Iterator[None]:
+    """Mark a file name that this disk cannot hold, so that the item is left to other workers."""
     try:
         yield
     except UnfitName as error:
@@ -185,7 +199,7 @@ async def fetch_inputs(hold: Hold, run: Runner, directory: Path, progress: Progr
             break
     if withheld:
         message = "%s does not get the files of %s: use a token whose keys include those results"
-        hold.journal.logger.warning(message, hold.name, ", ".join(withheld[:5]))
+        hold.attempt_log.logger.warning(message, hold.name, ", ".join(withheld[:5]))
 
 
 async def store_outputs(
@@ -202,7 +216,8 @@ async def store_outputs(
         files = await OutputTransfer(hold, run, progress, space.patience()).attach(attach, space.outputs)
     except BaseException as error:
         if isinstance(error, Error):
-            if error.code == "not_active" or (error.code == "too_large" and error.json.get("field") != "proxy"):
+            exceeds_limit_of_board = error.code == "too_large" and error.json.get("field") != "proxy"
+            if _features.ATTACHMENTS.is_missing(error) or exceeds_limit_of_board:
                 hold.unfit_files = error
         elif isinstance(error, ValueError) and not checked:
             hold.unfit_files = error
@@ -213,19 +228,22 @@ async def store_outputs(
     return {"attachments": references(files)} if files else {}
 
 
-def _kept_for(hold: Hold) -> Kept:
-    return Kept([hold.session.config.board, hold.session.incarnation], hold.grant)
+def _kept_output_of(hold: Hold) -> KeptOutput:
+    return KeptOutput([hold.session.config.board, hold.session.incarnation], hold.grant)
 
 
 def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
-    """The files move only when the attempt ends, because the job may correct them and try again."""
+    """Arrange for outputs that could not be stored to be kept on this machine.
+
+    The files move only when the attempt ends, because the job may correct them and try again.
+    """
     space = hold.workspace
     if not space.inherited:
-        place = _kept_for(hold)
+        place = _kept_output_of(hold)
         with suppress(OSError):  # The job then runs again.
             place.refused = sizes_in(outputs)
-        space.unstored, hold.journal.keeps_output = (place, completion), True
-        hold.journal.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
+        space.unstored, hold.attempt_log.keeps_output = (place, completion), True
+        hold.attempt_log.progress(f"the output is kept on {socket.gethostname()} in {place.files}", {})
     elif completion and setting(None, "TAKES_COMPLETION"):
         result = base64.b64encode(encode(completion["result"])).decode()
         (outputs / COMPLETION).write_bytes(encode(completion | {"result": result, "sizes": sizes_in(outputs)}))
@@ -233,6 +251,7 @@ def _keep_outputs(hold: Hold, outputs: Path, completion: Object) -> None:
 
 
 async def _note_after(hold: Hold, run: Runner, cause: BaseException) -> None:
+    """Save the item's `after` list with the kept output, so that a later attempt can tell whether it has changed."""
     if hold.workspace.unstored and isinstance(cause, Exception) and not hold.loss():
         with suppress(Error):
             after = await run(_after_of(hold))
@@ -244,9 +263,9 @@ async def _after_of(hold: Hold) -> list[str]:
     return [pattern for row in rows for pattern in row.get("after", ())]
 
 
-async def find_kept(hold: Hold, run: Runner) -> tuple[Kept, Object] | None:
+async def find_kept_output(hold: Hold, run: Runner) -> tuple[KeptOutput, Object] | None:
     """Return the output of an earlier attempt on this machine with its completion, if it can stand for this one."""
-    if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_for(hold)).find)):
+    if not hold.grant.get("previous") or not (record := await run.compute((place := _kept_output_of(hold)).find)):
         return None
     try:
         changed = await run(_prerequisites_changed(hold, record))
@@ -281,7 +300,7 @@ async def _prerequisites_changed(hold: Hold, record: Object) -> bool:
 
 async def store_failed(hold: Hold, run: Runner, wanted: bool) -> None:
     """Store what a failed job has left in its output directory, or say how to."""
-    outputs, logger = hold.workspace.outputs, hold.journal.logger
+    outputs, logger = hold.workspace.outputs, hold.attempt_log.logger
     if not outputs or hold.workspace.sent or not any(path.is_file() for path in outputs.rglob("*")):
         return
     if not wanted:

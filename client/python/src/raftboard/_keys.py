@@ -9,18 +9,19 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Literal
 
+from . import _features
 from ._client import Client
 from ._disk import Attach
 from ._engine import backoff, log
-from ._errors import NotFound, needs_new_node
+from ._errors import NotFound
 from ._hints import delete_hint
 from ._holding import send_txn
+from ._mutate_turns import taking_turns
 from ._nested import warn_of_nested_keys
 from ._records import Attachment, Entry, Object, Result, encode
 from ._refusals import checked
-from ._session import Request, get, post
+from ._request import Request, get, post
 from ._transfer import Progress, Transfer
-from ._turns import taking_turns
 
 MUTATE_ATTEMPTS = 4
 
@@ -140,7 +141,7 @@ class KeyCalls(Client):
         The mode is "shared" for `set`, "append" for `append`, and "leased" for a queue.
         `writer` names who may write under "single" and "once", or post under "leased". Agents are shown the `purpose`.
         """
-        with needs_new_node("0.6.0", "a node that adds namespaces over HTTP"):
+        with _features.ADDED_NAMESPACES.required():
             answer = await self._send(post("namespaces", pattern=pattern, mode=mode, writer=writer, purpose=purpose))
         if removed := answer.get("removed"):
             log.warning("%s has replaced the default namespaces that it overlaps: %s", pattern, ", ".join(removed))
@@ -191,8 +192,8 @@ class KeyCalls(Client):
                         )
                     raise
                 if value is None:
-                    self._object_to_none(key)
-                result = await self._lenient._set_keeping(key, value, version, entry.attachments if entry else ())
+                    self._report_none_result(key)
+                result = await self._lenient._set_with_files(key, value, version, entry.attachments if entry else ())
                 if result:
                     return Result.parse(result.json | {"value": value})
                 if result.outcome != "conflict":
@@ -204,7 +205,7 @@ class KeyCalls(Client):
         )
         return checked(dict(result.json), self._raises, hint)
 
-    def _object_to_none(self, key: str) -> None:
+    def _report_none_result(self, key: str) -> None:
         """A function that changes its argument in place, as list.append does, returns None."""
         message = (
             f"the function given to mutate returned None, which erases the value of {key}: return the new value, "
@@ -214,12 +215,12 @@ class KeyCalls(Client):
             raise TypeError(f"nothing was written, because {message}")
         log.warning("%s", message)
 
-    async def _set_keeping(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
+    async def _set_with_files(self, key: str, value: Any, version: int, files: Sequence[Attachment]) -> Result:
         """Below feature level 5 the files of the replaced version need tickets, so they are uploaded again."""
         try:
             return await self.set(key, value, if_version=version, attach=files)
         except NotFound as error:
-            if error.json.get("field") != "ticket":
+            if not _features.REUSED_FILES.is_missing(error):
                 raise
         with TemporaryDirectory(prefix="raftboard-mutate-") as directory:
             await Transfer(self._session, self._run).download(((file.name, file) for file in files), Path(directory))

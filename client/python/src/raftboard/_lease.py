@@ -9,13 +9,14 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never, overload
 
+from . import _features
 from ._block import AsyncBlock, lock_block
 from ._causes import seconds_of
 from ._config import File
 from ._counting import ADD_EXAMPLE, add_amounts, set_totals
 from ._disk import Attach
 from ._engine import Runner, T, engine
-from ._errors import Error, Gone, LeaseLost, needs_new_node, unless_node_lacks
+from ._errors import Error, Gone, LeaseLost
 from ._guesses import Guiding, explaining_arguments
 from ._holding import Hold, failure_request
 from ._jobfiles import excusing_full_disk, fetch_inputs, store_outputs
@@ -24,7 +25,7 @@ from ._paths import Paths
 from ._postponing import release_later
 from ._records import Attempt, InputGaps, Need, Object, PathLock, Result, Retried, gaps_in, given
 from ._refusals import checked_grant
-from ._session import Request, post
+from ._request import Request, post
 from ._step_ending import let_steps_finish
 from ._step_running import Args, run_step
 from ._strict_locks import LEFT_OUT, holding_strictly
@@ -95,7 +96,7 @@ class ItemGrant(Grant):
 
     @property
     def handle(self) -> str:
-        """The name of this lease for every client, face and node."""
+        """The name of this lease for every client, interface and node."""
         return str(self.json.get("lease") or self._held.grant["lease"])
 
     @property
@@ -190,7 +191,7 @@ class ItemGrant(Grant):
     @property
     def logger(self) -> logging.Logger:
         """A logger whose lines from INFO up go to the attempt's log on the board, and to your own handlers."""
-        return self._held.journal.logger
+        return self._held.attempt_log.logger
 
     def progress(self, text: str | float | Mapping[str, object] | None = None, /, **counts: float | None) -> None:
         """Say how far the job is, as in `progress("page 3", pages=3)`. This never waits, so it needs no `await`.
@@ -198,7 +199,8 @@ class ItemGrant(Grant):
         Counts are totals of this attempt, so a repeat adds nothing. An item has at most 16 names. None is left out.
         Report what a call has cost with `add` instead. A number or a dict in place of the text is shown as text.
         """
-        if isinstance(text, Mapping) and self._held.steps.is_news((set_totals, "")):  # It may hold costs for a budget.
+        # A dict may hold costs that the caller means to count against a budget.
+        if isinstance(text, Mapping) and self._held.steps.is_first_time((set_totals, "")):
             self._held.warn("progress shows a dict only as text: to count, write lease.progress(pages=3)")
         set_totals(self._held, None if text is None else str(text), counts)
 
@@ -208,13 +210,14 @@ class ItemGrant(Grant):
         Call it inside the step that makes the call. The amount then counts once, also if the step fails, and the board
         never keeps the step's result without it. An item has at most 16 names. None adds nothing.
         """
-        with self._held.journal.noting_refusal():
+        with self._held.attempt_log.noting_refusal():
             if unnamed:
                 raise TypeError(f"add takes named amounts, as in {ADD_EXAMPLE}")
             add_amounts(self._held, amounts)
 
     @property
     def _claimed(self) -> Object:
+        """The whole answer to the claim. A refused claim and an adopted lease have none, so this raises for them."""
         answer: Object = answer_of(self)
         is_whole_grant = self._hold and "attempt" in answer
         if not is_whole_grant and self.handle:  # After a refusal, `handle` raises the right error.
@@ -409,12 +412,12 @@ class AsyncLease(ItemGrant, AsyncGrant):
         if fatal := self._held.steps.fatal:
             return await self.fail(fatal)
         if retry_after is not None or pause_worker is not None:
-            with needs_new_node():
-                request = release_later(self._held.journal, retry_after, pause_worker, reason)
+            with _features.POSTPONING.required():
+                request = release_later(self._held.attempt_log, retry_after, pause_worker, reason)
                 return await self._finish(request, "postponed")
-        path, shown = f"claims/{self.handle}/release", self._held.journal.line(reason) if reason else None
+        path, shown = f"claims/{self.handle}/release", self._held.attempt_log.line(reason) if reason else None
         if self._held.worker_limit and not refund:
-            with unless_node_lacks("ignore_claim_limit"):
+            with _features.IGNORE_CLAIM_LIMIT.unless_missing():
                 return await self._finish(post(path, ignore_claim_limit=True, reason=shown), "given_back")
             await self._run(self._held.lift_worker_limit())
         return await self._finish(post(path, refund=refund, reason=shown), "given_back")
@@ -438,7 +441,7 @@ class AsyncLease(ItemGrant, AsyncGrant):
         """Stop renewing the lease without ending it, and return its handle for whoever continues."""
         self.check()
         session = self._held.session
-        await self._run(session.reporter.flush(session.config.timeout, [self._held.journal]))
+        await self._run(session.reporter.flush(session.config.timeout, [self._held.attempt_log]))
         await self._run(self._held.stop("detached"))
         return self.handle
 

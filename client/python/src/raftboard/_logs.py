@@ -5,11 +5,12 @@ from collections.abc import AsyncIterator
 from dataclasses import dataclass, field, replace
 from typing import Self
 
+from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import RateLimited, Unavailable, needs_new_node
+from ._errors import RateLimited, Unavailable
 from ._records import Object, Record
-from ._session import Request, get
+from ._request import Request, get
 
 FOLLOW_EVERY = 0.3  # Output makes no events, so there is nothing to watch.
 _UNFINISHED = ("ready", "delayed", "blocked", "held")
@@ -98,7 +99,8 @@ class LogCalls(Client):
             for piece in page.pieces:
                 yield piece
             later = [row.generation for row in page.attempts if row.generation > page.generation]
-            if not page.json["more"] and (attempt or not (later or page.status in _UNFINISHED)):
+            expects_other_attempt = not attempt and (later or page.status in _UNFINISHED)
+            if not (page.json["more"] or expects_other_attempt):
                 return
             if later and not page.json["more"]:
                 page = await self._next_page(key, generation=min(later))
@@ -115,7 +117,7 @@ class LogCalls(Client):
         return dict((await self._read_attempts(get("queue", pattern=pattern, sums=True)))["sums"])
 
     async def _read_attempts(self, request: Request) -> Object:
-        with needs_new_node("0.4.0", "feature level 4"):
+        with _features.LOGS.required():
             return await self._send(request)
 
     async def _next_page(self, key: str, **position: int) -> Log:

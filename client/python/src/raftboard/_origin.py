@@ -1,6 +1,7 @@
-"""Knows the item whose work a write is, so that the board can end a circle of triggers.
+"""Knows on which item the caller works, so that a request can name that item as its origin.
 
-It lives in a context variable, which asyncio copies to the engine's task for each call.
+The board needs this to count how many triggers in a row have led to an item, and so to end a circle of triggers. The
+origins are in a context variable, which asyncio copies to the engine's task for each call.
 """
 
 import os
@@ -8,23 +9,20 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from ._config import setting
 from ._engine import T
 
-if TYPE_CHECKING:
-    from ._holding import Hold
-
 
 @dataclass(eq=False)
 class Origin:
+    """An item that some code works on."""
+
     key: str
     board: str
     incarnation: str
     deep: bool  # Triggers have led to it.
     alone: bool  # It is not part of a batch.
-    hold: "Hold | None" = None
     pid: int = field(default_factory=os.getpid)
 
     def is_on(self, board: str, incarnation: str) -> bool:
@@ -37,8 +35,7 @@ _running: set[Origin] = set()  # Of all threads.
 
 
 @contextmanager
-def writes_for(hold: "Hold", *, alone: bool) -> Iterator[None]:
-    origin = Origin(hold.name, hold.session.config.board, hold.session.incarnation, hold.depth > 0, alone, hold)
+def working_on(origin: Origin) -> Iterator[None]:
     token = _origins.set((origin, *_origins.get()))
     _running.add(origin)
     try:
@@ -82,20 +79,15 @@ def own_origins() -> tuple[Origin, ...]:
 
 
 def origins_on(board: str, incarnation: str, of_parent: tuple[Origin, ...] = ()) -> Iterator[Origin]:
+    """Return the caller's items on one board, the innermost first. That of `raftboard work` comes last.
+
+    `of_parent` has those of the code that submitted the caller to a thread pool.
+    """
     origins, own = _origins.get() or of_parent, setting(None, "KEY")
     if key := own or setting(None, "BATCH_ITEM"):
         place = setting(None, "BOARD") or "default", setting(None, "INCARNATION")
         origins += (Origin(key, *place, deep=inherited_depth() > 0, alone=bool(own)),)
     return (origin for origin in origins if origin.key and origin.is_on(board, incarnation))
-
-
-def holds_behind() -> Iterator["Hold"]:
-    return (origin.hold for origin in _origins.get() if origin.hold)
-
-
-def current_hold(board: str, incarnation: str) -> "Hold | None":
-    """Return the lease of the job or the `with` block that the caller runs in. A batch has no single one."""
-    return next((origin.hold if origin.alone else None for origin in origins_on(board, incarnation)), None)
 
 
 def item_behind(board: str, incarnation: str) -> str:

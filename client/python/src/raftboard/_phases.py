@@ -12,7 +12,8 @@ from ._holding import Hold
 from ._lease import AsyncGrant
 from ._records import AuditRecord, ConflictCheck, Object, Phase, PhaseConflict, Result, millis
 from ._refusals import checked, checked_grant, refused
-from ._session import Request, Session, get, post
+from ._request import Request, get, post
+from ._session import Session
 from ._unseen import answer_of
 from ._watch import POLL_TIME
 
@@ -22,7 +23,7 @@ Strategy = Literal["merge", "local", "remote", "escalate"]
 
 
 class PhaseClaim(Claim):
-    """A lock has its own loop, because two threads that shared one would both be granted it."""
+    """The claim of a phase's lock. It opens its own loop on the board, since all who share a loop share its locks."""
 
     def __init__(self, session: Session, phase: str, ttl: float | None) -> None:
         super().__init__(session, ttl_ms=millis(ttl))

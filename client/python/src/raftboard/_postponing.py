@@ -1,45 +1,52 @@
-"""Gives an item back for later. No refusal of its reason or its pause may cost the item an attempt."""
+"""Builds the requests that give an item back for later.
+
+If the board refuses the reason or the pause of such a request, a plainer one follows, so the item loses no attempt.
+"""
 
 from dataclasses import replace
 
+from . import _features
+from ._attempt_log import AttemptLog
 from ._causes import disk_limit_of, pause_of, seconds_of, why_postponed
-from ._errors import Error, is_unknown_to_node
-from ._journal import Journal
+from ._errors import Error
 from ._records import decode, encode, given, millis
-from ._session import Request, post
+from ._request import Request, post
 
 NOT_PAUSED = "a worker cannot pause below feature level 5, so the item was postponed for that time instead"
 
 
-def release_later(journal: Journal, delay: float | str | None, pause: float | str | None, reason: str) -> Request:
+def release_later(
+    attempt_log: AttemptLog, delay: float | str | None, pause: float | str | None, reason: str
+) -> Request:
     return post(  # The nodes read 0 as "not given".
-        f"claims/{journal.handle}/release",
+        f"claims/{attempt_log.handle}/release",
         retry_after_ms=None if delay is None else millis(seconds_of(delay)) or 1,
         pause_worker_ms=None if pause is None else millis(seconds_of(pause)) or 1000,
-        reason=journal.line(reason) or None,
-        keeps_output=journal.keeps_output or None,
+        reason=attempt_log.line(reason) or None,
+        keeps_output=attempt_log.keeps_output or None,
     )
 
 
-def release_for(journal: Journal, cause: BaseException, delay: float) -> Request:
+def release_for(attempt_log: AttemptLog, cause: BaseException, delay: float) -> Request:
     if limit := disk_limit_of(cause):
-        reason = journal.line(str(cause))
-        return post(f"claims/{journal.handle}/release", retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
+        path, reason = f"claims/{attempt_log.handle}/release", attempt_log.line(str(cause))
+        return post(path, retry_after_ms=millis(delay), disk_limit=limit, reason=reason)
     pause = pause_of(cause)
-    return release_later(journal, None if delay == pause else delay, pause, why_postponed(cause))
+    return release_later(attempt_log, None if delay == pause else delay, pause, why_postponed(cause))
 
 
-def release_until_budget(journal: Journal) -> Request:
+def release_until_budget(attempt_log: AttemptLog) -> Request:
+    """Give back an item that was granted past a spent budget only so that its kept output could be stored."""
     reason = "its job has to run again, so it waits for its budget"
-    return post(f"claims/{journal.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
+    return post(f"claims/{attempt_log.handle}/release", retry_after_ms=1, needs_job=True, reason=reason)
 
 
 def plainer_release(request: Request, refusal: Error) -> Request | None:
-    """Leave out what a hook or an older cluster has refused, if there is any."""
-    old_node = is_unknown_to_node(refusal)
+    """Return the release without the members that a hook or an older cluster has refused, or None if it has none."""
+    old_node = _features.RELEASE_DETAILS.is_missing(refusal)
     if not request.path.endswith("/release"):
         return None
-    if "disk_limit" in decode(request.body) and (old_node or refusal.code == "not_active"):
+    if "disk_limit" in decode(request.body) and _features.DISK_LIMITS.is_missing(refusal):
         return replace(request, body=encode(given(**decode(request.body) | {"disk_limit": None})))
     if not (old_node or refusal.json.get("field") == "hook"):
         return None

@@ -1,4 +1,8 @@
-"""The loops of a worker, which tell the board where it runs and what it serves. The coroutines run on the engine."""
+"""Tells the board where a worker runs and what it serves. The coroutines run on the engine.
+
+The worker does that when it opens a *loop*, which is a session on the board that holds leases. Each *slot*, which runs
+one job at a time, has a loop of its own. One more loop stands for the whole worker.
+"""
 
 import asyncio
 import os
@@ -10,12 +14,14 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
+from . import _features
 from ._engine import PARTING_TIME, log, now
-from ._errors import Error, is_unknown_to_node
+from ._errors import Error
 from ._paused_slots import PausedSlots
 from ._records import Object, given
+from ._request import Request, get, post
 from ._retrying import warn_of_ride_out
-from ._session import Request, Session, get, post
+from ._session import Session
 
 RENEW_EVERY = 10.0  # A third of the time for which a loop may be silent.
 DRAIN_POLL = 0.5
@@ -25,7 +31,8 @@ MAX_RETIRED = 64  # Older loops end by themselves.
 class Presence:
     def __init__(self, session: Session, pattern: str, back_off_alone: bool, draining: Callable[[], bool]) -> None:
         self._session, self._draining = session, draining
-        self.policy: Object = {}  # It is empty once the cluster has refused it.
+        # The worker's options that the board acts on. It is empty once the cluster has refused it.
+        self.policy: Object = {}
         self._process: Object = {
             "host": re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname())[:64],
             "pid": os.getpid(),
@@ -35,16 +42,18 @@ class Presence:
         }
         self._told_of: set[str] = set()  # The reasons for waiting that were logged since the last success.
         self._paused_slots = PausedSlots()
-        self.spares: dict[int, tuple[str, str]] = {}  # Ids and nonces, by slot. They are empty and unused.
-        self.retired: deque[str] = deque(maxlen=MAX_RETIRED)  # They may still hold a lease, such as a detached one.
-        self._standing = ""
-        self._keeper: asyncio.Task[None] | None = None
+        self.spares: dict[int, tuple[str, str]] = {}  # The id and the nonce of an empty loop, by slot.
+        # Loops that no slot uses again. They may still hold a lease, such as a detached one.
+        self.retired: deque[str] = deque(maxlen=MAX_RETIRED)
+        self._worker_loop = ""
+        self._renewer: asyncio.Task[None] | None = None
 
     def set_pattern(self, pattern: str) -> None:
         self._process["pattern"] = pattern
 
     async def open_loop(self, nonce: str, slot: int | None = None) -> str:
-        self._keeper = self._keeper or asyncio.create_task(self._keep())
+        """Open the loop with this nonce, or renew it. An older cluster is told less about the worker."""
+        self._renewer = self._renewer or asyncio.create_task(self._renewal_loop())
         process = self._process | given(slot=slot)
         if self.policy:
             policy = self.policy | {"draining": self._draining()}
@@ -52,14 +61,15 @@ class Presence:
             try:
                 return str((await self._session.send(post("loops", nonce=nonce, label="work", process=full)))["loop"])
             except Error as error:
-                if not (error.code == "not_active" or is_unknown_to_node(error)):
+                if not _features.WORKER_POLICY.is_missing(error):
                     raise
-                if "finishes_work" in policy and is_unknown_to_node(error):  # A node of 0.5.0 takes the rest.
+                if "finishes_work" in policy and _features.FINISHES_WORK.is_missing(error):
                     self.policy.pop("finishes_work", None)
                     return await self.open_loop(nonce, slot)
                 if self.policy.get("retry_for_ms"):
-                    hint = "upgrade every node to 0.6.0 or later, or leave out retry_for"
-                    raise Error.make("not_active", "retry_for needs feature level 6", hint) from error
+                    hint = f"{_features.RETRY_FOR.upgrade_hint}, or leave out retry_for"
+                    message = f"retry_for needs {_features.RETRY_FOR.requirement}"
+                    raise Error.make("not_active", message, hint) from error
             if self.policy.get("ride_out_ms"):
                 log.warning(
                     "ride_out needs feature level 5, so an outage can park items: "
@@ -70,8 +80,8 @@ class Presence:
         request = replace(request, plainer=lambda _: post("loops", nonce=nonce, label="work").body)
         return str((await self._session.send(request))["loop"])
 
-    async def _keep(self) -> None:
-        """The loop of a slot falls silent during a long job, so one more stands for the whole worker."""
+    async def _renewal_loop(self) -> None:
+        """Renew the loop of the whole worker, because that of a slot falls silent during a long job."""
         renew_at, drained = now() + RENEW_EVERY, False
         while True:
             draining = self._draining()  # It is read early, so that a worker whose jobs end at once sends nothing.
@@ -79,15 +89,18 @@ class Presence:
             if now() >= renew_at or draining != drained:
                 renew_at, drained = now() + RENEW_EVERY, draining
                 with suppress(Error):  # The claims and renewals report it.
-                    self._standing = await self.open_loop(self._process["worker_id"])
+                    self._worker_loop = await self.open_loop(self._process["worker_id"])
 
     async def end_loop(self, loop: str) -> None:
-        """The board forgets a worker's failures with its last loop, so another must stand for it first."""
+        """Close a slot's loop.
+
+        The worker's own loop is opened first, because the board forgets a worker's failures when its last loop ends.
+        """
         with suppress(Error):  # The loop then ends by itself.
-            self._standing = self._standing or await self.open_loop(self._process["worker_id"])
+            self._worker_loop = self._worker_loop or await self.open_loop(self._process["worker_id"])
             await self._session.send(Request("DELETE", f"loops/{loop}"))
 
-    async def hear(self, answer: Object, slot: int) -> None:
+    async def log_reason_for_waiting(self, answer: Object, slot: int) -> None:
         why = answer.get("field", "")
         if why == "slot_paused":
             self._paused_slots.note_pause(slot, answer["message"])
@@ -105,12 +118,12 @@ class Presence:
             self._paused_slots.note_success(slot)
 
     async def close(self) -> None:
-        """Other workers would leave their retries to this one for as long as one of its loops lives."""
-        if self._keeper:
-            self._keeper.cancel()
+        """Close the empty loops. While one lives, other workers would leave their retries to this worker."""
+        if self._renewer:
+            self._renewer.cancel()
         with suppress(TimeoutError):
             async with asyncio.timeout(PARTING_TIME):
-                loops = filter(None, [self._standing, *(loop for loop, _ in self.spares.values()), *self.retired])
+                loops = filter(None, [self._worker_loop, *(loop for loop, _ in self.spares.values()), *self.retired])
                 await asyncio.gather(*map(self._close_if_empty, loops))
 
     async def _close_if_empty(self, loop: str) -> None:
@@ -122,7 +135,10 @@ class Presence:
 
 @dataclass(frozen=True)
 class Slot:
-    """Each slot has its own loop, because the board takes failures that overlap in one loop for those of a batch."""
+    """One of a worker's parallel places for a job.
+
+    Each has its own loop, because the board counts failures that overlap in one loop as those of a single batch.
+    """
 
     presence: Presence
     number: int

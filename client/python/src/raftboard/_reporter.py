@@ -1,4 +1,7 @@
-"""Sends the journals of all a session's attempts, in one bounded request a second or with the endings of leases."""
+"""Sends the logs, progress and counts of all a session's attempts.
+
+They go in one request of bounded size each second, or together with the request that ends a lease.
+"""
 
 import asyncio
 import math
@@ -6,42 +9,44 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import islice
 
+from . import _features
+from ._attempt_log import AttemptLog, Report
 from ._engine import log, now
-from ._errors import Error, RateLimited, Unavailable, is_unknown_to_node
-from ._journal import Journal, Report
+from ._errors import Error, RateLimited, Unavailable
 from ._records import Object
 
 REPORT_EVERY = 1.0
 ADDITIONS_EVERY = 0.1  # A kill loses the costs that are unsent, but each report is a commit.
-WHILE_OFF_EVERY = 10.0  # A board that keeps no output still shows when a job last printed.
+WHILE_OFF_EVERY = 10.0  # A board that keeps no output gets a report this often, to show when a job last printed.
 TRY_AGAIN_AFTER = 60.0  # The cluster may be upgraded meanwhile, or the board may begin to keep output.
-GIVE_UP_AFTER = 600.0  # For so long, the last words of an attempt wait for the end of an outage. Counts wait on.
+GIVE_UP_AFTER = 600.0  # For so long, the log of an ended attempt waits for the end of an outage. Counts wait longer.
 LAST_COUNTS_TIME = 60.0  # For so long, a worker that stops waits for the board to take its counts.
 MAX_REPORTS = 1024
-LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10
+LEAST_BYTES, FIRST_BYTES, MOST_BYTES = 8 << 10, 64 << 10, 512 << 10  # The bounds and the first value of `_room`.
 
 
 class Reporter:
-    """All but `add` and `hurry` runs on the engine."""
+    """All methods but `add` and `hurry` run on the engine."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, send: Callable[[list[Object]], Awaitable[Object]]) -> None:
         self._loop, self._send = loop, send
-        self._line: dict[Journal, None] = {}  # Those that may have news, in the order of their turns.
-        self._unanswered: set[Journal] = set()
+        # The logs that may have something new, in the order in which they are sent.
+        self._pending: dict[AttemptLog, None] = {}
+        self._unanswered: set[AttemptLog] = set()
         self._task: asyncio.Task[None] | None = None
         self._sending = asyncio.Lock()
         self._hurried = False
-        self._room = FIRST_BYTES
+        self._room = FIRST_BYTES  # The bytes of output in one request. It adapts to the speed of the link.
         self._logs_off_at = self._unsupported_at = self._old_node_at = -math.inf
         self._warned: set[str] = set()
 
-    def add(self, journal: Journal) -> None:
-        if journal not in self._line:
-            self._line[journal] = None
+    def add(self, attempt_log: AttemptLog) -> None:
+        if attempt_log not in self._pending:
+            self._pending[attempt_log] = None
             self._loop.call_soon_threadsafe(self._start)
 
     def hurry(self) -> None:
-        """Send the next report early, because it has a cost."""
+        """Send the next report early, because a job has added a cost that a crash would lose."""
         self._hurried = True
 
     async def _rest(self) -> None:
@@ -56,35 +61,35 @@ class Reporter:
             self._task = asyncio.create_task(self._run())
 
     async def _run(self) -> None:
-        while self._line:
+        while self._pending:
             await self._rest()
             try:
-                await self._round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
+                await self._send_round(only_changes=now() - self._logs_off_at < WHILE_OFF_EVERY)
             except Exception:
                 log.exception("sending the logs of jobs failed unexpectedly, and is tried again")
 
-    async def flush(self, timeout: float, journals: Sequence[Journal] | None = None) -> None:
-        """Send some journals now, by default the closed ones. What an outage leaves is tried again later."""
-        if journals is None:
-            journals = [journal for journal in self._line.copy() if journal.closed_at < math.inf]
+    async def flush(self, timeout: float, attempt_logs: Sequence[AttemptLog] | None = None) -> None:
+        """Send some logs now, by default the closed ones. What an outage leaves is tried again later."""
+        if attempt_logs is None:
+            attempt_logs = [attempt_log for attempt_log in self._pending.copy() if attempt_log.closed_at < math.inf]
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout):
-                while any(journal.has_news for journal in journals) and await self._round():
+                while any(attempt_log.has_news for attempt_log in attempt_logs) and await self._send_round():
                     pass
 
     async def flush_counts(self) -> None:
         """Wait for the regular reports to deliver the counts of ended attempts, because budgets rest on them."""
         deadline = now() + LAST_COUNTS_TIME
-        while any(journal.has_unsent_counts and journal.closed_at < math.inf for journal in self._line.copy()):
+        while any(each.has_unsent_counts and each.closed_at < math.inf for each in self._pending.copy()):
             if now() > deadline:
                 return log.warning("the counts of some attempts have not reached the board, so its sums may lack them")
             await asyncio.sleep(0.1)
 
-    def riders(self, journals: Iterable[Journal]) -> list[Report]:
+    def last_reports(self, attempt_logs: Iterable[AttemptLog]) -> list[Report]:
         """Make the reports that go with a request which ends these attempts."""
         if now() - self._unsupported_at < TRY_AGAIN_AFTER:
             return []
-        return self._share([journal for journal in journals if journal.has_last_words], MOST_BYTES, ending=True)
+        return self._make_reports([each for each in attempt_logs if each.has_last_report], MOST_BYTES, ending=True)
 
     @property
     def has_old_node(self) -> bool:
@@ -96,49 +101,53 @@ class Reporter:
 
     def drop_rising(self, reports: Iterable[Report], refusal: Error) -> bool:
         """Make reports fit for the older node that has refused them, and return whether that has changed any."""
-        newer = [report for report in reports if "rising" in report.json and is_unknown_to_node(refusal)]
+        if not _features.RISING_COUNTS.is_missing(refusal):
+            return False
+        newer = [report for report in reports if "rising" in report.json]
         for report in newer:
             del report.json["rising"]
             self.note_old_node()
         return bool(newer)
 
-    def is_unanswered(self, journal: Journal) -> bool:
-        return journal in self._unanswered
+    def is_unanswered(self, attempt_log: AttemptLog) -> bool:
+        return attempt_log in self._unanswered
 
     def delivered(self, reports: Iterable[Report]) -> None:
         for report in reports:
-            report.journal.delivered(report)
-            self._requeue(report.journal)
+            report.attempt_log.delivered(report)
+            self._requeue(report.attempt_log)
 
-    def _requeue(self, journal: Journal) -> None:
-        self._line.pop(journal, None)  # First, so that a write in another thread is never missed.
-        if journal.has_news:
-            self.add(journal)
+    def _requeue(self, attempt_log: AttemptLog) -> None:
+        self._pending.pop(attempt_log, None)  # First, so that a write in another thread is never missed.
+        if attempt_log.has_news:
+            self.add(attempt_log)
 
-    def _share(self, journals: Sequence[Journal], room: int, ending: bool = False) -> list[Report]:
-        """Give each journal an equal part of the room, and what the short ones leave to the long ones."""
+    def _make_reports(self, attempt_logs: Sequence[AttemptLog], room: int, ending: bool = False) -> list[Report]:
+        """Give each log an equal part of the room, and what the short ones leave to the long ones."""
         reports: list[Report] = []
         with_data = now() - self._logs_off_at >= TRY_AGAIN_AFTER
-        for journal in sorted(journals, key=lambda journal: journal.unsent_bytes):
-            share = min(room // (len(journals) - len(reports)), journal.unsent_bytes)
-            reports.append(journal.report(share, with_data=with_data, with_rising=not self.has_old_node, ending=ending))
+        for attempt_log in sorted(attempt_logs, key=lambda attempt_log: attempt_log.unsent_bytes):
+            share = min(room // (len(attempt_logs) - len(reports)), attempt_log.unsent_bytes)
+            reports.append(
+                attempt_log.report(share, with_data=with_data, with_rising=not self.has_old_node, ending=ending)
+            )
             room -= share
         return reports
 
-    async def _round(self, only_changes: bool = False) -> bool:
-        """Send one request, and return whether that has settled anything."""
+    async def _send_round(self, only_changes: bool = False) -> bool:
+        """Send one request, and return whether any report was delivered or given up."""
         async with self._sending:
-            for journal in self._line.copy():
-                self._requeue(journal)
-            due = (journal for journal in self._line.copy() if journal.has_changes or not only_changes)
-            reports = self._share(list(islice(due, MAX_REPORTS)), self._room)
-            self._unanswered = {report.journal for report in reports}
+            for attempt_log in self._pending.copy():
+                self._requeue(attempt_log)
+            due = (attempt_log for attempt_log in self._pending.copy() if attempt_log.has_changes or not only_changes)
+            reports = self._make_reports(list(islice(due, MAX_REPORTS)), self._room)
+            self._unanswered = {report.attempt_log for report in reports}
             try:
                 if reports and now() - self._unsupported_at >= TRY_AGAIN_AFTER:
                     await self._post(reports)
             except (Unavailable, RateLimited):  # The renewals report an outage.
-                old = (report for report in reports if now() - report.journal.closed_at > GIVE_UP_AFTER)
-                self._settle(report for report in old if not report.journal.has_unsent_counts)
+                old = (report for report in reports if now() - report.attempt_log.closed_at > GIVE_UP_AFTER)
+                self._settle(report for report in old if not report.attempt_log.has_unsent_counts)
                 return False
             except Error as error:
                 self._refused(error)
@@ -147,14 +156,15 @@ class Reporter:
             return bool(reports)
 
     def _settle(self, reports: Iterable[Report]) -> None:
+        """Treat these reports as sent, whether the board has taken them or they are given up."""
         for report in reports:
-            report.journal.settle_cause(logs_off=self._logs_off_at > -math.inf)
+            report.attempt_log.settle_cause(logs_off=self._logs_off_at > -math.inf)
             self.delivered([report])
 
     async def _post(self, reports: Sequence[Report]) -> None:
-        began, filled = now(), sum(report.journal.unsent_bytes for report in reports) >= self._room
+        began, filled = now(), sum(report.attempt_log.unsent_bytes for report in reports) >= self._room
         try:
-            answer = await self._send([{"lease": report.journal.handle, **report.json} for report in reports])
+            answer = await self._send([{"lease": report.attempt_log.handle, **report.json} for report in reports])
         except Error as error:
             if not self.drop_rising(reports, error):
                 raise
@@ -170,9 +180,9 @@ class Reporter:
                 self._refused(Error(row))
 
     def _refused(self, error: Error) -> None:
-        if error.code == "not_active" or is_unknown_to_node(error):
+        if _features.LOGS.is_missing(error):
             self._unsupported_at = now()
-            error = Error.make("not_active", "this needs feature level 4", "upgrade every node to 0.4.0 or later")
+            error = Error.make("not_active", f"this needs {_features.LOGS.requirement}", _features.LOGS.upgrade_hint)
         self.warn_once(f"the board did not take the log, progress or counts of a job: {error}", error.code)
 
     def warn_once(self, text: str, kind: str = "") -> None:

@@ -7,11 +7,12 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from typing import Any, NamedTuple, Self
 
+from . import _features
 from ._client import Client
 from ._engine import log
-from ._errors import Error, needs_new_node
+from ._errors import Error
 from ._records import Object, Record, millis
-from ._session import get, post
+from ._request import get, post
 
 _UNIT_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 _RATE = re.compile(r"(\d+) */ *(\d+(?:\.\d+)?)? *(ms|s|m|h|d|sec|second|min|minute|hrs?|hour|day)(?:(?<=\w{3})s)?")
@@ -169,8 +170,13 @@ class RuleCalls(Client):
             raise TypeError('per_job needs the name of a count, as in per_job="usd=1"')
         per_time = None if rate is None else _rate_json(rate)
         rules = await self._set_rule(pattern, reason, max_running=running, rate=per_time, fair=fair, **amounts)
-        no_running, no_rate = running == 0, per_time and not per_time["count"]
-        _warn_of("limits them", pattern, [r for r in rules if (no_running and r.max_running) or (no_rate and r.rate)])
+        removes_running, removes_rate = running == 0, per_time and not per_time["count"]
+
+        def still_limits(rule: Rule) -> bool:
+            limits_running = removes_running and rule.max_running
+            return bool(limits_running or (removes_rate and rule.rate))
+
+        _warn_of("limits them", pattern, list(filter(still_limits, rules)))
         return rules
 
     async def open_queue(self, pattern: str, *, reason: str = "") -> list[Rule]:
@@ -185,11 +191,12 @@ class RuleCalls(Client):
 
     async def rules(self, pattern: str | None = None) -> list[Rule]:
         """List all rules, or those that overlap a pattern, with the counts of their items."""
-        with needs_new_node():
+        with _features.QUEUE_RULES.required():
             return [Rule.parse(rule) for rule in (await self._send(get("queues", pattern=pattern)))["rules"]]
 
     async def _set_rule(self, pattern: str, reason: str, **changes: Any) -> list[Rule]:
-        with needs_new_node("0.6.0", "feature level 6") if changes.get("per_job") else needs_new_node():
+        feature = _features.COST_ESTIMATES if changes.get("per_job") else _features.QUEUE_RULES
+        with feature.required():
             answer = await self._send(post("queues", pattern=pattern, reason=reason or None, **changes))
         if answer["outcome"] != "ok":  # A hook can answer with a conflict.
             raise Error(answer)

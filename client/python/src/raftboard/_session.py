@@ -1,45 +1,50 @@
-"""Failover and exactly-once retries. The coroutines of this module run on the engine."""
+"""Sends requests, with failover between nodes and with retries that apply a write only once.
+
+The coroutines of this module run on the engine.
+"""
 
 import asyncio
 import os
 import secrets
 import ssl
 from collections import Counter, deque
-from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import nullcontext, suppress
-from dataclasses import dataclass, field, replace
-from typing import Any
+from dataclasses import replace
 from urllib.parse import quote, urlencode
 
+from . import _features
+from ._attempt_log import AttemptLog
 from ._config import Config, check_header, read_token
 from ._connection import NotANode, Response
-from ._endings import Endings
+from ._ended_leases import EndedLeases
 from ._engine import PARTING_TIME, Coro, backoff, engine, linger, log, now
-from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, is_unknown_to_node, refusal
-from ._grants import announced_leases, restore_values
+from ._errors import Error, Gone, NotDone, NotFound, UnknownOutcome, refusal
 from ._hints import is_about_name, name_hint, python_hint
 from ._http import ClientRefused, Node
-from ._journal import Journal
 from ._lanes import Lane
+from ._lean_grants import announced_leases, restore_values
 from ._members import Members
 from ._origin import item_behind, job_behind
-from ._pin import check_cluster
-from ._progress import Try
+from ._profile_pin import check_cluster
 from ._proxy import has_no_route
 from ._records import Object, decode, encode, given
 from ._reporter import Reporter
+from ._request import Request, get, post
 from ._snippets import for_caller
 from ._tls import NotPinned, ProfileTLS
+from ._tries import Try
 from ._window import Window
 
-FIRST_TRY = 2.0  # Without progress. It doubles after each try that runs out of time.
-MAX_EXCUSED_TRIES = 4  # A transfer that always breaks off must still end.
+FIRST_TRY = 2.0  # The seconds that a try may go without progress. They double after each try that runs out of time.
+# Only so many tries extend the deadline by their time of transfer, so that a transfer that always breaks off still
+# ends.
+MAX_EXCUSED_TRIES = 4
 MAX_IN_FLIGHT = 64
 MAX_BODY_BYTES = 4 << 20
 LANES_PER_REQUEST = 256
 AGENT_TTL_MS = 30 * 60_000  # As for the loop that a node opens for an agent.
-RENEST_TIME = 60.0
+RENEST_TIME = 60.0  # So often, a subagent opens its loop under its parent's again.
 WARN_EVERY = 60.0
 QUIET_TIME = 10.0  # A call that reaches no node for longer says so while it goes on.
 
@@ -56,44 +61,6 @@ class Throttled(OSError):
         self.retry_after = float(seconds) if seconds.isdecimal() else 0
 
 
-@dataclass(frozen=True)
-class Request:
-    method: str
-    path: str  # Relative to the board, unless it starts with a slash.
-    body: bytes = b""
-    query: Object = field(default_factory=dict)
-    wait: float = 0  # How long the node may hold the request.
-    key: str | None = None  # None takes a lane's key, and "" sends none.
-    as_agent: bool = False
-    job_agent: str = ""  # The name of a job that acts in place of the session's agent.
-    renews: float = 0  # The duration of the lease that the request renews.
-    on_arriving: Callable[[], None] | None = None  # Called again and again while a slow answer arrives.
-    plainer: Callable[[Error], bytes] | None = None  # Gives the next body to try if a node does not take this one.
-    piece: range | None = None  # The bytes of a file that it moves. Those of a download come as `data`.
-
-    @property
-    def on_board(self) -> bool:
-        return not self.path.startswith("/")
-
-    @property
-    def kind(self) -> str:
-        """Requests of one kind tend to have answers of one size. It is empty for a plain write."""
-        route = self.path.partition("/")[0]
-        if self.method == "GET":
-            return "" if route == "loops" else f"GET {route}"
-        # A completion that claims the next item says so after its result.
-        chains = self.path.endswith("/complete") and b'"next":' in self.body[-1024:]
-        return "claim" if route == "claims" and (chains or self.path in ("claims", "claims/batch")) else ""
-
-
-def get(path: str, /, **query: Any) -> Request:
-    return Request("GET", path, query=query)
-
-
-def post(path: str, /, **body: Any) -> Request:
-    return Request("POST", path, encode(given(**body)))
-
-
 class Session:
     """What one Board keeps in one process."""
 
@@ -104,23 +71,23 @@ class Session:
         self.token = config.token
         self.agent = config.agent or f"python-{secrets.token_hex(8)}"
         self.members = Members(config, self.credentials)
-        self.slots: dict[object, int] = {}  # Of each worker that runs.
+        self.slots: dict[object, int] = {}  # The concurrency of each worker that runs.
         self.phases_read: dict[str, int] = {}
         self.counted_empty: deque[str] = deque(maxlen=1000)  # Patterns, so that a program that polls is warned once.
         self.unanswered_posts: dict[str, tuple[str, str]] = {}  # The lease and the call, by idempotency key.
         self.item_locks: Counter[tuple[str, str]] = Counter()  # The open blocks, by lease handle and path.
         self.unlocking = asyncio.Lock()  # A block must not lock a path of an item while another gives it back.
-        self.endings = Endings(self._ask_endings)
+        self.ended_leases = EndedLeases(self._ask_for_ended_leases)
         self.reporter = Reporter(self.engine.loop, self._send_reports)
         self.window = Window()
         self.piece_sizes: dict[str, int] = {}  # By method, since a link may be thin in one direction only.
-        self._rev = 0  # The highest that an answer has shown.
-        self._went_back: Object | None = None
-        self._has_loop = False
+        self._rev = 0  # The highest revision that an answer has shown.
+        self._went_back: Object | None = None  # The error for all further calls, once the board has lost writes.
+        self._has_loop = False  # A node has opened a loop, which is a session on the board, for this client's agent.
         self._next_warning = 0.0
         self._parent_loop = ""
         self._nested_until = 0.0
-        self._lanes: list[Lane] = []
+        self._free_lanes: list[Lane] = []
         self._cleanups: set[Future[None]] = set()
         self._answered = 0.0
         self._calls = asyncio.Semaphore(MAX_IN_FLIGHT)
@@ -140,8 +107,8 @@ class Session:
         if request.as_agent and self.config.parent_agent and now() >= self._nested_until:
             await self._nest()
         began, seen = now(), self._rev
-        passes = (request.wait and not request.piece) or request.renews
-        weight = 0 if passes else await self.window.enter(request.kind, len(request.body))
+        bypasses_window = (request.wait and not request.piece) or request.renews
+        weight = 0 if bypasses_window else await self.window.enter(request.kind, len(request.body))
         try:
             async with nullcontext() if request.wait else self._renewals if request.renews else self._calls:
                 # Time in the queue counts only while the cluster answers nobody.
@@ -151,7 +118,7 @@ class Session:
                     call = Call(self, request, request.key or "", deadline)
                     answer = await call.run()
                 else:
-                    lane = self._lanes.pop() if self._lanes else Lane()
+                    lane = self._free_lanes.pop() if self._free_lanes else Lane()
                     call = Call(self, request, lane.next_key(), deadline)
                     answer = await self._run_in_lane(call, lane)
                 self._answered = now()
@@ -175,12 +142,12 @@ class Session:
                     return hint
         return python_hint(problem, request)
 
-    async def _ask_endings(self, handles: list[str]) -> Object:
+    async def _ask_for_ended_leases(self, handles: list[str]) -> Object:
         """This read goes with the renewals, so that neither a burst of calls nor a hung node delays it much."""
         return await self.send(Request("POST", "claims/ended", encode({"leases": handles}), key="", renews=6))
 
-    def report_soon(self, journal: Journal) -> None:
-        self.reporter.add(journal)
+    def report_soon(self, attempt_log: AttemptLog) -> None:
+        self.reporter.add(attempt_log)
 
     async def _send_reports(self, reports: list[Object]) -> Object:
         return await self.send(Request("POST", "claims/report", encode({"reports": reports}), key=""))
@@ -203,7 +170,10 @@ class Session:
         self._nested_until = began + RENEST_TIME
 
     async def _check_rev(self, seen: int) -> None:
-        """Ask the board itself, because some answers rightly name an earlier revision."""
+        """Raise Gone if the board's revision has fallen below `seen`.
+
+        It asks the board itself, because some answers rightly name an earlier revision.
+        """
         try:
             board = await self.send(get(f"/v1/boards/{self.config.board}"))
         except Error:  # The caller must still get its answer, and the next one is checked again.
@@ -220,6 +190,7 @@ class Session:
             raise Gone(self._went_back)
 
     async def _run_in_lane(self, call: "Call", lane: Lane) -> Object:
+        """Run a call whose idempotency key comes from this lane, and then free the lane for the next call."""
         reusable = True
         try:
             return await call.run()
@@ -230,7 +201,7 @@ class Session:
             lane.crowded |= call.crowded
             lane.unanswered |= call.unanswered > 0
             if reusable:
-                self._lanes.append(lane)
+                self._free_lanes.append(lane)
 
     def credentials(self) -> dict[str, str]:
         return {"Authorization": self.token and f"Bearer {self.token}", "Raftboard-As": self.config.name}
@@ -264,8 +235,8 @@ class Session:
                     self._has_loop, self._nested_until = False, 0
                     own = await self.send(post("loops", nonce=self.agent))
                     await self.send(Request("DELETE", f"loops/{own['loop']}"))
-                names = [lane.name for lane in self._lanes if lane.crowded and not lane.unanswered]
-                self._lanes = []
+                names = [lane.name for lane in self._free_lanes if lane.crowded and not lane.unanswered]
+                self._free_lanes = []
                 for start in range(0, len(names), LANES_PER_REQUEST):
                     body = encode({"lanes": names[start : start + LANES_PER_REQUEST]})
                     await self.send(Request("POST", "lanes/forget", body, key=""))
@@ -278,12 +249,12 @@ class Call:
     def __init__(self, session: Session, request: Request, key: str, deadline: float) -> None:
         self.session, self.request, self.key, self.deadline = session, request, key, deadline
         self.unanswered = 0  # Tries that may have been applied.
-        self.crowded = False
+        self.crowded = False  # The board has asked the client to free its lanes.
         self.causes: dict[Node, Exception] = {}
         self.wait_left = request.wait
         self.on_board, self.kind = request.on_board, request.kind
         self.rev = 0  # Of the answer, if it is about the session's incarnation of the board.
-        self.shows_present = False
+        self.shows_present = False  # The answer is about the board as it is now, so its revision must not be old.
         self._excuses_left = MAX_EXCUSED_TRIES
         self._renewing: asyncio.Task[None] | None = None
         board = f"/v1/boards/{quote(session.config.board, safe='')}/" if self.on_board else ""
@@ -310,6 +281,7 @@ class Call:
 
     @property
     def in_doubt(self) -> bool:
+        """Whether a write may have been applied without an answer saying so."""
         return self.unanswered > 0 and self.request.method != "GET" and self.request.piece is None
 
     async def run(self) -> Object:
@@ -346,7 +318,7 @@ class Call:
                 if not (code := answer.get("code")):
                     return answer
                 pause = backoff(rounds) if ends_round else 0
-                if self.request.plainer and (code == "too_large" or is_unknown_to_node(Error(answer))):
+                if self.request.plainer and (code == "too_large" or _features.is_unknown_to_node(Error(answer))):
                     plainer = self.request.plainer(Error(answer))
                     if plainer != self.request.body:
                         self.request = replace(self.request, body=plainer)
@@ -378,7 +350,10 @@ class Call:
         raise self._failure()
 
     def _patience(self, timeouts: int) -> float:
-        """Leave time for the other nodes, and be more patient with a cluster that is merely slow."""
+        """Return the seconds that the next try may go without progress.
+
+        It leaves time for the other nodes, and grows after timeouts, for a cluster that is merely slow.
+        """
         limit = min(
             FIRST_TRY, self.request.renews / 6 or FIRST_TRY, self.session.config.timeout / len(self.session.nodes)
         )
@@ -447,6 +422,7 @@ class Call:
                 await self.session.send(renewal)
 
     def _misconfigured(self) -> bool:
+        """Whether every node has failed in a way that no retry can mend."""
         if not self.causes:
             return False
         lasting = ssl.SSLError | NotANode | ClientRefused | NotPinned
@@ -462,23 +438,23 @@ class Call:
             hint = "it may have been done: read first, or repeat it with this error's idempotency_key"
             return UnknownOutcome.make("unavailable", message, hint, idempotency_key=self.key or None)
         remedy = "log in with a new string from `raftboard invite NAME`" if origin else "give the new URLs"
-        step = f"check that the nodes run, and repeat it; if all were replaced, {remedy}"
+        advice = f"check that the nodes run, and repeat it; if all were replaced, {remedy}"
         if any(isinstance(cause, ClientRefused) for cause in self.causes.values()):
-            step = "check that cert has not expired, and that an authority which the nodes trust has issued it"
+            advice = "check that cert has not expired, and that an authority which the nodes trust has issued it"
         elif any(isinstance(cause, Throttled) for cause in self.causes.values()):
-            step = "send less, or raise the proxy's rate limit"
+            advice = "send less, or raise the proxy's rate limit"
         elif at_proxy := [node.dialer.next_step for node in self.causes if node.dialer.next_step]:
-            step = at_proxy[0]
+            advice = at_proxy[0]
         elif self.causes and all(map(has_no_route, self.causes.values())):
-            step = (
+            advice = (
                 "this machine has no route to the nodes: check its network, "
                 "or set HTTPS_PROXY=http://HOST:PORT if it needs a proxy"
             )
         elif self._misconfigured() and origin:
-            step = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
+            advice = 'check url, or get a new login string; for another cluster pass profile="none" and its settings'
         elif self._misconfigured():
-            step = "check url, cacert and server_name"
-        return NotDone.make("unavailable", message, f"nothing was done: {step}{self.session.config.passed_over}")
+            advice = "check url, cacert and server_name"
+        return NotDone.make("unavailable", message, f"nothing was done: {advice}{self.session.config.passed_over}")
 
 
 def _only_this_try_failed(answer: Object) -> bool:

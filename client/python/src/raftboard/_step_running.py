@@ -12,7 +12,7 @@ from ._causes import StopWork
 from ._engine import PARTING_TIME, BlockingRunner, Runner, linger, now
 from ._errors import LeaseLost
 from ._holding import Hold
-from ._pools import place_of_caller
+from ._job_context import place_of_caller
 from ._records import Object, decode, encode
 from ._step_ledger import StepCall, enclosing_calls
 from ._step_tasks import in_own_task
@@ -53,7 +53,11 @@ async def run_step(
 
 
 def _may_outlive_caller(hold: Hold, run: Runner) -> bool:
-    """Programs for 0.5.0 may rely on a step running in their own task. A lock ends with the task that has taken it."""
+    """Whether the step runs in a task of its own, so that it can finish after a sibling has failed.
+
+    Only a strict board does that, because programs for 0.5.0 may rely on a step running in their own task. A step
+    inside a lock does not, because the lock ends with the task that has taken it.
+    """
     is_async = not isinstance(run, BlockingRunner)
     return is_async and hold.session.config.strict and not is_inside_lock()
 
@@ -83,11 +87,11 @@ class _Step:
             return await self._compute()
         if is_repeat:
             self._warn(f"has already run in this attempt, and gives that result; {_NAME_ADVICE}")
-            if self.hold.steps.is_news(report_repeat):
+            if self.hold.steps.is_first_time(report_repeat):
                 await self.run(report_repeat(self.hold, self.name))
         else:
             self.hold.steps.resumed = True
-            self.hold.journal.write(f"the step {self.name} has run before, so its stored result is used\n")
+            self.hold.attempt_log.write(f"the step {self.name} has run before, so its stored result is used\n")
         return self._replay(rows[0])
 
     async def _look_up(self) -> list[Object]:
@@ -157,13 +161,14 @@ class _Step:
     def _report_loss(self, loss: str) -> None:
         if loss and self.hold.is_strict:
             raise self._unfit(TypeError(f"the step {self.name!r} does not survive as JSON: {loss}"))
-        if loss and self.hold.steps.is_news(loss):
+        if loss and self.hold.steps.is_first_time(loss):
             self._warn(f"does not survive as JSON: {loss}")
 
     async def _hand_in(self, data: bytes) -> None:
+        """Store the result, even if the caller is cancelled meanwhile."""
         storing = self.hold.session.engine.clean_up(self._store(data))
         try:
-            if await self.run.wait_for(storing):  # The answer to a read would take as long to reach this thread.
+            if await self.run.wait_for(storing):  # The lease holds, as surely as a read would show.
                 self.hold.steps.confirmed_at = now()
         except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # A stopped job hands in what it has paid for.
             with suppress(Exception):  # The caller must get its own exception.
@@ -188,12 +193,15 @@ class _Step:
                 self.call.name.forgotten = True
 
     def _unfit(self, error: Exception) -> Exception:
-        """Every attempt would meet this error, so it parks the item. Catching it helps only without strictness."""
+        """Make an error park the item, since every attempt would meet it.
+
+        On a strict board, catching it does not help.
+        """
         self.hold.unfit_values.append(error)
         if self.hold.is_strict:
             self.hold.steps.fatal = self.hold.steps.fatal or error
         return error
 
     def _warn(self, notice: str) -> None:
-        if self.hold.steps.is_news((self.name, notice)):
+        if self.hold.steps.is_first_time((self.name, notice)):
             self.hold.warn(f"the step {self.name} {notice}")

@@ -7,12 +7,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from . import _features
 from ._causes import RetryAfter, StopWork
 from ._engine import backoff, log
-from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._holding import Hold
 from ._records import Object, encode
-from ._session import Request, get, post
+from ._request import Request, get, post
 
 GRAPH_PREFIX = "__langgraph__/"
 
@@ -53,7 +54,7 @@ async def store(hold: Hold, steps: Mapping[str, bytes], forget: Sequence[str] = 
 async def send_with_counts(hold: Hold, request: Request) -> Object:
     """Let the commit carry the counts that the board may lack, so that no crash keeps a result and loses its cost."""
     send, reporter = partial(send_patiently, hold, hold.final_loss), hold.session.reporter
-    if not (totals := hold.journal.unsent_totals()):
+    if not (totals := hold.attempt_log.unsent_totals()):
         return await send(request)
     try:
         if not reporter.has_old_node:
@@ -64,7 +65,7 @@ async def send_with_counts(hold: Hold, request: Request) -> Object:
         await send(post("claims/report", reports=[{"lease": hold.grant["lease"], "counts": totals.values}]))
         return await send(request)
     finally:
-        hold.journal.resend_if_newer_than(totals)
+        hold.attempt_log.resend_if_newer_than(totals)
 
 
 async def report_repeat(hold: Hold, name: str) -> None:
@@ -74,20 +75,20 @@ async def report_repeat(hold: Hold, name: str) -> None:
 
 
 async def send_patiently(hold: Hold, loss: Callable[[], LeaseLost | None], request: Request) -> Object:
-    """Keep trying until the `loss`, because neither an outage nor a full board is a fault of the item."""
+    """Keep trying until `loss` returns an error, because neither an outage nor a full board is a fault of the item."""
     worker, failures = hold.workspace.worker, 0
-    level = 6 if request.path.endswith("/wait") else 5
+    feature = _features.WAITS if request.path.endswith("/wait") else _features.STEPS
     while True:
         try:
             await hold.flush_additions()
-            with needs_new_node(f"0.{level}.0", f"feature level {level}"):
+            with feature.required():
                 return await hold.session.send(request)
         except LeaseLost as error:
             if not hold.ending:
                 await hold.refused(error)
             raise
         except Error as error:
-            if error.code == "not_active":
+            if feature.is_missing(error):
                 raise NoSteps(error.json) from None
             full = error.code == "limit_board_bytes"
             if not (full or isinstance(error, Unavailable | RateLimited)):

@@ -50,13 +50,11 @@ class WorkSummary(Guiding):
 
 def counted_as(hold: Hold) -> str:
     """Name the count of WorkSummary to which an attempt belongs."""
-    return (
-        hold.ended
-        or hold.ended_elsewhere
-        or {"cancelled": "cancelled", "time_limit": "failed"}.get(
-            hold.halt(), "given_back" if hold.given_up else "lost"
-        )
-    )
+    if how := hold.ended or hold.ended_elsewhere:
+        return how
+    if halt := hold.halt():
+        return "cancelled" if halt == "cancelled" else "failed"
+    return "given_back" if hold.given_up else "lost"
 
 
 def stranded_in(queue: Queue) -> int:
@@ -65,14 +63,14 @@ def stranded_in(queue: Queue) -> int:
 
 
 def stuck_error(pattern: str, queue: Queue) -> Stuck:
-    steps = {
+    advice = {
         "parked": "fix the cause, and put {} back with board.retry",
         "cancelled": 'put {} back with board.retry(status="cancelled"), '
         "or give up what needs it with board.cancel(dependents=True)",
         "blocked": "post the items that {} comes after, or say with board.finish_queue that none will come",
     }
-    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in steps}
-    hint = "; ".join(steps[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
+    causes = {status: [row["key"] for row in queue.json["parked"] if row["status"] == status] for status in advice}
+    hint = "; ".join(advice[status].format(", ".join(keys)) for status, keys in causes.items() if keys)
     message = f"{pattern} has items that wait until you act: {queue.counts['parked']} parked and {queue.stuck} blocked"
     if stranded := queue.json.get("stranded"):
         key = stranded.get("key", "a prerequisite")

@@ -13,12 +13,14 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
+from . import _features
 from ._disk import Attach, Found, LocalFile, check_names, find, has_content, make_room
 from ._disk_names import NameSet
 from ._engine import Runner, backoff, now
-from ._errors import Error, NotFound, needs_new_node
+from ._errors import Error, NotFound
 from ._records import Attachment, Object, given
-from ._session import MAX_BODY_BYTES, Request, Session, get
+from ._request import Request, get
+from ._session import MAX_BODY_BYTES, Session
 
 Progress = Callable[[str, int, int], object]  # It gets a file's name, the bytes that are done, and its size.
 
@@ -53,12 +55,12 @@ class Transfer:
         return await self._run(self._send(request))
 
     async def _send(self, request: Request) -> Object:
-        """A node keeps no copy of a piece, so it cannot repeat one that its store has refused."""
+        """Send a request. If the store refuses a piece, send that again, because the node keeps no copy of it."""
         until, failures = now() + REPEAT_TIME, 0
         repeats = (PIECE_REPEATS if request.piece[0] else 1) if request.body and request.piece else 0
         while True:
             try:
-                with needs_new_node("0.4.0", "feature level 4"):
+                with _features.ATTACHMENTS.required():
                     return await self._session.send(request)
             except Error as error:
                 if error.json.get("field") != "down" or failures == repeats or now() > until:
@@ -90,7 +92,7 @@ class Transfer:
             raise
 
     async def check_limits(self, versions: Sequence[Found]) -> None:
-        """Refuse what is too large before any of it is sent."""
+        """Refuse what is too large before any of it is sent. `versions` has the files of each write."""
         local = [file for found in versions for file in found if isinstance(file, LocalFile)]
         if len(versions) < 2 and sum(file.size for file in local) <= LEAST_PIECE:  # Asking would take longer.
             return

@@ -13,17 +13,17 @@ from ._config import setting
 from ._engine import PARTING_TIME, Coro, Runner, T, in_thread, log, now
 from ._errors import Error, LeaseLost
 from ._holding import Hold
-from ._pools import place_of_caller
+from ._job_context import place_of_caller
 from ._queue_names import queue_pattern
 from ._records import Object, millis
-from ._session import Request, get, post
+from ._request import Request, get, post
 from ._steps import send_patiently, send_with_counts
 from ._wait_records import Keys, WaitFailed, WaitResults, keys_in
 
 P = ParamSpec("P")
 
 LOOK_EVERY = 0.01
-HOLD_BACK_TIME = 10.0
+HOLD_BACK_TIME = 10.0  # After so long, new steps and posts may start again, in case a running one needs them.
 TELL_AFTER = 60.0
 FAILING_TIME = 0.25  # For the exception of a step to reach the top of its job.
 UNWINDING_TIME = 10.0  # For the `finally` blocks of a suspended job. Then its worker stops it.
@@ -73,7 +73,7 @@ def noting_wait(method: Callable[P, Coro[T]]) -> Callable[P, Coro[T]]:
 
 
 def refuse_unfinished_waits(hold: Hold) -> None:
-    """Doom an attempt that is about to succeed without having waited."""
+    """Make an attempt park its item if it is about to succeed although one of its waits is not over."""
     if not (hold.ended or hold.gate.suspended_at):
         for name in hold.gate.unfinished.copy().values():
             _refusal(hold, name, "was not over when the job ended: write `await` before it, or await its task")
@@ -123,7 +123,7 @@ def _millis_of(duration: object) -> int | None:
 
 @contextmanager
 def _parking(hold: Hold, name: object) -> Iterator[None]:
-    """Every attempt would make the same mistake."""
+    """Make a TypeError of the block park the item, because every attempt would make the same mistake."""
     try:
         yield
     except TypeError as error:
@@ -133,7 +133,7 @@ def _parking(hold: Hold, name: object) -> Iterator[None]:
 
 
 def _refusal(hold: Hold, name: object, problem: str) -> Exception:
-    """It parks the item even if the job catches it, because that job would go on without having waited."""
+    """Return an error that parks the item even if the job catches it, since that job would go on without its wait."""
     hold.steps.fatal = hold.steps.fatal or ValueError(f"the wait {name!r:.80} {problem}")
     return hold.steps.fatal
 
@@ -152,6 +152,7 @@ def _under_way(hold: Hold, name: str, *, is_sleep: bool) -> Iterator[None]:
 
 
 def _problem_of_place(hold: Hold) -> str:
+    """Say why the caller cannot wait where it is, or return ""."""
     place = place_of_caller()
     if hold.in_batch or (hold.adopted and setting(None, "BATCH_ITEM")):
         return "is in a batch, whose other items cannot wait with it: take such items one by one, as with board.work"
@@ -171,7 +172,7 @@ async def _ask(hold: Hold, run: Runner, name: str, request: Request) -> Object:
 
 async def _ask_in_turn(hold: Hold, name: str, request: Request) -> Object:
     """This runs on the engine. It reads all pages before the next wait can give the lease back."""
-    async with hold.gate.turn:
+    async with hold.gate.one_wait_at_a_time:
         if hold.gate.suspended_at:
             return {}
         try:
@@ -197,7 +198,7 @@ async def _prepare(hold: Hold, name: str) -> None:
     may_have_files = hold.workspace.outputs or hold.workspace.inherited
     if may_have_files and (path := await in_thread(hold.workspace.written_file)):
         raise _refusal(hold, name, f"would lose the job's changes to {path}: write files after the last wait")
-    await hold.session.reporter.flush(PARTING_TIME, [hold.journal])
+    await hold.session.reporter.flush(PARTING_TIME, [hold.attempt_log])
     _check_attempt(hold, name)
 
 
@@ -207,8 +208,8 @@ async def _let_calls_finish(hold: Hold, name: str) -> None:
     while gate.is_busy:
         _check_attempt(hold, name)
         if now() - began > HOLD_BACK_TIME:
-            gate.set_ajar()
-        if now() - began > TELL_AFTER and hold.steps.is_news((_let_calls_finish, name)):
+            gate.admit_while_busy()
+        if now() - began > TELL_AFTER and hold.steps.is_first_time((_let_calls_finish, name)):
             running = ", ".join(sorted(call.name.text for call in hold.steps.running())) or "a post"
             hold.warn(f"the wait {name} keeps its slot until these have finished, so they must not need it: {running}")
         await asyncio.sleep(LOOK_EVERY)
@@ -264,6 +265,7 @@ async def _all_rows(hold: Hold, name: str, page: Object) -> list[Object]:
 
 
 def _warn_of_marks(hold: Hold, results: WaitResults) -> None:
+    """Warn of results that are invalidated, or rest on a record that is."""
     marks = [mark for row in results.rows.values() if (mark := row.result_mark)]
     for mark in marks[:MAX_MARK_WARNINGS]:
         if mark.invalidated:

@@ -1,4 +1,8 @@
-"""The worker loop."""
+"""The worker behind `work`, which claims items, runs their jobs and ends their leases.
+
+A worker has one *slot* for each job that may run at once. A slot works in *series*: it claims an item, and each
+completion claims the next one in the same request, until one brings none.
+"""
 
 import asyncio
 import concurrent.futures
@@ -9,9 +13,9 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from itertools import chain, count
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Generic, TypeVar
 
-from . import _kept
+from . import _features, _kept
 from ._causes import (
     NoRoomOnDisk,
     StopWork,
@@ -28,15 +32,16 @@ from ._claiming import MAX_WAIT, ChainedClaim, Claim
 from ._client import Client
 from ._draining import draining_on_signals
 from ._engine import PARTING_TIME, Coro, backoff, engine, first, linger, log, now
-from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome, needs_new_node
+from ._errors import HALTS, Error, LeaseLost, RateLimited, Unavailable, UnknownOutcome
 from ._failure_log import FailureLog
 from ._feeders import TriggerWait
 from ._filecache import FileCache
-from ._holding import Hold, warn_of_inputs, with_reason, writes_under
+from ._holding import Hold, warn_of_inputs, with_reason
 from ._idling import IdleWait
+from ._job_context import writes_under
+from ._job_stopping import GRACE
 from ._jobagent import as_agent
-from ._jobfiles import Outage, excusing_full_disk, find_kept, store_failed, store_outputs
-from ._jobs import GRACE
+from ._jobfiles import Outage, excusing_full_disk, find_kept_output, store_failed, store_outputs
 from ._lease import AsyncLease
 from ._nested import warn_of_nested
 from ._patterns import may_overlap
@@ -44,36 +49,32 @@ from ._postponing import release_for, release_until_budget
 from ._presence import Presence, Slot
 from ._queue_names import may_name_queue, queue_pattern
 from ._records import Object, given, millis
-from ._retrying import check_retry_for, outlook, tell_of_overdue, warn_of_hard_limits
+from ._request import Request, get
+from ._retrying import outlook, tell_of_overdue, warn_of_hard_limits
 from ._rules import Queue, count_again_in
-from ._session import Request, get
 from ._sigterm import before_sigterm
 from ._step_ending import ending_steps
 from ._summary import Stuck, StuckWithoutStore, WorkSummary, counted_as, stranded_in, stuck_error
+from ._work_options import WorkOptions
 from ._workspace import WorkerFiles
 
 STOP_POLL = 0.1
-MAX_RIDE_OUT = 86_400
-MAX_SLOTS = 65_536  # That the board tells apart.
+MAX_SLOTS = 65_536  # The board tells only so many apart.
 WARN_AT_ATTEMPT = 3
 DEFAULT_ATTEMPTS = 3
-WITHOUT_STORE_DELAY = 10.0  # It lets the other items pass, and hardly holds up a new run that has a store.
+# The delay of an item with files while the cluster has no store. It lets the other items pass, and hardly holds up a
+# new run that has a store.
+WITHOUT_STORE_DELAY = 10.0
 RETRY_LIMIT_AFTER = 60.0  # A cluster that refused max_attempts may be upgraded meanwhile.
 
 C = TypeVar("C", bound=Claim)
 
 
-class Flag(Protocol):
-    """An Event of threading, asyncio or multiprocessing."""
-
-    def is_set(self) -> bool: ...
-
-
-def passes(error: Error) -> bool:
+def is_transient(error: Error) -> bool:
     return isinstance(error, Unavailable | RateLimited) or error.code == "limit_leases"
 
 
-def some(keys: Iterable[str]) -> str:
+def name_some(keys: Iterable[str]) -> str:
     names = sorted(keys)
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
@@ -99,21 +100,12 @@ class BaseWorker(ABC, Generic[C]):
 
     client: Client
     pattern: str
-    ttl: float | None
-    until_empty: bool
-    max_attempts: int | None
-    retry_after: float | None
-    stop: Flag | None
-    time_limit: float | None
-    back_off_alone: bool
-    ride_out: float | None
-    keep_failed: bool
-    drain_timeout: float | None
-    retry_for: float | None
+    options: WorkOptions
 
     def __post_init__(self) -> None:
         self._session = self.client._session
-        self._presence = Presence(self._session, self.pattern, self.back_off_alone, lambda: self._stopping)
+        self._max_attempts = self.options.max_attempts  # `_read_schema` may put a default in place of None.
+        self._presence = Presence(self._session, self.pattern, self.options.back_off_alone, lambda: self._stopping)
         self._slot_numbers = count()
         self._claims: set[Claim] = set()  # One for each slot.
         self._stopped = False
@@ -123,48 +115,45 @@ class BaseWorker(ABC, Generic[C]):
         self._lacking_store: dict[str, Object] = {}  # The items that `until_empty` has set aside, with the refusals.
         self._outage = Outage()
         self._failures = FailureLog()
-        self._files = WorkerFiles(FileCache(), self.until_empty, lambda: self._stopping)
+        self._files = WorkerFiles(FileCache(), self.options.until_empty, lambda: self._stopping)
         self._triggers = TriggerWait(self.pattern)
         self._idle = IdleWait(self._session, self.pattern)
-        self._offer_limit_at = 0.0
+        self._offer_limit_at = 0.0  # Until then, claims leave out max_attempts, which the cluster has refused.
         self._working: dict[Claim, list[str]] = {}  # The keys of the items whose function runs.
         self._counts: Counter[str] = Counter()
         self._at_end: dict[str, int] = {}
         self._counting = threading.Lock()
-        self._needs_schema = bool(self.retry_for) or (self.max_attempts is None and self._session.config.strict)
+        needs_default_limit = self._max_attempts is None and self._session.config.strict
+        self._needs_schema = bool(self.options.retry_for) or needs_default_limit
         self._needs_schema |= may_name_queue(self._session, self.pattern)
         self._reading_schema = asyncio.Lock()
-        self._turn = asyncio.Lock()  # A board allows only so many waits, so one idle slot waits for all.
+        # A board allows only so many waits, so one idle slot takes this and waits for all.
+        self._idle_wait = asyncio.Lock()
 
     @property
     def _stopping(self) -> bool:
-        return self._stopped or (self.stop is not None and self.stop.is_set())
+        return self._stopped or (self.options.stop is not None and self.options.stop.is_set())
 
     @property
     def _offers_limit(self) -> bool:
-        return bool(self.max_attempts) and now() >= self._offer_limit_at
+        return bool(self._max_attempts) and now() >= self._offer_limit_at
 
-    async def run(self, concurrency: int) -> WorkSummary:
-        if concurrency < 1:
-            raise ValueError("concurrency must be 1 or more")
-        if not 0 <= (self.ride_out or 0) <= MAX_RIDE_OUT:
-            raise ValueError(f"ride_out must be from 0 to {MAX_RIDE_OUT} seconds")
-        if not (self.drain_timeout or 0) >= 0:
-            raise ValueError("drain_timeout must be 0 or more seconds")
-        check_retry_for(self.retry_for, self.max_attempts, self.ride_out, self.retry_after)
+    async def run(self) -> WorkSummary:
+        self.options.check()
+        concurrency = self.options.concurrency
         self._presence.policy = given(
             slots=min(concurrency, MAX_SLOTS),
-            ride_out_ms=millis(self.ride_out),
-            retry_for_ms=millis(self.retry_for) or None,
-            until_empty=bool(self.until_empty),
+            ride_out_ms=millis(self.options.ride_out),
+            retry_for_ms=millis(self.options.retry_for) or None,
+            until_empty=bool(self.options.until_empty),
             finishes_work=True,
         )
         _kept.sweep()
         signals = draining_on_signals(self) if self._session.config.strict else nullcontext()
-        with before_sigterm(self._session.engine, self._terminate), signals, self._keeping_drain_timeout():
+        with before_sigterm(self._session.engine, self._terminate), signals, self._enforcing_drain_timeout():
             try:
                 self._session.slots[self._presence] = concurrency
-                await self.client._run.parallel(concurrency, self._slot, self._interrupt)
+                await self.client._run.parallel(concurrency, self._run_slot, self._interrupt)
             except BaseException as error:
                 self._abandon(error)
                 self._interrupted, self._error = True, error
@@ -191,7 +180,7 @@ class BaseWorker(ABC, Generic[C]):
         self._session.engine.loop.call_soon_threadsafe(self._tell_of_draining)
 
     def _tell_of_draining(self) -> None:
-        keys = some(chain(*self._working.copy().values()))
+        keys = name_some(chain(*self._working.copy().values()))
         when = f" once it has finished {keys}: a second signal gives that work back" if keys else ""
         log.warning("the worker got %s, and stops%s", self.signal_name, when)
 
@@ -200,8 +189,8 @@ class BaseWorker(ABC, Generic[C]):
         self._session.clean_up(self._stop_jobs("a second signal has come"))
 
     @contextmanager
-    def _keeping_drain_timeout(self) -> Iterator[None]:
-        async def keep(timeout: float | None) -> None:
+    def _enforcing_drain_timeout(self) -> Iterator[None]:
+        async def enforce(timeout: float | None) -> None:
             if timeout is None:
                 return
             while not self._stopping:
@@ -209,18 +198,18 @@ class BaseWorker(ABC, Generic[C]):
             await asyncio.sleep(timeout)
             await self._stop_jobs(f"the drain_timeout of {timeout:g} s is over")
 
-        keeper = asyncio.run_coroutine_threadsafe(keep(self.drain_timeout), self._session.engine.loop)
+        enforcer = asyncio.run_coroutine_threadsafe(enforce(self.options.drain_timeout), self._session.engine.loop)
         try:
             yield
         finally:
-            keeper.cancel()
+            enforcer.cancel()
 
     async def _stop_jobs(self, why: str) -> None:
         """A slot gives its items back when its job has stopped. This does it for the jobs that do not stop."""
         if not (working := self._working.copy()):
             return
         self._interrupted = True
-        log.warning("%s, so the worker stops its jobs and gives back %s", why, some(chain(*working.values())))
+        log.warning("%s, so the worker stops its jobs and gives back %s", why, name_some(chain(*working.values())))
         for hold in [hold for claim in working for hold in claim.holds]:
             await hold.stop_job()
         await asyncio.sleep(GRACE)
@@ -232,8 +221,8 @@ class BaseWorker(ABC, Generic[C]):
         return self._give_all_back(StopWork("the worker got SIGTERM, and gave the item back"))
 
     async def _give_all_back(self, cause: BaseException) -> None:
-        """The slots cannot do it, because their jobs may never return."""
-        async with self._turn:  # The idle slots leave the line first, or they would be granted these items.
+        """Give back the items of all slots. The slots cannot do it themselves, because their jobs may never return."""
+        async with self._idle_wait:  # The idle slots stop waiting first, or they would be granted these items.
             idle = [claim for claim in self._claims.copy() if not claim.holds]
             await asyncio.gather(*(claim.close(cause) for claim in idle))
             await asyncio.gather(*(claim.abandon(cause) for claim in self._claims.copy()))
@@ -245,28 +234,28 @@ class BaseWorker(ABC, Generic[C]):
             raise error
         self._stopped = self._interrupted = True
         self._error = error
-        if keys := some(chain(*self._working.copy().values())):
+        if keys := name_some(chain(*self._working.copy().values())):
             log.warning("the worker stops once it has finished %s: press Ctrl-C again to give up that work", keys)
 
     def _abandon(self, cause: BaseException) -> None:
         self._stopped = True
         if working := self._working.copy():
             closing = [claim.session.clean_up(claim.abandon(cause)) for claim in working]
-            log.warning("the worker gives back %s", some(chain(*working.values())))
+            log.warning("the worker gives back %s", name_some(chain(*working.values())))
             concurrent.futures.wait(closing, PARTING_TIME)
 
-    async def _slot(self) -> None:
+    async def _run_slot(self) -> None:
         slot, failures = Slot(self._presence, next(self._slot_numbers)), 0
         try:
             while not self._stopping:
                 try:
-                    await self._series(slot)
+                    await self._run_series(slot)
                     failures = 0
                 except Error as error:
                     if isinstance(error, LeaseLost) and error.cause in HALTS:
                         log.warning("the worker gives up a job: %s", error.message)
                         continue
-                    if not (passes(error) or isinstance(error, LeaseLost)):
+                    if not (is_transient(error) or isinstance(error, LeaseLost)):
                         raise
                     if not self._interrupted:
                         await self._pause(error, failures)
@@ -290,23 +279,23 @@ class BaseWorker(ABC, Generic[C]):
             self._triggers, self._idle = TriggerWait(self.pattern), IdleWait(self._session, self.pattern)
             namespaces = (await self._session.send(get("schema")))["namespaces"]
             reached = [space for space in namespaces if may_overlap(self.pattern, space["pattern"])]
-            if self.max_attempts is None:
-                self.max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
-            if self.retry_for:
-                warn_of_hard_limits(self.retry_for, reached, self._session.config.board)
+            if self._max_attempts is None:
+                self._max_attempts = max([DEFAULT_ATTEMPTS, *(space.get("max_attempts", 0) for space in reached)])
+            if self.options.retry_for:
+                warn_of_hard_limits(self.options.retry_for, reached, self._session.config.board)
             self._needs_schema = False
 
-    async def _series(self, slot: Slot) -> None:
+    async def _run_series(self, slot: Slot) -> None:
         """Claim, and work for as long as each completion brings more."""
         if self._needs_schema:
             await self.client._run(self._read_schema())
-        limit = self.max_attempts if self._offers_limit else None
+        limit = self._max_attempts if self._offers_limit else None
         claim = self._new_claim(
             {
                 "next": self.pattern,
-                "ttl_ms": millis(self.ttl),
+                "ttl_ms": millis(self.options.ttl),
                 "max_attempts": limit,
-                "time_limit_ms": millis(self.time_limit) or None,
+                "time_limit_ms": millis(self.options.time_limit) or None,
             }
         )
         claim.slot = slot
@@ -322,8 +311,8 @@ class BaseWorker(ABC, Generic[C]):
             try:
                 await run(self._acquire(claim))
             except Error as error:
-                refused_limit = limit and error.code == "not_active"  # Below feature level 3 a claim has none.
-                if self.retry_for or not refused_limit:
+                refused_limit = limit and _features.ATTEMPT_LIMITS.is_missing(error)
+                if self.options.retry_for or not refused_limit:
                     raise
                 self._offer_limit_at = now() + RETRY_LIMIT_AFTER  # Until then, only `_fail` parks an item.
             await self._work_through(claim)
@@ -336,12 +325,13 @@ class BaseWorker(ABC, Generic[C]):
 
     @contextmanager
     def _working_on(self, claim: Claim, holds: Sequence[Hold]) -> Iterator[None]:
+        """Wrap one call of the function. Afterwards, clean up after its leases and count how each has ended."""
         self._working[claim] = [hold.name for hold in holds]
         for hold in holds:
             hold.workspace.worker = self._files
-            hold.board_retries = bool(self.retry_for)
-            at_limit = claim.body["max_attempts"] and hold.grant["attempt"] >= self.max_attempts
-            hold.worker_limit = bool(at_limit or self.retry_for)
+            hold.board_retries = bool(self.options.retry_for)
+            at_limit = claim.body["max_attempts"] and hold.grant["attempt"] >= self._max_attempts
+            hold.worker_limit = bool(at_limit or self.options.retry_for)
         try:
             yield
         finally:
@@ -349,7 +339,7 @@ class BaseWorker(ABC, Generic[C]):
             del self._working[claim]
             tell_of_overdue(holds)
             for hold in holds:
-                hold.close_journal()
+                hold.close_log()
                 if hold.ended != "postponed":
                     self._lacking_store.pop(hold.name, None)
                 if hold.workspace.close():
@@ -366,30 +356,40 @@ class BaseWorker(ABC, Generic[C]):
             with self._counting:
                 self._counts.update(map(counted_as, holds))
 
-    def _chains(self, claim: Claim) -> bool:
-        """Whether a completion should repeat the claim. A new series tries again to pass max_attempts."""
-        return not (self._stopping or claim.was_agent or (self._offers_limit and not claim.body["max_attempts"]))
+    def _claims_with_completion(self, claim: Claim) -> bool:
+        """Whether a completion should also claim the next item.
+
+        It does not after a job has acted as an agent, because the next job needs a new loop on the board. Nor does it
+        once it is time to offer max_attempts again, which only a new series can do.
+        """
+        if self._stopping or claim.was_agent:
+            return False
+        must_offer_limit_again = self._offers_limit and not claim.body["max_attempts"]
+        return not must_offer_limit_again
 
     async def _acquire(self, claim: Claim) -> None:
         if not self._stopping:
             await claim.acquire()
-        if not (claim.holds or claim.rests_slot):
-            async with self._turn:
+        if not (claim.holds or claim.pauses_slot):
+            async with self._idle_wait:
                 if not self._stopping:
                     await first(claim.acquire(MAX_WAIT), self._until_stopped())
-        if claim.slot and claim.rests_slot:  # It pauses without the turn, which a healthier slot needs.
-            await self._presence.hear(claim.answer, claim.slot.number)
+        if claim.slot and claim.pauses_slot:  # It pauses outside the lock, which a healthier slot needs.
+            await self._presence.log_reason_for_waiting(claim.answer, claim.slot.number)
             await first(claim.pause(), self._until_stopped())
 
     async def _until_stopped(self) -> None:
+        """Return when the worker stops. With `until_empty`, count the queue meanwhile, and stop when it is empty."""
         count_at = 0.0
         while not self._stopping:
             await asyncio.sleep(STOP_POLL)
             if not self._looked_below:
                 had_job = bool(self._working or self._counts)
-                await warn_of_nested(self.client._session, self.pattern, found_any=had_job, waits=not self.until_empty)
+                await warn_of_nested(
+                    self.client._session, self.pattern, found_any=had_job, waits=not self.options.until_empty
+                )
                 self._looked_below = True
-            if self.until_empty and now() >= count_at:
+            if self.options.until_empty and now() >= count_at:
                 began = now()
                 with suppress(Unavailable, RateLimited):  # The claim beside this reports an outage.
                     await self._stop_if_empty()
@@ -413,27 +413,31 @@ class BaseWorker(ABC, Generic[C]):
             self._error = self._error or stuck_error(self.pattern, queue)
 
     def _stop_if_rest_lacks_store(self, queue: Queue) -> None:
+        """Stop with an error if only items are left whose files need a store, which the cluster lacks."""
         set_aside = self._lacking_store.copy()
         unblocked = sum(queue.counts[status] for status in ("ready", "delayed", "held")) - queue.for_others
         if set_aside and unblocked <= len(set_aside) + stranded_in(queue) and not queue.open:
             problem = set_aside[min(set_aside)]
-            message = f"the files of {some(set_aside)} wait for a store: {problem['message']}"
+            message = f"the files of {name_some(set_aside)} wait for a store: {problem['message']}"
             self._stopped = True
             self._error = self._error or StuckWithoutStore(queue.json | problem | {"message": message})
 
-    async def _deliver_kept(self, lease: AsyncLease) -> bool:
-        """End an attempt whose job need not run, or must not because its budget is spent. Say whether it has ended."""
-        if await self._store_kept(lease):
+    async def _end_without_job(self, lease: AsyncLease) -> bool:
+        """End the attempt if its job need not run, or must not because its budget is spent.
+
+        Return whether it has ended.
+        """
+        if await self._store_kept_output(lease):
             return True
         if not lease._held.grant.get("finish_only"):
             return False
-        await lease._finish(release_until_budget(lease._held.journal), "postponed")
+        await lease._finish(release_until_budget(lease._held.attempt_log), "postponed")
         return True
 
-    async def _store_kept(self, lease: AsyncLease) -> bool:
+    async def _store_kept_output(self, lease: AsyncLease) -> bool:
         """End the attempt with the output of an earlier one, if this machine has kept that and it can be stored."""
         hold, space = lease._held, lease._held.workspace
-        if not (found := await find_kept(hold, self.client._run)):
+        if not (found := await find_kept_output(hold, self.client._run)):
             if problem := self._lacking_store.get(lease.key):  # The job would be paid for again, to the same end.
                 await self._postpone(lease, WITHOUT_STORE_DELAY, Error(problem))
             return problem is not None
@@ -452,7 +456,7 @@ class BaseWorker(ABC, Generic[C]):
                 return True
             lease.progress(f"the job runs again, because its earlier output still cannot be stored: {error}")
             space.outputs, space.unstored, space.sent = None, None, False
-            hold.journal.keeps_output = False
+            hold.attempt_log.keeps_output = False
             return False
         await self.client._run.compute(place.remove)
         self._outage = Outage()
@@ -460,6 +464,7 @@ class BaseWorker(ABC, Generic[C]):
 
     @asynccontextmanager
     async def _storing_failed(self, holds: Sequence[Hold]) -> AsyncIterator[None]:
+        """After the block, store the output directories of failed jobs if `keep_failed` asks for that."""
         loss = None
         try:
             yield
@@ -467,11 +472,12 @@ class BaseWorker(ABC, Generic[C]):
             loss = error
         for hold in holds:
             if counted_as(hold) == "failed":
-                await store_failed(hold, self.client._run, self.keep_failed)
+                await store_failed(hold, self.client._run, self.options.keep_failed)
         if loss:
             raise loss
 
     async def _deliver(self, claim: ChainedClaim, lease: AsyncLease, result: Any) -> None:
+        """Complete the item with the job's result. If that cannot be stored, fail or postpone the attempt instead."""
         try:
             if not lease._held.ended:
                 with lease._held.handing_in():
@@ -482,12 +488,12 @@ class BaseWorker(ABC, Generic[C]):
             if not lease._held.ended_elsewhere:
                 raise
         except Error as error:
-            if error.code == "limit_board_bytes" and self.until_empty:
+            if error.code == "limit_board_bytes" and self.options.until_empty:
                 raise
             if (delay := postponement(error)) is not None:
-                lease._held.keep_cause(error)
+                lease._held.remember_cause(error)
                 return await self._postpone(lease, delay, error)
-            if error is not lease._held.unfit_files and (passes(error) or error.code == "limit_board_bytes"):
+            if error is not lease._held.unfit_files and (is_transient(error) or error.code == "limit_board_bytes"):
                 raise
             await self._fail(lease, error)
 
@@ -498,15 +504,16 @@ class BaseWorker(ABC, Generic[C]):
         while True:
             if key is None:  # A repeat under the same key needs the same body.
                 # With a claim in it, the result would queue behind other slots' downloads, and need renewals meanwhile.
-                chains = self._chains(claim) and not claim.session.window.has_line
+                chains = self._claims_with_completion(claim) and not claim.session.window.has_waiting_requests
                 body = lease._held.encode_result({"result": result} | files | (given(**claim.body) if chains else {}))
             try:
                 request = Request("POST", f"claims/{lease.handle}/complete", body, key=key)
                 await self.client._run(claim.complete(request))
                 return
             except Error as error:
-                full = error.code == "limit_board_bytes" and not self.until_empty
-                if not (passes(error) or full) or lease._held.final_loss() or self._stopping:
+                full = error.code == "limit_board_bytes" and not self.options.until_empty
+                may_pass = is_transient(error) or full
+                if not may_pass or lease._held.final_loss() or self._stopping:
                     raise
                 key = error.idempotency_key if isinstance(error, UnknownOutcome) else None if full else key
                 await self._pause(error, failures)
@@ -521,7 +528,7 @@ class BaseWorker(ABC, Generic[C]):
         self._tell_of_disk(lease, cause)
         if isinstance(cause, NoRoomOnDisk):
             self._files.cache.clear()
-        if isinstance(cause, Error) and lacks_store(cause) and self.until_empty:
+        if isinstance(cause, Error) and lacks_store(cause) and self.options.until_empty:
             if not self._lacking_store:
                 log.warning("the worker sets items with files aside, and finishes the others: %s", cause)
             self._lacking_store[lease.key], delay = cause.json, WITHOUT_STORE_DELAY
@@ -529,11 +536,14 @@ class BaseWorker(ABC, Generic[C]):
             delay = max(delay, self._outage.delay(lease._held, cause))
         lease.check()
         if not lease._held.ended:
-            with needs_new_node():
-                await lease._finish(release_for(lease._held.journal, cause, delay), "postponed")
+            with _features.POSTPONING.required():
+                await lease._finish(release_for(lease._held.attempt_log, cause, delay), "postponed")
 
     async def _fail(self, lease: AsyncLease, error: BaseException, shared: bool = False) -> None:
-        """A `shared` error has ended a whole batch, so it does not show that this item is hopeless."""
+        """Fail the attempt.
+
+        A `shared` error has ended a whole batch, so it does not show that this item is hopeless.
+        """
         lease.check()
         if lease._held.ended and is_clean_exit(error):
             return
@@ -545,7 +555,7 @@ class BaseWorker(ABC, Generic[C]):
 
     async def _send_failure(self, lease: AsyncLease, error: BaseException, shared: bool) -> None:
         async def send(park: bool) -> None:
-            delay, kind = None if park else self.retry_after, lease._held.kind_of(error)
+            delay, kind = None if park else self.options.retry_after, lease._held.kind_of(error)
             await with_reason(error, lambda shown: lease._fail(shown, delay, park, kind))
 
         oversized = error is lease._held.oversized  # Another attempt would compute the same result.
@@ -557,17 +567,17 @@ class BaseWorker(ABC, Generic[C]):
                     log.warning("%s is parked: raise %s or return less, and then unpark it", lease.key, limit)
                 return
             except Error as refusal:
-                if refusal.code != "not_active":  # Feature level 1 cannot park.
+                if not _features.PARKING.is_missing(refusal):
                     raise
         await send(park=self._is_last(lease))
 
     def _is_last(self, lease: AsyncLease) -> bool:
         """Under `retry_for`, only the board knows which attempt is the last."""
-        return not self.retry_for and bool(self.max_attempts and lease.attempt >= self.max_attempts)
+        return not self.options.retry_for and bool(self._max_attempts and lease.attempt >= self._max_attempts)
 
     def _log_failure(self, lease: AsyncLease, error: BaseException) -> None:
         self._failures.add(f"attempt {lease.attempt} at {lease.key} failed{outlook(lease._held)}", lease.key, error)
-        has_limit = self.max_attempts or self.retry_for
+        has_limit = self._max_attempts or self.options.retry_for
         endless = not (has_limit or lease._held.is_hopeless(error) or error is lease._held.oversized)
         if endless and lease.attempt >= WARN_AT_ATTEMPT and not self._warned:
             self._warned = True
@@ -591,12 +601,12 @@ class Worker(BaseWorker[ChainedClaim]):
         while claim.holds and not self._stopping:
             hold = claim.holds[0]
             with self._working_on(claim, [hold]):
-                if not await self._deliver_kept(lease := AsyncLease(hold.grant, hold, run)):
+                if not await self._end_without_job(lease := AsyncLease(hold.grant, hold, run)):
                     async with self._storing_failed([hold]):
                         await self._attempt(claim, lease)
             if claim.holds[0] is hold:  # If the claim was refused, the next series hears why.
                 return
-            if not claim.holds[0].is_kept:
+            if not claim.holds[0].is_renewing:
                 await run(claim.holds[0].start())
 
     async def _attempt(self, claim: ChainedClaim, lease: AsyncLease) -> None:

@@ -20,15 +20,14 @@ from langgraph.store.base import (
     SearchOp,
 )
 
-from . import AsyncBoard, Board, Entry, Error, NotFound
+from . import AsyncBoard, Board, Entry, Error, NotFound, _features
 from ._engine import BlockingRunner, Runner, drive, log
-from ._errors import is_unknown_to_node, needs_new_node, unless_node_lacks
 from ._graph_records import digest
 from ._graph_saver import RaftboardSaver
 from ._graph_storage import checked_prefix
 from ._records import Object, encode
+from ._request import Request
 from ._search import MAX_HITS, MAX_QUERY_BYTES, Hits
-from ._session import Request
 
 __all__ = ["LostUpdate", "RaftboardSaver", "RaftboardStore"]
 
@@ -126,7 +125,8 @@ class RaftboardStore(BaseStore):
     async def _search(self, board: AsyncBoard, op: SearchOp) -> _Page:
         """A query orders the items and removes none, as in a store with embeddings."""
         text, pattern = _searchable(op.query or ""), f"{self._folder(op.namespace_prefix)}/**"
-        if text and not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY and 0 < op.limit <= _FEW_HITS:
+        pattern_says_all = not op.filter and len(op.namespace_prefix) <= _LABELS_IN_KEY  # No other condition is left.
+        if text and pattern_says_all and 0 < op.limit <= _FEW_HITS:
             hits = await _hits(board, text, pattern, op.limit, op.offset)
             best: _Page = [(entry, hit.score) for hit in hits or () if (entry := await board.get(hit.key))]
             if len(best) == op.limit:  # The node need not sort the other items.
@@ -184,14 +184,15 @@ class RaftboardStore(BaseStore):
 
 
 async def _hits(board: AsyncBoard, text: str, pattern: str, limit: int, offset: int) -> Hits | None:
+    """Search the values of items, or return None if the node cannot rank."""
     query: Object = {"pattern": pattern, "limit": limit, "offset": offset}
     try:
-        with needs_new_node("0.4.0", "ranked search"), unless_node_lacks("member"):
+        with _features.RANKED_SEARCH.required(), _features.SEARCH_IN_MEMBER.unless_missing():
             request = Request("GET", "find", query=query | {"text": text, "member": "value"}, wait=board._search_wait)
             return Hits.parse(await board._send(request))
         return await board.search(text, **query)
     except Error as error:
-        if error.code != "not_active":
+        if not _features.RANKED_SEARCH.is_missing(error):
             raise
         # BaseStore says that a store which cannot rank ignores the query.
         warnings.warn(f"RaftboardStore ignores query, because the node cannot rank: {error.hint}", stacklevel=1)
@@ -214,8 +215,10 @@ async def _select(
             if op.offset + len(page) >= answer["total"]:
                 break
     except (Error, TypeError, ValueError) as error:
-        if isinstance(error, Error) and not is_unknown_to_node(error) and error.json.get("field") not in query:
-            raise
+        if isinstance(error, Error):
+            refuses_query = error.json.get("field") in query
+            if not (_features.SELECT.is_missing(error) or refuses_query):
+                raise
         _warn_once("RaftboardStore downloads every item: a node of 0.5.0 can apply a filter of up to 8 KiB of JSON")
         return None
     return page
@@ -290,7 +293,7 @@ def _compare(value: Any, name: str, operand: Any) -> bool:
 
 
 def _value_of(entry: Entry) -> Any:
-    """LangGraph's items have no place for a mark, so it goes to the log."""
+    """Return the stored item. LangGraph has no field to say that it was invalidated, so that goes to the log."""
     if entry.invalidated or entry.rests_on_invalidated:
         log.warning("%s@%d is invalidated, or rests on a record that is", entry.key, entry.version)
     return entry.value

@@ -1,4 +1,7 @@
-"""What a job tells about its attempt: its log, its progress and its counts. Any thread may write, and none waits."""
+"""Collects what a job tells about its attempt: its log, its progress and its counts.
+
+Any thread may write, and none waits for the network. The session's Reporter sends what is new to the board.
+"""
 
 import base64
 import logging
@@ -27,9 +30,9 @@ MAX_LINE_BYTES = 512  # Of a progress text, and of the reason of a failure.
 
 @dataclass(frozen=True)
 class Report:
-    """The news of a journal at one moment."""
+    """What an attempt's log had not sent yet at one moment."""
 
-    journal: "Journal"
+    attempt_log: "AttemptLog"
     json: Object
     end: int  # The offset behind its output.
     changes: int
@@ -37,17 +40,17 @@ class Report:
 
 
 class Sender(Protocol):
-    """What a journal needs of its session."""
+    """What an attempt's log needs of its session."""
 
     config: Config
     engine: Engine
     token: str
 
-    def report_soon(self, journal: "Journal") -> None: ...
+    def report_soon(self, attempt_log: "AttemptLog") -> None: ...
 
 
-class Journal:
-    """The board takes output by its offset, so any report may be sent twice."""
+class AttemptLog:
+    """The log of one attempt. Output is sent with its offset, so the board can take the same report twice."""
 
     def __init__(self, session: Sender, grant: Object) -> None:
         self._session, self._grant = session, grant
@@ -55,25 +58,28 @@ class Journal:
         self.keeps_output = False  # This machine has output of the job that could not be stored.
         self.closed_at = math.inf
         self._lock = threading.RLock()  # A signal handler may log.
-        self._tail = bytearray()
+        self._tail = bytearray()  # The end of the output. Older bytes are dropped, even if they were never sent.
+        # The rows that a progress bar may still redraw, the bytes of such rows that are in the log, and whether a timer
+        # will add them again.
         self._rows, self._rows_shown, self._rows_due = Rows(), 0, False
-        self._unsettled = ""  # It may be the start of a secret.
-        self._printed = self._sent = 0
+        self._unsettled = ""  # Text that is held back, because it may be the start of a secret.
+        self._printed = self._sent = 0  # Offsets in the output.
         self._printed_at = 0.0
         self._progress: str | None = None
         self._totals = self._totals_sent = Totals()
         self._count_refused = False
         self._counts_file: CountsFile | None = None
-        self._changes = self._changes_sent = 0  # Of all but the output.
-        self._last = self._last_sent = False
+        self._changes = self._changes_sent = 0  # These count the changes to all but the output.
+        self._last = self._last_sent = False  # Whether the log is complete, and whether the board knows that.
         self._cause: BaseException | None = None
-        self._unkept = ""  # A cause that waits for the board to say whether it keeps output.
-        self._carrier: Journal | None = None  # It has the log and the progress of this one's batch.
-        self._untold: Sequence[Journal] = ()  # They name this one as their carrier once it has something to show.
+        self._pending_cause = ""  # It goes into the progress if the board turns out to keep no output.
+        self._log_owner: AttemptLog | None = None  # In a batch, one item has the log and the progress of all.
+        # The other items of the batch. Once this log has content, their reports point to it.
+        self._unannounced_sharers: Sequence[AttemptLog] = ()
 
     @cached_property
     def logger(self) -> logging.Logger:
-        return self._carrier.logger if self._carrier else _JobLogger(self)
+        return self._log_owner.logger if self._log_owner else _JobLogger(self)
 
     @cached_property
     def _secrets(self) -> set[str]:
@@ -83,15 +89,18 @@ class Journal:
         return masked(text, (*self._secrets, self._session.token)).encode(errors="replace")
 
     def line(self, text: str) -> str:
-        """Mask before cutting, or the start of a secret would stay."""
+        """Make a text fit for a progress or a reason.
+
+        Masking comes before cutting, or the start of a secret would stay.
+        """
         data, rows = self._masked(text.replace("\0", "")), Rows()
         if len(data) > MAX_LINE_BYTES:
             data = (rows.write(data.decode()) + rows.flush()).encode()
         return data[:MAX_LINE_BYTES].decode(errors="ignore")
 
     def write(self, text: str) -> None:
-        if self._carrier:
-            self._carrier.write(text)
+        if self._log_owner:
+            self._log_owner.write(text)
         elif self.to_stderr:
             sys.stderr.write(self._masked(text).decode())
         elif self._session.config.send_logs:
@@ -100,7 +109,7 @@ class Journal:
                 self._add(self._rows.write(text))
                 self._changes += bool(self._rows)  # A job that only redraws a bar must not look as if it hung.
                 if self._rows and not self._rows_due:
-                    # The board cannot take a state of a bar back, so the pause doubles with each KiB of them.
+                    # Each state of a bar stays in the log, so the pause doubles with each KiB of them.
                     self._rows_due, loop, pause = True, self._session.engine.loop, 2 ** min(self._rows_shown >> 10, 20)
                     loop.call_soon_threadsafe(lambda: loop.call_later(pause, self.show_rows))
             self._announce()
@@ -116,6 +125,7 @@ class Journal:
         return len(data)
 
     def show_rows(self, last: bool = False) -> None:
+        """Add the present state of progress bars and unfinished lines to the log."""
         with self._lock:
             self._rows_due = False
             self._rows_shown += self._add(self._rows.flush(), last)
@@ -137,32 +147,32 @@ class Journal:
 
     def write_cause(self, cause: BaseException, prefix: str = "") -> None:
         """Log an exception once, however many handlers and items of a batch it passes."""
-        if self._carrier:
-            self._carrier.write_cause(cause, prefix)
+        if self._log_owner:
+            self._log_owner.write_cause(cause, prefix)
         elif cause is not self._cause and not is_clean_exit(cause):
             self._cause = cause
             self.write(prefix + job_traceback(cause))
 
-    def keep_cause(self, cause: BaseException) -> None:
-        """Where there is no log, put a cause in front of the progress, which every board stores."""
+    def remember_cause(self, cause: BaseException) -> None:
+        """Put a cause in front of the progress, which every board stores, if it turns out that there is no log."""
         causes = (describe(one) for one in (cause, cause.__cause__) if one is not None)
         text = self.line("; ".join(causes))
         with self._lock:
-            self._unkept = text
+            self._pending_cause = text
         if not self._session.config.send_logs:
             self.settle_cause(logs_off=True)
         self._announce()
 
     def settle_cause(self, *, logs_off: bool) -> None:
         with self._lock:
-            cause, self._unkept = self._unkept, ""
+            cause, self._pending_cause = self._pending_cause, ""
             if logs_off and not (self._progress or "").startswith(cause):
                 self._progress = self.line(f"{cause}; {self._progress}" if self._progress else cause)
                 self._changes += 1
 
     def progress(self, text: str | None, counts: Mapping[str, float]) -> None:
-        if self._carrier and text is not None:
-            self._carrier.progress(text, {})
+        if self._log_owner and text is not None:
+            self._log_owner.progress(text, {})
             text = None
         with self._lock:
             shown = self._progress if text is None else self.line(text)
@@ -188,14 +198,14 @@ class Journal:
         try:
             yield
         except (TypeError, ValueError):
-            (self._carrier or self)._count_refused = True
+            (self._log_owner or self)._count_refused = True
             if self._counts_file:
                 self._counts_file.note_refusal()
             raise
 
     @property
     def has_refused_count(self) -> bool:
-        return (self._carrier or self)._count_refused
+        return (self._log_owner or self)._count_refused
 
     def totals(self) -> Totals:
         with self._lock:
@@ -228,21 +238,21 @@ class Journal:
     def continue_at(self, offset: int) -> None:
         self._printed = self._sent = offset
 
-    def carry(self, others: Sequence["Journal"]) -> None:
-        """Keep the one log of a batch."""
+    def share_with(self, others: Sequence["AttemptLog"]) -> None:
+        """Make this the one log of a batch, to which the others write."""
         for other in others:
-            other._carrier = self
-        self._untold = others
+            other._log_owner = self
+        self._unannounced_sharers = others
         self._announce()
 
-    def take_over(self, others: Sequence["Journal"]) -> None:
-        """Copy the log of the batch, whose carrier is done and may be purged long before the items that failed."""
-        if (old := self._carrier) and old._tail:
+    def take_over(self, others: Sequence["AttemptLog"]) -> None:
+        """Become the owner of the batch's log. The earlier owner is done, and may be purged long before this item."""
+        if (old := self._log_owner) and old._tail:
             with old._lock, self._lock:
                 self._tail, self._printed, self._printed_at = old._tail.copy(), old._printed, old._printed_at
-                self._carrier, self._progress, self._cause = None, old._progress, old._cause
+                self._log_owner, self._progress, self._cause = None, old._progress, old._cause
                 self._count_refused = old._count_refused
-            self.carry(others)
+            self.share_with(others)
 
     def close(self, *, last: bool) -> None:
         self.closed_at, self._last, self._cause = now(), last, None
@@ -250,12 +260,13 @@ class Journal:
 
     @property
     def _has_content(self) -> bool:
-        """Counts matter too: a budget charges no estimate to the items of a batch whose carrier has reported."""
+        """Counts matter too: once the owner of a batch's log has reported, a budget charges its items no estimate."""
         return bool(self._tail or self._progress or self._totals.values)
 
     def _announce(self) -> None:
-        if self._untold and self._has_content:
-            untold, self._untold = self._untold, ()
+        """Ask the session to send what is new."""
+        if self._unannounced_sharers and self._has_content:
+            untold, self._unannounced_sharers = self._unannounced_sharers, ()
             for other in untold:
                 with other._lock:
                     other._changes += 1
@@ -269,14 +280,15 @@ class Journal:
 
     @property
     def has_changes(self) -> bool:
-        return self._changes > self._changes_sent or bool(self._unkept)
+        return self._changes > self._changes_sent or bool(self._pending_cause)
 
     @property
     def has_news(self) -> bool:
-        return self.has_changes or bool(self.unsent_bytes or (self._tail and self._last and not self._last_sent))
+        owes_end_of_log = bool(self._tail) and self._last and not self._last_sent
+        return self.has_changes or bool(self.unsent_bytes) or owes_end_of_log
 
     @property
-    def has_last_words(self) -> bool:
+    def has_last_report(self) -> bool:
         return self.has_news or bool(self._tail and not self._last_sent)
 
     @property
@@ -284,7 +296,10 @@ class Journal:
         return str(self._grant["lease"])
 
     def report(self, room: int, *, with_data: bool, with_rising: bool, ending: bool = False) -> Report:
-        """Take the oldest output that fits, because the board cannot fill a gap later."""
+        """Make a report of the unsent output that fits into `room`.
+
+        The oldest goes first, since the board cannot fill a gap later.
+        """
         with self._lock:
             totals = self.totals()
             json = given(progress=self._progress) | totals.json(with_rising=with_rising)
@@ -296,8 +311,8 @@ class Journal:
                 json["quiet_ms"] = math.ceil((now() - self._printed_at) * 1000)
             if self._tail:
                 json["last"] = (ending or self._last) and len(data) == unsent
-            if self._carrier and self._carrier._has_content:
-                json["shares"] = self._carrier.handle
+            if self._log_owner and self._log_owner._has_content:
+                json["shares"] = self._log_owner.handle
             return Report(self, json, offset + len(data), self._changes, totals)
 
     def delivered(self, report: Report) -> None:
@@ -311,14 +326,14 @@ class Journal:
 
 
 class _JobLogger(logging.Logger):
-    """`logging` does not know this logger, since it would keep one for each attempt for ever."""
+    """It is not registered with `logging`, which would keep one logger for each attempt for ever."""
 
-    def __init__(self, journal: Journal) -> None:
+    def __init__(self, attempt_log: AttemptLog) -> None:
         parent = logging.getLogger("raftboard.job")
         super().__init__(parent.name, parent.level or logging.INFO)
         self.parent = parent
-        self.propagate = not journal.to_stderr  # The program's own handler would print each line again.
-        self.addHandler(_JournalHandler(journal))
+        self.propagate = not attempt_log.to_stderr  # The program's own handler would print each line again.
+        self.addHandler(_AttemptLogHandler(attempt_log))
 
     def handle(self, record: logging.LogRecord) -> None:
         with printing_to(None):  # The program's own handler would print the line into the log once more.
@@ -329,14 +344,14 @@ class _JobLogger(logging.Logger):
         return not self.disabled and level > self.manager.disable and level >= self.getEffectiveLevel()
 
 
-class _JournalHandler(logging.Handler):
-    def __init__(self, journal: Journal) -> None:
+class _AttemptLogHandler(logging.Handler):
+    def __init__(self, attempt_log: AttemptLog) -> None:
         super().__init__()
-        self._journal = journal
+        self._attempt_log = attempt_log
 
     def emit(self, record: logging.LogRecord) -> None:
         try:
             level = "" if record.levelno == logging.INFO else f"{record.levelname}: "
-            self._journal.write(f"{level}{self.format(record)}\n")
+            self._attempt_log.write(f"{level}{self.format(record)}\n")
         except Exception:
             self.handleError(record)

@@ -1,17 +1,21 @@
-"""Finds what the board would refuse in the middle of a list of items, before any of it is posted."""
+"""Checks the list of `post_all` against the board's namespaces and limits, before any of it is posted.
+
+The board would otherwise refuse a request in the middle, and leave the list half posted.
+"""
 
 from collections.abc import AsyncIterator
 from contextlib import suppress
 from typing import NamedTuple
 
+from . import _features
 from ._backlog import Backlog, prerequisites
 from ._client import Client
 from ._engine import log
 from ._errors import Error, Forbidden, NotFound, RateLimited, Unavailable
-from ._hints import declaring_step
+from ._hints import declaring_advice
 from ._patterns import compile_pattern, may_overlap
 from ._records import Object
-from ._session import get
+from ._request import get
 
 # What the board counts beside the texts, as in fsm/state/limits.go.
 ENTRY_BYTES = 128
@@ -33,14 +37,18 @@ async def check_backlog(client: Client, backlog: Backlog, *, needs_room: bool) -
     board = await client._send(get(f"/v1/boards/{client._config.board}"))
     board["namespaces"] += await _declared_by_posting(client, backlog, board)
     await client._run.compute(_check_items, client, backlog, board)
-    if "budget_bytes" not in board.get("room", ()):  # Feature level 3 has brought it.
+    if not _features.has_item_options(board):
         await client._run.compute(_refuse_steered, backlog)
     if needs_room:
         await _check_room(client, backlog, board)
 
 
 async def _declared_by_posting(client: Client, backlog: Backlog, board: Object) -> list[Object]:
-    """Under `dev --any-key`, a post declares an unused first segment. Only such a node answers a read of one."""
+    """Return the namespaces that the posts themselves will declare.
+
+    Under `dev --any-key`, a post declares an unused first segment. Only such a node answers a read of an undeclared
+    key, so a read shows whether it will.
+    """
     folders = {f"{key.partition('/')[0]}/**": key for key in backlog.value_bytes if "/" in key}
     coming = []
     for pattern, key in folders.items():
@@ -63,7 +71,7 @@ def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
         namespace = next((namespace for pattern, namespace in namespaces if pattern.fullmatch(key)), None)
         if not namespace or namespace["mode"] != "leased":
             leased = ", ".join(each["pattern"] for _, each in namespaces if each["mode"] == "leased") or "none"
-            declaring = client._for_caller(declaring_step(key, "leased", board["namespaces"])) if "/" in key else ""
+            declaring = client._for_caller(declaring_advice(key, "leased", board["namespaces"])) if "/" in key else ""
             adding = declaring or "add one: see `raftboard board settings --help`"
             raise Error.make(
                 "wrong_mode" if namespace else "undeclared_namespace",
@@ -83,6 +91,7 @@ def _check_items(client: Client, backlog: Backlog, board: Object) -> None:
 
 
 def _refuse_steered(backlog: Backlog) -> None:
+    """Refuse the options `after` and `assignee`, on a cluster that is too old for them."""
     for row in (row for request in backlog.requests for row in request["items"]):
         if "after" in row or "for" in row:
             message = f"{row['key']} has an assignee or after entries, which need feature level 3, {NOTHING_POSTED}"
@@ -130,7 +139,7 @@ async def _check_room(client: Client, backlog: Backlog, board: Object) -> None:
 
 
 async def _largest_board(client: Client, budget: str) -> str:
-    """Name the board that takes most of a budget, if any holds something and the caller may see it."""
+    """Name the board that takes most of the memory or disk budget, if any holds something and the caller may see it."""
     taken = "bytes" if budget == "disk_budget" else "memory_bytes"
     with suppress(Error):  # The refusal matters more than this detail.
         if rows := [row for row in (await client._send(get("/v1/boards")))["boards"] if row["bytes"]]:
@@ -180,6 +189,7 @@ def _demands(sizes: dict[str, _Size], room: Object) -> list[tuple[str, int, int]
 
 
 def _shortage(sizes: dict[str, _Size], room: Object, history_bytes: int) -> tuple[str, int, int] | None:
+    """Return the first of the `_demands` that does not fit. A full board drops `history_bytes` of old versions."""
     for setting, need, left in _demands(sizes, room):
         if setting == "max_board_bytes":
             left += history_bytes

@@ -1,0 +1,43 @@
+"""Sends the last report of an attempt inside the request that ends its lease, so that it costs no extra commit."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from ._attempt_log import AttemptLog
+from ._errors import Error
+from ._records import Object, encode
+from ._request import Request
+from ._session import MAX_BODY_BYTES, Session
+
+
+async def send_with_reports(
+    session: Session, request: Request, bodies: Sequence[tuple[AttemptLog, bytes]], join: Callable[[list[bytes]], bytes]
+) -> Object:
+    """Send a request that ends leases, with each attempt's last report added to its part of the body.
+
+    `bodies` has the log and the JSON object of each ending, and `join` makes the request's body from such objects. The
+    reporter later sends the reports that did not get through in this way.
+    """
+    reports = session.reporter.last_reports(attempt_log for attempt_log, _ in bodies)
+    if not reports:
+        return await session.send(request)
+
+    def with_reports() -> bytes:
+        starts = {report.attempt_log: b'{"report":%b,' % encode(report.json) for report in reports}
+        return join([starts.get(attempt_log, b"{") + one[1:] for attempt_log, one in bodies])
+
+    def plainer(refusal: Error) -> bytes:
+        if session.reporter.drop_rising(reports, refusal):
+            return with_reports()
+        reports.clear()
+        return request.body
+
+    if len(body := with_reports()) > MAX_BODY_BYTES:
+        return await session.send(request)
+    # An earlier report that is still on its way could put older counts back, so these are sent once more.
+    in_doubt = {report.attempt_log.handle for report in reports if session.reporter.is_unanswered(report.attempt_log)}
+    answer = await session.send(replace(request, body=body, plainer=plainer))
+    in_doubt |= {row.get("lease") for row in answer.get("results", ()) if row.get("outcome") != "ok"}
+    if answer["outcome"] == "ok" and not answer.get("replayed"):
+        session.reporter.delivered(report for report in reports if report.attempt_log.handle not in in_doubt)
+    return answer
