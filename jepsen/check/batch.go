@@ -53,7 +53,8 @@ func batchAnswer(op *history.Op, records []*history.Applied) (found []Finding) {
 	applied := map[string]int{}
 	for _, r := range records {
 		claims := op.Kind == history.ClaimBatch && r.Command.GetClaimNext() != nil
-		if r.OK() && (claims || op.Kind == history.FinishBatch && r.Command.GetComplete() != nil) {
+		completes := op.Kind == history.FinishBatch && r.Command.GetComplete() != nil
+		if r.OK() && (claims || completes) {
 			applied[history.LeaseName(r.Result.Key, r.Result.Generation)]++
 		}
 	}
@@ -89,13 +90,15 @@ func (q *queueModel) endsBatchForRetry(r *history.Applied) bool {
 	if r.Result.Field != boardpb.FieldRunsAlone || !joins(r) {
 		return false
 	}
-	return slices.ContainsFunc(r.Batch.Steps()[:r.Step], func(step history.Applied) bool {
+	grantedRetry := func(step history.Applied) bool {
 		it := q.byKey[step.Result.Key]
 		return step.Command.GetClaimNext() != nil && it != nil && it.grants > 1
-	}) || slices.ContainsFunc(q.items, func(it *queuedItem) bool {
+	}
+	awaitsRetry := func(it *queuedItem) bool {
 		// Delays do not count here, because an election may or may not have extended them.
-		return it.grants > 0 && !q.held[it.key] && !it.parked && !it.cancelled && matchesAny(it.key, r.Command.GetClaimNext().GetPattern())
-	})
+		return it.grants > 0 && q.inQueue(it) && matchesAny(it.key, r.Command.GetClaimNext().GetPattern())
+	}
+	return slices.ContainsFunc(r.Batch.Steps()[:r.Step], grantedRetry) || slices.ContainsFunc(q.items, awaitsRetry)
 }
 
 // leftToExpire lists the leases of which a finish_batch does not know that it has completed them.

@@ -35,6 +35,9 @@ type queuedItem struct {
 	wasReady          bool // it is a last step, and was ready before a further item was posted
 }
 
+// setAside tells whether the item stays out of the queue until somebody retries or unparks it.
+func (it *queuedItem) setAside() bool { return it.parked || it.cancelled }
+
 // queueModel is a plain list of items, searched in full for every claim. It follows the operations
 // of the work workload, so it knows nothing of deleting or purging.
 type queueModel struct {
@@ -272,9 +275,16 @@ func (q *queueModel) unmetNeed(it *queuedItem) string {
 	return ""
 }
 
-// claimable leaves out what obstacles lists.
+// inQueue tells whether an item that is not done waits for a worker, now or later.
+func (q *queueModel) inQueue(it *queuedItem) bool { return !it.setAside() && !q.held[it.key] }
+
+// claimable tells whether the item's own state allows a grant. Queue rules, an assignee or an "after" may still
+// forbid it; the method obstacles lists those.
 func (q *queueModel) claimable(it *queuedItem) bool {
-	return !it.parked && !it.cancelled && it.delayedUntil == 0 && q.unmetNeed(it) == "" && !q.held[it.key]
+	if it.setAside() || it.delayedUntil != 0 {
+		return false
+	}
+	return q.unmetNeed(it) == "" && !q.held[it.key]
 }
 
 // checkNothing judges a claim that had got nothing by a board time.

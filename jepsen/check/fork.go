@@ -13,8 +13,10 @@ const lostWritesCause = "acknowledged writes are missing"
 
 // forked tells whether a record of a node belongs to a second history.
 func forked(f *history.Fault, node string, at time.Duration) bool {
-	return f.Name == history.Fork && at >= f.Start && at <= f.End && slices.Contains(f.Targets, node)
+	return f.Name == history.Fork && duringFault(f, at) && slices.Contains(f.Targets, node)
 }
+
+func duringFault(f *history.Fault, at time.Duration) bool { return at >= f.Start && at <= f.End }
 
 // WithoutForks leaves out the lives in which nodes ran a second history on purpose. Every other rule holds for the rest.
 func WithoutForks(h *history.History) *history.History {
@@ -48,7 +50,7 @@ func Forks(h *history.History, a *Order) (found []Finding) {
 		}
 		index := forkedAt(h, f, a)
 		stopped := slices.ContainsFunc(h.Faults, func(g history.Fault) bool {
-			return g.Name == "ended" && g.Start >= f.Start && g.Start <= f.End && strings.Contains(g.Witness, lostWritesCause)
+			return g.Name == "ended" && duringFault(f, g.Start) && strings.Contains(g.Witness, lostWritesCause)
 		})
 		switch {
 		case index == 0:

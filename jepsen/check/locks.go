@@ -171,7 +171,10 @@ func (acc *lockAccount) grant(path treePath, e *boardpb.Event) {
 			acc.met[LockLookAlike]++
 		}
 		sameGrant := l.grant.Rev == e.Rev && l.grant.Loop == e.Loop
-		if l.path.overlaps(path) && !sameGrant && (newest == nil || l.grant.Generation > newest.grant.Generation) {
+		if sameGrant || !l.path.overlaps(path) {
+			continue
+		}
+		if newest == nil || l.grant.Generation > newest.grant.Generation {
 			newest = l
 		}
 	}
@@ -264,7 +267,11 @@ func (l *pathLock) takenAway(a *Order, itemEnds map[*Window]uint64) bool {
 			return len(above) <= len(l.path) && above.overlaps(l.path)
 		})
 	})
-	return forced || l.item != nil && l.item.Cause == causeCancelled && itemEnds[l.item] == l.end.Rev
+	if forced {
+		return true
+	}
+	itemCancelled := l.item != nil && l.item.Cause == causeCancelled
+	return itemCancelled && itemEnds[l.item] == l.end.Rev
 }
 
 // believed is K5.
@@ -294,8 +301,11 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 		}
 	}
 	excused := func(c claim, by time.Duration) bool {
-		return by <= 0 || c.Paused || drifts && float64(by) <= epsilon*float64(c.Duration) ||
-			locks[leaseName{c.Key, c.Generation}].takenAway(a, acc.itemEnds)
+		if by <= 0 || c.Paused {
+			return true
+		}
+		withinDrift := drifts && float64(by) <= epsilon*float64(c.Duration)
+		return withinDrift || locks[leaseName{c.Key, c.Generation}].takenAway(a, acc.itemEnds)
 	}
 	for _, c := range claims {
 		l := locks[leaseName{c.Key, c.Generation}]

@@ -14,6 +14,8 @@ type postedItem struct {
 	done, cancelled bool
 }
 
+func (it *postedItem) ended() bool { return it.done || it.cancelled }
+
 // selected are the keys that one cancel, retry or edit must have changed.
 type selected struct{ keys, dependents []string }
 
@@ -47,8 +49,9 @@ func (acc *account) choose(board string, s *boardpb.Selection, byDefault ...boar
 	if len(statuses) == 0 {
 		statuses = byDefault
 	}
+	named := func(key string) bool { return slices.Contains(s.GetKeys(), key) || matchesAny(key, s.GetPattern()) }
 	for _, it := range acc.posted {
-		if it.board == board && (slices.Contains(s.GetKeys(), it.key) || matchesAny(it.key, s.GetPattern())) && slices.Contains(statuses, acc.status(it)) {
+		if it.board == board && named(it.key) && slices.Contains(statuses, acc.status(it)) {
 			items, keys = append(items, it), append(keys, it.key)
 		}
 	}
@@ -65,7 +68,8 @@ func (acc *account) cancel(board string, o *boardpb.CancelItems) {
 	}
 	for i := 0; o.Dependents && i < len(items); i++ {
 		for _, it := range acc.posted {
-			if it.board == board && slices.Contains(it.needs, items[i].key) && !it.done && !it.cancelled && !slices.Contains(items, it) {
+			isDependent := it.board == board && slices.Contains(it.needs, items[i].key)
+			if isDependent && !it.ended() && !slices.Contains(items, it) {
 				items, taken.dependents = append(items, it), append(taken.dependents, it.key)
 			}
 		}

@@ -51,8 +51,9 @@ func (o *Order) findServed(h *history.History) {
 			id = identity{board: h.Run.Board, loop: e.Loop, seq: e.Seq}
 		}
 		claim := waiting[id]
-		if claim == nil || during == nil || placeOf(during).compare(placeOf(claim)) < 0 ||
-			e.Kind != boardpb.Kind_KIND_CLAIM && e.Kind != boardpb.Kind_KIND_RECLAIM && e.Kind != boardpb.Kind_KIND_LOCK {
+		wasWaiting := claim != nil && during != nil && placeOf(during).compare(placeOf(claim)) >= 0
+		isGrant := e.Kind == boardpb.Kind_KIND_CLAIM || e.Kind == boardpb.Kind_KIND_RECLAIM || e.Kind == boardpb.Kind_KIND_LOCK
+		if !wasWaiting || !isGrant {
 			continue
 		}
 		delete(waiting, id)
@@ -118,7 +119,8 @@ func (o *Order) concludes(claim, repeat *history.Applied) bool {
 		return got.Outcome != boardpb.Outcome_OUTCOME_OK || got.Renewed && claim.Command.GetLockPaths() != nil
 	}
 	grant := grants[i].Result
-	return got.Outcome == grant.Outcome && got.Key == grant.Key && got.Generation == grant.Generation && got.Rev == grant.Rev
+	sameLease := got.Key == grant.Key && got.Generation == grant.Generation
+	return got.Outcome == grant.Outcome && sameLease && got.Rev == grant.Rev
 }
 
 // confirmMs is how long the grant to a claim lasts until its holder claims the key again; 0: it needs no confirmation.

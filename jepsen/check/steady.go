@@ -51,7 +51,9 @@ func commitTimes(h *history.History) []time.Duration {
 func (s span) stalls(ops []*history.Op, commits []time.Duration) []Finding {
 	for _, op := range ops {
 		due := op.Invoke + longestStall
-		if op.Kind.Reads() || op.Invoke < s.from || due > s.to || answered(op) && op.Return <= due {
+		inSpan := op.Invoke >= s.from && due <= s.to
+		answeredInTime := answered(op) && op.Return <= due
+		if op.Kind.Reads() || !inSpan || answeredInTime {
 			continue
 		}
 		if next, _ := slices.BinarySearch(commits, op.Invoke); next == len(commits) || commits[next] > due {

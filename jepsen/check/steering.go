@@ -44,7 +44,8 @@ func outOfReach(h *history.History, s State) bool {
 	if s == terms.HeldByBudget || s == terms.TookTurns { // they need feature level 5
 		return answered("not_active") && !slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == terms.ReadBudget })
 	}
-	return (s == RateOverElection || slices.Contains(steeringStates(), s)) && answered("not_active") && !answered("ok")
+	needsSteering := s == RateOverElection || slices.Contains(steeringStates(), s)
+	return needsSteering && answered("not_active") && !answered("ok")
 }
 
 // rateSlots is how finely a board keeps the window of a rate. It may hold a grant back for one slot
@@ -166,7 +167,7 @@ func (q *queueModel) awaited(last *queuedItem) (why string, met State) {
 			if !matchesAny(it.key, after) || slices.Contains(it.after, after) {
 				continue
 			}
-			if matched = true; !q.done[it.key] && !it.parked && !it.cancelled {
+			if matched = true; !q.done[it.key] && !it.setAside() {
 				return "it comes after " + it.key + ", which has not ended", met
 			}
 		}
@@ -296,7 +297,7 @@ func (q *queueModel) itemsOf(taken selected) (items []*queuedItem) {
 func (q *queueModel) checkWaits(r *history.Applied, last int64) {
 	for _, loop := range slices.Sorted(maps.Keys(q.waiting)) {
 		wait := q.waiting[loop]
-		if it := q.byKey[wait.Command.GetClaim().GetKey()]; it != nil && (it.parked || it.cancelled || q.done[it.key]) {
+		if it := q.byKey[wait.Command.GetClaim().GetKey()]; it != nil && (it.setAside() || q.done[it.key]) {
 			delete(q.waiting, loop) // that was its answer
 		} else if r.T >= wait.T+max(wait.Command.GetClaim().GetWaitMs(), wait.Command.GetClaimNext().GetWaitMs()) {
 			delete(q.waiting, loop)

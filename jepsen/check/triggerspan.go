@@ -40,7 +40,8 @@ func triggerSpans(board string, a *Order) (spans []*triggerSpan) {
 
 // covers tells whether the trigger owes an item for a write.
 func (s *triggerSpan) covers(key string, rev uint64) bool {
-	return (s.existing || rev > s.from) && rev < s.to && matchesAny(key, s.on)
+	inSpan := (s.existing || rev > s.from) && rev < s.to
+	return inSpan && matchesAny(key, s.on)
 }
 
 // postedByTrigger tells the events that name no command because a trigger left them. P5 holds them to the items.

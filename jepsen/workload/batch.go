@@ -18,8 +18,10 @@ const (
 
 // takesSeveral tells whether the next turn is one for batches. Who is soon to meet its fate takes single items, so that short runs have it.
 func (p *process) takesSeveral() bool {
-	fated := (p.crashes || p.pauses || p.fails) && p.next <= 2+early
-	return p.web == nil && p.lane == nil && !p.scripted && !fated && p.dice.IntN(batchOneIn) == 0
+	hasFaults := p.crashes || p.pauses || p.fails
+	firstFaultAhead := hasFaults && p.next <= 2+early
+	plainGRPCWorker := p.web == nil && p.lane == nil && !p.scripted
+	return plainGRPCWorker && !firstFaultAhead && p.dice.IntN(batchOneIn) == 0
 }
 
 // severalItems claims and finishes items in batches; false if there was none.

@@ -92,7 +92,8 @@ func (l *httpLease) observe(a httpAnswer, renews bool) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if until := a.sent.Add(l.Duration()); renews && a.Outcome == "ok" && l.ctx.Err() == nil && until.After(l.deadline) {
+	renewed := renews && a.Outcome == "ok"
+	if until := a.sent.Add(l.Duration()); renewed && l.ctx.Err() == nil && until.After(l.deadline) {
 		l.deadline = until
 		l.expiry.Reset(time.Until(until))
 	}

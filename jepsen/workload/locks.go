@@ -158,7 +158,8 @@ func (t *tree) awaitEmpty() {
 				o.Result.Seen = append(o.Result.Seen, history.Seen{Key: lock.Path, Items: []string{how + lock.Holder}})
 			}
 		})
-		if err == nil && len(left) == 0 || time.Now().After(until) || !rest(t.hard, time.Second/4) {
+		noneLeft := err == nil && len(left) == 0
+		if noneLeft || time.Now().After(until) || !rest(t.hard, time.Second/4) {
 			return
 		}
 	}
