@@ -8,6 +8,10 @@ import (
 	"raftboard/jepsen/history"
 )
 
+// A work batch is one command that holds several claims, completions and the like, which the protocol calls its
+// steps (WorkStep). They are not the saved steps of a job. This file lets the checkers judge each of them as a command.
+// Codes such as G3 name the rules in Rules.
+
 // The states of work batches.
 const (
 	BatchedStep State = "step of a batch"
@@ -33,7 +37,7 @@ func (o *Order) unfoldBatches() {
 	}
 }
 
-// commands is A as the nodes traced it.
+// commands undoes unfoldBatches: it lists the commands as the nodes traced them, with each batch as one record.
 func (o *Order) commands() []history.Applied {
 	all := make([]history.Applied, 0, len(o.Records))
 	for _, r := range o.Records {
@@ -47,8 +51,8 @@ func (o *Order) commands() []history.Applied {
 	return all
 }
 
-// batchAnswer is G3 and S1 for a call that claims or finishes several items: each grant or completion that its
-// client was told of was applied, and once. Below feature level 3 those are commands of their own.
+// batchAnswer checks G3 and S1 for a call that claims or finishes several items. Each grant or completion that the
+// client was told of must have been applied exactly once. Below feature level 3, each is a command of its own.
 func batchAnswer(op *history.Op, records []*history.Applied) (found []Finding) {
 	applied := map[string]int{}
 	for _, r := range records {
@@ -69,6 +73,7 @@ func batchAnswer(op *history.Op, records []*history.Applied) (found []Finding) {
 	return found
 }
 
+// joins tells whether r is a step of a batch that asks to keep retried items apart: such an item must run alone.
 func joins(r *history.Applied) bool {
 	return r.Batch != nil && r.Batch.Command.GetWorkBatch().Steps[r.Step].Joins
 }
@@ -84,8 +89,9 @@ func (q *queueModel) checkJoined(r *history.Applied) {
 	}
 }
 
-// endsBatchForRetry tells that a step had a reason to claim nothing: it asked to keep retried items apart, and its
-// batch has one or could get one next. The model ignores refunds, so any item that was granted before may be retried.
+// endsBatchForRetry tells whether a step was right to claim nothing. That is so if it asked to keep retried items
+// apart, and its batch already has a retried item or could get one next. The model does not know which attempts
+// were refunded, so any item that was granted before may count as retried.
 func (q *queueModel) endsBatchForRetry(r *history.Applied) bool {
 	if r.Result.Field != boardpb.FieldRunsAlone || !joins(r) {
 		return false
@@ -101,7 +107,7 @@ func (q *queueModel) endsBatchForRetry(r *history.Applied) bool {
 	return slices.ContainsFunc(r.Batch.Steps()[:r.Step], grantedRetry) || slices.ContainsFunc(q.items, awaitsRetry)
 }
 
-// leftToExpire lists the leases of which a finish_batch does not know that it has completed them.
+// leftToExpire lists the leases that a finish_batch call was given, but did not report as completed.
 func leftToExpire(op *history.Op) (leases []leaseName) {
 	for _, part := range op.Args.Parts {
 		if !slices.Contains(op.Result.Leases, history.LeaseName(part.Key, part.Version)) {
@@ -111,6 +117,7 @@ func leftToExpire(op *history.Op) (leases []leaseName) {
 	return leases
 }
 
+// countStep adds r to the counts of the batch states, if it is a step of a batch that was not refused.
 func countStep(n map[State]int, r *history.Applied) {
 	if r.Batch == nil || r.Result.Code != boardpb.Code_CODE_UNSPECIFIED {
 		return

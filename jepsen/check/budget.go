@@ -12,21 +12,26 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// budget follows the only budget of a rule. The workload gives it no window, never removes it, and reports whole numbers.
+// This file is the part of queueModel that checks the sums of budgets (rule Q18) and the turns of a fair queue (Q19).
+
+// budget models the spending limit of a queue rule. It can be this simple because the workload gives a rule only one
+// budget, sets no time window on it, never removes it, and reports whole numbers.
 type budget struct {
 	limit, sum float64
-	totals     map[leaseName]float64
-	sums       map[string]float64 // by call: the sum when its report had first been applied
+	totals     map[leaseName]float64 // the highest total that each attempt has reported
+	sums       map[string]float64    // by call ID: the sum just after that call's report was first applied
 }
 
-// countRiders follows the counts that come with a command. The board takes them first, whatever it then answers.
-func (q *queueModel) countRiders(r *history.Applied) {
+// countAttachedReport adds the costs that were sent along with another command, such as a completion.
+// The board adds them before it runs the command, even if it then refuses the command.
+func (q *queueModel) countAttachedReport(r *history.Applied) {
 	if whole := cmp.Or(r.Batch, r); whole.Result.GetCode() != boardpb.Code_CODE_NOT_ACTIVE {
 		q.count(r, whole.Command.GetWithReport())
 	}
 }
 
-// count follows a report, which in the workload always comes from the holder.
+// count adds a report to the budgets. A report has an attempt's total so far, so only a rise counts.
+// The workload sends reports only from the attempt's holder, so the board must not refuse any.
 func (q *queueModel) count(r *history.Applied, report *boardpb.Report) {
 	for _, a := range report.GetAttempts() {
 		for _, rule := range q.rules {
@@ -45,15 +50,16 @@ func (q *queueModel) count(r *history.Applied, report *boardpb.Report) {
 	}
 }
 
-// payment says that an attempt had paid a total, according to a report or a step.
+// payment says how much an attempt had paid in total, according to a report or to the value of a step.
 type payment struct {
 	op        *history.Op
 	attempt   leaseName
 	total     float64
-	confirmed bool // the board has acknowledged the report, or has kept the step
+	confirmed bool // the board has acknowledged the report, or has stored the step
 }
 
-// paymentsIn is the bill. A skipped step confirms the payment of an earlier attempt, which may have crashed before it heard an answer.
+// paymentsIn lists the payments that clients recorded. A step that was skipped returns the receipt of an earlier
+// attempt. That confirms the earlier payment, even if its worker crashed before it heard an answer.
 func paymentsIn(ops []history.Op) (bill []payment) {
 	for i := range ops {
 		op := &ops[i]
@@ -67,7 +73,8 @@ func paymentsIn(ops []history.Op) (bill []payment) {
 	return bill
 }
 
-// bounds says what a read may show: all that was confirmed before it began, and nothing that was paid after it ended.
+// bounds returns the lowest and the highest sum that a read may show. The sum must include all that was confirmed
+// before the read began, and nothing that was paid after the read ended.
 func (b *budget) bounds(bill []payment, read *history.Op) (least, most float64) {
 	confirmed, paid, applied := map[leaseName]float64{}, map[leaseName]float64{}, 0.0
 	for _, p := range bill {
@@ -103,10 +110,13 @@ func (q *queueModel) checkSums(ops []history.Op) (found []Finding) {
 	return found
 }
 
-// overtaking says that one group got a grant while another waited, which has had none since.
+// overtaking says that one group of a fair queue got a grant while another group waited, and that the waiting group
+// has had no grant since.
 type overtaking struct{ granted, waiting string }
 
-// checkTurn is Q19 for a grant under a fair rule.
+// checkTurn checks Q19 for a grant under a fair rule. A waiting group should have come first if it has fewer running
+// items than the granted group, or as many and that group has already overtaken it.
+// An item's group is the segment of its key at which the rule's pattern has its first star.
 func (q *queueModel) checkTurn(r *history.Applied, rule *queueRule, granted *queuedItem) {
 	prefix, _, _ := strings.Cut(rule.pattern, "*")
 	groupOf := func(key string) string { return strings.Split(key, "/")[strings.Count(prefix, "/")] }

@@ -32,14 +32,14 @@ type queuedItem struct {
 	delayedUntil      int64 // 0 once the delay is certainly over
 	grants            int
 	parked, cancelled bool
-	wasReady          bool // it is a last step, and was ready before a further item was posted
+	wasReady          bool // it has an "after", and was ready until a further item matched that
 }
 
 // setAside tells whether the item stays out of the queue until somebody retries or unparks it.
 func (it *queuedItem) setAside() bool { return it.parked || it.cancelled }
 
 // queueModel is a plain list of items, searched in full for every claim. It follows the operations
-// of the work workload, so it knows nothing of deleting or purging.
+// of the workload "work", so it knows nothing of deleting or purging.
 type queueModel struct {
 	board      string
 	leased     []string      // the patterns of the leased namespaces
@@ -59,10 +59,10 @@ type queueModel struct {
 // Claims compares every claim on a board with a model of its queue. Q8: the answer is "nothing to
 // claim" only if no matching item is claimable. Q9: no item is granted before its prerequisites
 // are done and its delay is over. Q10: a claim by pattern gets a matching item, and no claimable
-// match has a more urgent priority. Q11 to Q15: cancels, queue rules, assignees and last steps
-// hold. It also counts the states that the run met.
+// match has a more urgent priority. Q11 to Q15: the board obeys cancels, queue rules, assignees and
+// "after". Claims also counts the states that the run met.
 //
-// What it finds is kept with A: asking again costs nothing.
+// The result is cached in a, so asking again costs nothing.
 func Claims(board string, a *Order) (map[State]int, []Finding) {
 	if a.queue == nil || a.queue.board != board {
 		a.queue = followQueue(board, a)
@@ -70,6 +70,8 @@ func Claims(board string, a *Order) (map[State]int, []Finding) {
 	return maps.Clone(a.queue.met), slices.Clone(a.queue.found)
 }
 
+// followQueue runs the model over all commands in the agreed order. Around each command it does what the board does:
+// deadlines pass, waiting claims are served, the command runs, and waiting claims are served again.
 func followQueue(board string, a *Order) *queueModel {
 	windows, _ := Leases(a)
 	endedAt := map[place][]*Window{}
@@ -99,7 +101,7 @@ func followQueue(board string, a *Order) *queueModel {
 		case create.GetName() == board && r.OK():
 			q.leased = patternsOf(create.GetSettings(), boardpb.Mode_MODE_LEASED)
 		case r.Command.Board == board:
-			q.countRiders(r)
+			q.countAttachedReport(r)
 			q.follow(r, a.leases.selected[at])
 		}
 		q.serve(a.served[at].after)
@@ -110,7 +112,8 @@ func followQueue(board string, a *Order) *queueModel {
 	return q
 }
 
-// endLeases follows the leases that time ended before a command, or those that the command ended.
+// endLeases frees the items of leases that have ended. With byTime it takes the leases that ran out of time before
+// a command, and otherwise those that the command itself ended.
 func (q *queueModel) endLeases(windows []*Window, byTime bool) {
 	for _, w := range windows {
 		it := q.byKey[w.Key]
@@ -128,6 +131,7 @@ func (q *queueModel) endLeases(windows []*Window, byTime bool) {
 	}
 }
 
+// serve applies the grants that waiting claims got.
 func (q *queueModel) serve(grants []*history.Applied) {
 	for _, g := range grants {
 		delete(q.waiting, g.Command.Loop)
@@ -135,7 +139,7 @@ func (q *queueModel) serve(grants []*history.Applied) {
 	}
 }
 
-// follow takes a command of the board, whatever its answer.
+// follow updates the model for a command on its board, and judges the answer if the command got nothing.
 func (q *queueModel) follow(r *history.Applied, taken selected) {
 	c, outcome := r.Command, r.Result.Outcome
 	if c.GetWaitCancel() != nil || c.GetLoopClose() != nil {
@@ -255,7 +259,8 @@ func (q *queueModel) delay(it *queuedItem, now, ms int64) {
 	}
 }
 
-// endDelays allows for the grace after an election, which may extend a delay like any other deadline.
+// endDelays clears the delays that are certainly over. The grace period after an election may extend a delay, like
+// any other deadline.
 func (q *queueModel) endDelays(now int64) {
 	for _, it := range q.delayed {
 		if now >= withGrace(it.delayedUntil, q.graceUntil) {
@@ -287,7 +292,7 @@ func (q *queueModel) claimable(it *queuedItem) bool {
 	return q.unmetNeed(it) == "" && !q.held[it.key]
 }
 
-// checkNothing judges a claim that had got nothing by a board time.
+// checkNothing checks Q8 for a claim that still had no item at the board time now: no item may have been free for it.
 func (q *queueModel) checkNothing(r *history.Applied, now int64) {
 	pattern := cmp.Or(r.Command.GetClaimNext().GetPattern(), r.Command.GetClaim().GetKey())
 	met := map[State]bool{}
@@ -308,6 +313,7 @@ func (q *queueModel) checkNothing(r *history.Applied, now int64) {
 	}
 }
 
+// checkGrant checks Q9 and Q10 for a grant, and notes whether the item stood behind a long backlog.
 func (q *queueModel) checkGrant(r *history.Applied, granted *queuedItem) {
 	if need := q.unmetNeed(granted); need != "" {
 		q.report(r, violation("Q9", "%s was granted before its prerequisite %s was done", granted.key, need))

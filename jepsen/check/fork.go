@@ -8,7 +8,10 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// lostWritesCause is what a node must say when it stops to keep committed entries.
+// In a fork, the fault "rollback" starts some nodes from old copies of their data. They elect a leader that lacks
+// committed entries, and so write a second history. A life is one run of a node, from its start to its end.
+
+// lostWritesCause is what a node must say when it stops rather than give up committed entries.
 const lostWritesCause = "acknowledged writes are missing"
 
 // forked tells whether a record of a node belongs to a second history.
@@ -40,8 +43,8 @@ func WithoutForks(h *history.History) *history.History {
 	return &rest
 }
 
-// Forks is D2: where two histories met, a node stopped and named the cause. A is the order without them.
-// That the writes were kept is left to the other rules.
+// Forks checks rule D2: where two histories met, a node stopped and named the cause. The order a must be made from
+// the history that WithoutForks returns. The other rules check that no acknowledged write was lost.
 func Forks(h *history.History, a *Order) (found []Finding) {
 	for i := range h.Faults {
 		f := &h.Faults[i]
@@ -63,7 +66,7 @@ func Forks(h *history.History, a *Order) (found []Finding) {
 	return found
 }
 
-// forkedAt is the first entry that the second history applied in the place of another one, or 0.
+// forkedAt returns the first log index at which the second history differs from the agreed order, or 0.
 func forkedAt(h *history.History, f *history.Fault, a *Order) uint64 {
 	for i := range h.Applied {
 		r := &h.Applied[i]

@@ -7,11 +7,13 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// handoverOutage allows for an election, but not for an offer that runs into the election timeout of 2 s.
+// handoverOutage is the longest pause of writes that B5 allows. It is enough for an election. It is too short for a
+// leader that offers its leadership to the failed node, and then waits for the election timeout of 2 s.
 const handoverOutage = 1900 * time.Millisecond
 
-// handedOver is B5. It reads the outage from the log and not from the clients, who may be waiting
-// for the hung node. A leader that stops itself is found by G5.
+// handedOver checks rule B5 for a fault "handover": while one follower is dead or hung, a step-down and a removal must
+// work, and writes may pause only briefly. It measures the pause by when nodes applied entries, because clients may be
+// waiting for the hung node. If a leader stops itself, rule G5 reports that.
 func handedOver(h *history.History, f *history.Fault) (found []Finding) {
 	for i := range h.Faults {
 		if g := &h.Faults[i]; g != f && g.Nemesis != "" && (span{f.Start, f.End}).overlaps(g) {

@@ -7,9 +7,10 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// Inboxes checks U7: a read of an inbox shows exactly the oldest messages that A had sent to that name and that the
-// name had not marked as read. A reader marks only what it was shown, and reads until its inbox is empty at the end.
-// So each acknowledged message reaches it in order, and repeats only until it is marked.
+// Inboxes checks rule U7: a read of an inbox shows exactly the oldest messages that were sent to the reader, in the
+// agreed order a, and that the reader had not marked as read. In the workload, a reader marks only what it was shown,
+// and at the end reads until its inbox is empty. So each acknowledged message must reach the reader in order, and may
+// repeat only until it is marked.
 func Inboxes(h *history.History, a *Order) (found []Finding) {
 	sent, marks := map[string][]*history.Applied{}, map[string][]*history.Applied{}
 	for i := range a.Records {
@@ -52,8 +53,8 @@ func Inboxes(h *history.History, a *Order) (found []Finding) {
 	return found
 }
 
-// readPositions lists the positions that a read may start from: that of the last mark that was acknowledged before,
-// and those of later marks whose answers were lost.
+// readPositions lists the message numbers after which a read may start. One comes from the last mark_read that was
+// acknowledged before the read. The others come from later mark_read calls whose answers were lost.
 func readPositions(h *history.History, read *history.Op, marks []*history.Applied) []uint64 {
 	positions := []uint64{0}
 	for _, r := range marks {
@@ -70,6 +71,7 @@ func readPositions(h *history.History, read *history.Op, marks []*history.Applie
 	return positions
 }
 
+// isPage tells whether a read shows exactly the messages after the number through, up to its limit and its rev.
 func isPage(read *history.Op, sent []*history.Applied, through uint64) bool {
 	page, n := read.Result.Seen[0], 0
 	for _, r := range sent {

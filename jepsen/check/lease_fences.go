@@ -6,9 +6,11 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// This file checks that a fence lets the live holder pass, and nobody else.
+// A command that needs a lease names the lease's generation, and the board refuses an old one. That is the fence.
+// This file checks that the fence lets the live holder pass (rule L7), and nobody else (L2).
 
-// guarded finds the live window that an accepted command names, or says what is wrong.
+// guarded returns the live lease that an accepted command names. If the caller does not hold that lease, it reports
+// a violation of the rule checker, and returns nil.
 func (acc *account) guarded(c *boardpb.Command, key string, generation uint64, checker, what string) *Window {
 	s, me := slot{c.Board, key}, c.Actor.GetPrincipal()
 	w := acc.live[s]
@@ -25,6 +27,8 @@ func (acc *account) guarded(c *boardpb.Command, key string, generation uint64, c
 	return nil
 }
 
+// written follows an accepted write to key. It notes the write as partial work of the lease partOf, if that is live.
+// A write under a generation must come from the key's holder, and renews the lease.
 func (acc *account) written(c *boardpb.Command, key string, generation uint64, partOf *boardpb.LeaseRef, r *boardpb.Result) {
 	if partOf != nil {
 		if w := acc.live[slot{c.Board, partOf.Key}]; w != nil && w.Generation == partOf.Generation {
@@ -39,14 +43,15 @@ func (acc *account) written(c *boardpb.Command, key string, generation uint64, p
 	}
 }
 
-// fenced: what depends on a lease elsewhere is done only under the live one. It renews nothing.
+// fenced checks an accepted command that depends on the lease of another key: the caller must hold that lease.
+// Unlike a write to the leased key, such a command does not renew the lease.
 func (acc *account) fenced(c *boardpb.Command, on *boardpb.LeaseRef) {
 	if on != nil {
 		acc.guarded(c, on.Key, on.Generation, "L2", "write elsewhere")
 	}
 }
 
-// refused looks at what a fence turned away: the live holder must never be.
+// refused checks a refused command. The board must never tell the live holder that it does not hold its lease.
 func (acc *account) refused(c *boardpb.Command, r *boardpb.Result) {
 	acc.saidParked(slot{c.Board, r.Key}, r)
 	switch r.Code {

@@ -24,7 +24,8 @@ const (
 	LockItemExpired   State = "lock ended with an expired item"
 )
 
-// treePath is a path as its names. The checkers clean and compare paths by themselves, and share no code with the board for it.
+// treePath is a cleaned path, split at its slashes. The checkers clean and compare paths with their own code, so that
+// they do not share a bug with the board.
 type treePath []string
 
 func parsePath(spelled string) (p treePath) {
@@ -40,7 +41,7 @@ func parsePath(spelled string) (p treePath) {
 	return p
 }
 
-// pathOfKey reads the key of a lock.
+// pathOfKey returns the path that the key of a lock names.
 func pathOfKey(key string) (_ treePath, isLock bool) {
 	escaped, isLock := strings.CutPrefix(key, "lock:")
 	spelled, err := url.PathUnescape(escaped)
@@ -62,7 +63,8 @@ type pathLock struct {
 	item  *Window        // the lease that it is for
 }
 
-// lockAccount follows the feed and the accepted requests of A, in the order of their revs.
+// lockAccount is the checker's own record of who holds which path. It follows the events of the feed and the granted
+// lock requests of the agreed order, sorted by rev.
 type lockAccount struct {
 	items    map[leaseName]*Window
 	itemEnds map[*Window]uint64 // the rev that ended each
@@ -73,7 +75,7 @@ type lockAccount struct {
 	found    []Finding
 }
 
-// locks is what W14 is judged by.
+// locks runs the checkers for the workload "locks" (W14).
 func (e *evidence) locks() []Finding {
 	_, found := Locks(e.History, e.order)
 	return slices.Concat(found, Inboxes(e.History, e.order), Feed(e.History, e.order, e.windows))
@@ -81,8 +83,8 @@ func (e *evidence) locks() []Finding {
 
 // Locks checks the locks on paths. K1: two loops never hold overlapping paths in the board's order. K2: a request
 // gets all of its paths or none. K3: a lock's generation is above that of every earlier lock on an overlapping path.
-// K4: a lock for an item ends in the commit that ends the item's lease. K5: a client believes in a lock that has ended,
-// or beside another's belief in an overlapping one, only if it was paused or had its lock taken away.
+// K4: a lock for an item ends in the commit that ends the item's lease. K5: only a client that was paused, or had
+// its lock taken away, believes that it holds a lock which has ended or which overlaps another client's.
 // K6: nothing is held or awaited at the end.
 func Locks(h *history.History, a *Order) (map[State]int, []Finding) {
 	events := eventsOf(h)
@@ -124,7 +126,7 @@ func newLockAccount(board string, a *Order, events []*boardpb.Event) *lockAccoun
 			acc.itemEnds[w] = revs[w.ended]
 		}
 	}
-	for _, e := range events { // L3 and F3 hold these events to the account of leases
+	for _, e := range events { // the rules L3 and F3 check these expiry events, so they can be trusted here
 		if w := acc.items[leaseName{e.Key, e.Generation}]; w != nil && e.Kind == boardpb.Kind_KIND_LEASE_EXPIRED {
 			acc.itemEnds[w] = e.Rev
 		}
@@ -154,6 +156,8 @@ func (acc *lockAccount) follow(e *boardpb.Event) {
 	}
 }
 
+// grant records a new lock. A request must have asked for it (K2), no other loop may hold an overlapping path (K1),
+// and its generation must be above those of all earlier locks that overlap it (K3).
 func (acc *lockAccount) grant(path treePath, e *boardpb.Event) {
 	asked := func(spelled string) bool { return slices.Equal(parsePath(spelled), path) }
 	if !slices.ContainsFunc(acc.requests, func(r *history.Applied) bool {
@@ -188,7 +192,8 @@ func (acc *lockAccount) grant(path treePath, e *boardpb.Event) {
 	acc.live[path.String()], acc.all = l, append(acc.all, l)
 }
 
-// grantedBefore follows the accepted requests below a rev. Each must hold all of its paths, and says what they are for.
+// grantedBefore consumes the granted requests below a rev. Each request's loop must now hold all of its paths (K2).
+// The request also tells for which item, if any, those locks are held.
 func (acc *lockAccount) grantedBefore(rev uint64) {
 	for ; len(acc.requests) > 0 && acc.requests[0].Result.Rev < rev; acc.requests = acc.requests[1:] {
 		r := acc.requests[0]
@@ -208,7 +213,7 @@ func (acc *lockAccount) grantedBefore(rev uint64) {
 	}
 }
 
-// outlived is K4, after the commit of a rev.
+// outlived checks K4 after the commit of a rev: no lock may outlive the lease of its item.
 func (acc *lockAccount) outlived(rev uint64) {
 	var late []*pathLock
 	for _, l := range acc.live {
@@ -220,7 +225,7 @@ func (acc *lockAccount) outlived(rev uint64) {
 	for _, l := range late {
 		acc.say(l.grant, violation("K4", "%s holds %q for %s after rev %d, and that lease ended at rev %d (%s)",
 			l.grant.Author, l.path, l.item.Key, rev, acc.itemEnds[l.item], l.item.Cause))
-		l.item = nil // once is enough
+		l.item = nil // so that this lock is reported only once
 	}
 }
 
@@ -255,7 +260,7 @@ func (acc *lockAccount) countRefusals(board string, a *Order) {
 	}
 }
 
-// takenAway tells that an operator ended the lock, by force or by cancelling its item. Its holder hears of that only later.
+// takenAway tells whether an operator ended the lock, by force or by cancelling its item. The holder learns of that only later.
 func (l *pathLock) takenAway(a *Order, itemEnds map[*Window]uint64) bool {
 	if l == nil || l.end == nil {
 		return false
@@ -274,7 +279,8 @@ func (l *pathLock) takenAway(a *Order, itemEnds map[*Window]uint64) bool {
 	return itemCancelled && itemEnds[l.item] == l.end.Rev
 }
 
-// believed is K5.
+// believed checks K5. A belief is the time during which a client thought that it held a lock. It must not last beyond
+// the lock's end, nor coincide with another client's belief in an overlapping path.
 func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding) {
 	type claim struct {
 		*history.Belief
@@ -293,6 +299,7 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 	for _, l := range acc.all {
 		locks[leaseName{l.grant.Key, l.grant.Generation}] = l
 	}
+	// N12 is the fault that makes clocks jump or drift.
 	drifts := slices.ContainsFunc(h.Faults, func(f history.Fault) bool { return f.Nemesis == "N12" })
 	heard := map[spot]time.Duration{} // when a watcher was first told of each end, which had happened by then
 	for _, t := range h.Feed {
@@ -337,7 +344,7 @@ func (acc *lockAccount) believed(h *history.History, a *Order) (found []Finding)
 	return found
 }
 
-// leftOver is K6, by the last list of locks and by the feed.
+// leftOver checks K6: the last listing of the locks must be empty, and the feed must show the end of every lock.
 func (acc *lockAccount) leftOver(h *history.History) (found []Finding) {
 	var last *history.Op
 	for i := range h.Ops {

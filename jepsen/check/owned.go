@@ -2,13 +2,13 @@ package check
 
 import boardpb "raftboard/fsm/pb"
 
-// LongOwnedList is an owned key with more appended items than a key keeps versions. Only such a key
-// shows whether the board trims items as if they were versions.
+// LongOwnedList is the state in which a key of an owned namespace has more appended items than the board keeps
+// versions of a key. Only such a key shows whether the board wrongly trims items as if they were versions.
 const LongOwnedList State = "owned list of over 100 items"
 
 const versionsKept = 100
 
-// longOwnedLists counts those keys.
+// longOwnedLists counts the keys that have reached the state LongOwnedList.
 func longOwnedLists(board string, a *Order) (count int) {
 	var owned []string
 	length := map[string]int{}

@@ -21,13 +21,14 @@ type modelSchedule struct {
 	every        time.Duration // the workload's only cron expression is due every minute
 	switches     []uint64      // the revs at which it was paused and resumed, in turn
 
-	postedAt map[time.Time]uint64 // the rev of each due time
+	postedAt map[time.Time]uint64 // for each due time, the rev at which its item was posted
 	last     *boardpb.Event       // the newest post
 	lastDue  time.Time
 	lastEnd  boardpb.Kind // how that item ended, if it has
-	wentOn   bool         // it has posted for a time after the heal
+	wentOn   bool         // it has posted for a due time after the faults had ended
 }
 
+// scheduleCheck is the state of judgeSchedules.
 type scheduleCheck struct {
 	run         *history.Run
 	clocksMoved bool
@@ -37,7 +38,8 @@ type scheduleCheck struct {
 	found       []Finding
 }
 
-// judgeSchedules goes through the posts in the feed (Y1 to Y4). It does not look at the due times that leaders proposed.
+// judgeSchedules checks the rules Y1 to Y4: a schedule posts one item for each due time, or counts that time as missed.
+// It judges the posts in the feed, and does not look at the due times that leaders proposed.
 func judgeSchedules(h *history.History, a *Order) (map[State]int, []Finding) {
 	c := &scheduleCheck{run: &h.Run, schedules: schedulesOf(a), inputs: map[string]string{}, met: map[State]int{},
 		clocksMoved: slices.ContainsFunc(h.Faults, func(f history.Fault) bool { return f.Name == "clock" })}
@@ -66,7 +68,7 @@ func judgeSchedules(h *history.History, a *Order) (map[State]int, []Finding) {
 	return c.met, c.found
 }
 
-// schedulesOf expects that no schedule is removed or gets other times.
+// schedulesOf lists the schedules that were added. It assumes that none is removed or gets other times.
 func schedulesOf(a *Order) (all []*modelSchedule) {
 	byName := map[string]*modelSchedule{}
 	for i := range a.Records {
@@ -88,6 +90,7 @@ func schedulesOf(a *Order) (all []*modelSchedule) {
 	return all
 }
 
+// switchesBefore counts the pauses and resumptions before a rev. An odd count means that the schedule was paused.
 func (s *modelSchedule) switchesBefore(rev uint64) int {
 	n, _ := slices.BinarySearch(s.switches, rev)
 	return n
@@ -122,7 +125,8 @@ func (c *scheduleCheck) judgePost(s *modelSchedule, e *boardpb.Event) {
 	s.postedAt[due], s.last, s.lastDue, s.lastEnd = e.Rev, e, due, boardpb.Kind_KIND_UNSPECIFIED
 }
 
-// judgeInput is Y2. Times are dropped during a pause, and a clock that jumps leaves no way to count them.
+// judgeInput checks Y2: an item's input names its schedule and due time, and counts the times missed since the last item.
+// The count is not checked after a pause, which drops due times, or in a run whose clocks jumped.
 func (c *scheduleCheck) judgeInput(s *modelSchedule, e *boardpb.Event, due time.Time) {
 	var input terms.ScheduledInput
 	err := json.Unmarshal([]byte(c.inputs[e.Key]), &input)

@@ -6,8 +6,10 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// postedItem is what the account of leases keeps of an item, so that it can say by itself which
-// items a cancel, a retry or an edit takes.
+// A cancel, a retry or an edit names its items by keys, a pattern and statuses. This file works out which items such a
+// command must take, without asking the board. It is part of account, the checker's own record of the leases.
+
+// postedItem is what the account needs to know of an item to tell whether a selection takes it.
 type postedItem struct {
 	slot
 	needs           []string
@@ -43,7 +45,8 @@ func (acc *account) status(it *postedItem) boardpb.ItemStatus {
 	return boardpb.ItemStatus_ITEM_STATUS_READY
 }
 
-// choose lists the items of a selection. Workloads select so few that one step takes them all.
+// choose lists the items of a selection. It ignores the board's limit on one command, because workloads select so few
+// items that one command takes them all.
 func (acc *account) choose(board string, s *boardpb.Selection, byDefault ...boardpb.ItemStatus) (items []*postedItem, keys []string) {
 	statuses := s.GetStatuses()
 	if len(statuses) == 0 {
@@ -62,7 +65,7 @@ func (acc *account) cancel(board string, o *boardpb.CancelItems) {
 	items, keys := acc.choose(board, o.Items,
 		boardpb.ItemStatus_ITEM_STATUS_READY, boardpb.ItemStatus_ITEM_STATUS_HELD, boardpb.ItemStatus_ITEM_STATUS_PARKED)
 	taken := selected{keys: keys}
-	if o.Dependents { // an item that is cancelled already may still have some
+	if o.Dependents { // an item that is cancelled already may still have dependents
 		earlier, _ := acc.choose(board, o.Items, boardpb.ItemStatus_ITEM_STATUS_CANCELLED)
 		items = append(items, earlier...)
 	}
@@ -96,7 +99,8 @@ func (acc *account) retry(board string, o *boardpb.RetryItems) {
 
 func (acc *account) edit(board string, o *boardpb.EditItems) {
 	statuses := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_READY}
-	if o.Priority != nil || o.Assignee != nil || o.Value != nil || o.Needs != nil || o.After != nil { // a parked item has no delay
+	// A parked item has no delay, so an edit takes it only if the edit changes something else.
+	if o.Priority != nil || o.Assignee != nil || o.Value != nil || o.Needs != nil || o.After != nil {
 		statuses = append(statuses, boardpb.ItemStatus_ITEM_STATUS_PARKED)
 	}
 	items, keys := acc.choose(board, o.Items, statuses...)

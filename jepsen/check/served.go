@@ -9,14 +9,16 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// servedWaits are the grants that waiting claims got while one command was applied: before it ran,
-// because time had passed, and after it. Each is a record of the claim at that command's place.
+// A claim or a lock request may wait on the board. The board serves it later, while it applies some other command, so
+// the grant has no record of its own in the nodes' traces. This file rebuilds those grants from the feed.
+
+// servedWaits are the grants that waiting claims got while one command was applied. Some came before the command ran,
+// because time had passed, and some after it. Each record has the claim as its command, and the other command's place.
 type servedWaits struct{ before, after []*history.Applied }
 
-// findServed adds the grants to waiting claims to A. A trace shows only that such a claim began to
-// wait, so its grant is taken from the feed. Only a claim that waits in A can get one, and only one:
-// F7 objects to every other event. The account of leases and the model of the queue then judge the
-// grant like any other, and R2 compares it with what the client was told.
+// findServed adds the grants to waiting claims to the agreed order. Only a claim that began to wait in that order can
+// get a grant, and only one; rule F7 reports any other grant in the feed. The checkers of leases and of the queue then
+// judge the grant like any other, and rule R2 compares it with what the client was told.
 func (o *Order) findServed(h *history.History) {
 	o.served, o.servedTo = map[place]servedWaits{}, map[string][]*history.Applied{}
 	waiting, byRev, firstAt := map[identity]*history.Applied{}, map[uint64][]*history.Applied{}, map[int64]*history.Applied{}
@@ -35,13 +37,13 @@ func (o *Order) findServed(h *history.History) {
 	if len(waiting) == 0 {
 		return
 	}
-	// An event follows the last command that left one. If time has moved on since, it comes before
-	// the first command at its time.
+	// Find the command during which each event happened. An event that no command caused comes after the last command
+	// that did cause one. But if board time has moved on since, it comes before the first command at the new time.
 	var during *history.Applied
-	ran := false
+	ran := false // the event came after that command had run
 	for _, e := range eventsOf(h) {
-		left := func(r *history.Applied) bool { return caused(r, e) && r.Command.IdempotencyKey == e.IdempotencyKey }
-		if i := slices.IndexFunc(byRev[e.Rev], left); i >= 0 {
+		isCause := func(r *history.Applied) bool { return caused(r, e) && r.Command.IdempotencyKey == e.IdempotencyKey }
+		if i := slices.IndexFunc(byRev[e.Rev], isCause); i >= 0 {
 			during, ran = byRev[e.Rev][i], true
 		} else if during == nil || during.T != e.TMs {
 			during, ran = firstAt[e.TMs], false
@@ -99,7 +101,7 @@ func grantOf(claim, during *history.Applied, e *boardpb.Event) *history.Applied 
 	return &grant
 }
 
-// allServed lists the grants to waiting claims in the order of A.
+// allServed lists the grants to waiting claims in the agreed order.
 func (o *Order) allServed() (all []*history.Applied) {
 	for _, at := range slices.SortedFunc(maps.Keys(o.served), place.compare) {
 		all = append(append(all, o.served[at].before...), o.served[at].after...)
@@ -107,8 +109,8 @@ func (o *Order) allServed() (all []*history.Applied) {
 	return all
 }
 
-// concludes tells whether a repeat of a claim that waited brings its answer: the grant that it was
-// served, or no grant if there was none.
+// concludes tells whether the repeat of a waiting claim got the right final answer. That is the grant that the claim
+// was served, or no new grant if it was not served.
 func (o *Order) concludes(claim, repeat *history.Applied) bool {
 	if !beginsToWait(claim) || repeat.Result.Outcome == boardpb.Outcome_OUTCOME_PENDING {
 		return false
@@ -123,14 +125,15 @@ func (o *Order) concludes(claim, repeat *history.Applied) bool {
 	return got.Outcome == grant.Outcome && sameLease && got.Rev == grant.Rev
 }
 
-// confirmMs is how long the grant to a claim lasts until its holder claims the key again; 0: it needs no confirmation.
+// confirmMs is how long a grant lasts unless its holder confirms it by claiming the key again. Such a grant is an offer.
+// 0 means that the grant needs no confirmation.
 func confirmMs(c *boardpb.Command) int64 {
 	return max(c.GetClaim().GetConfirmMs(), c.GetClaimNext().GetConfirmMs())
 }
 
-// confirmed reduces the commands of a claim that may wait to the grants that its client took over.
-// The client confirms an offer by claiming the key again, and then reports the offer's rev. If the
-// offer has lapsed, the client gives back what the confirmation got instead, and claims anew.
+// confirmed picks, from the accepted commands of one claim call, the grants that the client really took.
+// The client confirms an offer by claiming the key again, and then reports the offer's rev. If the offer has lapsed,
+// that second claim gets a new generation. The client gives that back and claims anew, so it does not count.
 func confirmed(op *history.Op, offers, done []*history.Applied) (taken []*history.Applied) {
 	for _, r := range done {
 		if r.Command.GetClaim() == nil && r.Command.GetClaimNext() == nil {

@@ -9,10 +9,12 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// longestStall allows for a packet that is lost three times in a row at a round trip of 400 ms.
+// longestStall is how long a connected majority may go without a commit. It allows for a packet that is lost three
+// times in a row at a round trip of 400 ms.
 const longestStall = 6 * time.Second
 
-// steady is G8 and G9: distance, loss and a thin link are no faults, so the cluster must work on through them.
+// steady judges a run over a slow or lossy network. Distance, packet loss and low bandwidth are not faults, so between
+// faults the cluster must go on committing (rule G8) and must keep its leader (G9).
 func steady(h *history.History, a *Order) (found []Finding) {
 	if h.Run.Network == "" || len(h.Ops) == 0 {
 		return nil
@@ -64,6 +66,7 @@ func (s span) stalls(ops []*history.Op, commits []time.Duration) []Finding {
 	return nil
 }
 
+// elections reports every election within the span.
 func (s span) elections(roles []history.Role) (found []Finding) {
 	for _, r := range roles {
 		if r.Role == "leader" && r.At > s.from && r.At < s.to {

@@ -11,6 +11,10 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
+// Steering is what an operator does to a queue: cancelling, retrying, editing and assigning items, and setting rules such
+// as a pause or a rate. This file is the part of queueModel that follows it. A "last step" is an item with an "after":
+// it may start only when all items that match those patterns have ended.
+
 // The states that show that a run put steering to the test.
 const (
 	CancelWon          State = "completion refused after a cancel"
@@ -30,13 +34,13 @@ const (
 	BlockedAgain       State = "last step held back by an item that came later"
 )
 
-// steeringStates are those that the workload work goes on for until it has met them.
+// steeringStates are the states that the workload "work" must meet. It goes on until it has met them all.
 func steeringStates() []State {
 	return []State{CancelWon, CompletionWon, CancelledDependent, Retried, Edited, Postponed, TimedOut, Served,
 		HeldByPause, HeldByLimit, HeldByRate, HeldForAssignee, HeldByOpenQueue, BlockedAgain, terms.HeldByBudget, terms.TookTurns}
 }
 
-// outOfReach tells that a state needs steering, and that the cluster stayed below the feature level for it.
+// outOfReach tells whether a run could not meet a state, because the cluster stayed below the feature level for it.
 func outOfReach(h *history.History, s State) bool {
 	answered := func(answer string) bool {
 		return slices.ContainsFunc(h.Ops, func(op history.Op) bool { return op.Kind == history.QueueSet && op.Result.Answer == answer })
@@ -48,8 +52,8 @@ func outOfReach(h *history.History, s State) bool {
 	return needsSteering && answered("not_active") && !answered("ok")
 }
 
-// rateSlots is how finely a board keeps the window of a rate. It may hold a grant back for one slot
-// longer than the rate demands.
+// rateSlots is the number of time slices into which the board divides the window of a rate. So the board may hold a
+// grant back for one slice longer than the rate demands.
 const rateSlots = 32
 
 // queueRule is the rule of one pattern.
@@ -113,8 +117,8 @@ func (q *queueModel) running(rule *queueRule) (n uint32) {
 
 // obstacle is a reason why the caller must not get an item that is otherwise claimable.
 type obstacle struct {
-	met   State    // if a claim gets nothing for this reason alone; may be ""
-	broke *Finding // if the claim gets the item; nil where the board may decide either way
+	met   State    // the state to count if a claim gets nothing for this reason alone; may be ""
+	broke *Finding // the violation if the claim gets the item anyway; nil where the board may decide either way
 }
 
 // obstacles lists all that steering puts between an item and a caller at a board time.
@@ -138,12 +142,12 @@ func (q *queueModel) obstacles(it *queuedItem, caller string, now int64) (all []
 		}
 		if b := rule.budget; b != nil && b.sum >= b.limit {
 			add(terms.HeldByBudget, "Q17", "%s had spent %v of its budget of %v", rule.pattern, b.sum, b.limit)
-		} else if b != nil && q.running(rule) > 0 { // the board may keep the rest for them
+		} else if b != nil && q.running(rule) > 0 { // the board may reserve the rest of the budget for the running items
 			all = append(all, obstacle{})
 		}
 		if rule.usedUp(now) {
 			add(HeldByRate, "Q13", "%s had had its %d grants within the last %d ms", rule.pattern, rule.rate.Count, rule.rate.PerMs)
-		} else if rule.usedUp(now - (rule.rate.GetPerMs()+rateSlots-1)/rateSlots) {
+		} else if rule.usedUp(now - (rule.rate.GetPerMs()+rateSlots-1)/rateSlots) { // it was used up one slice ago
 			all = append(all, obstacle{})
 		}
 	}
@@ -214,15 +218,15 @@ func (q *queueModel) checkSteered(r *history.Applied, it *queuedItem) {
 	}
 }
 
-// elected notes whether a new leader took over grants that still count.
+// elected counts an election that happened while a rate was used up, so that the new leader must honour the old grants.
 func (q *queueModel) elected(r *history.Applied) {
 	if !r.Command.GetLead().Resumed && slices.ContainsFunc(q.rules, func(rule *queueRule) bool { return rule.usedUp(r.T) }) {
 		q.met[RateOverElection]++
 	}
 }
 
-// cancel follows an accepted cancel. If the board counts other items than the unfinished ones, then
-// a cancel and a completion have both won, or neither has.
+// cancel follows an accepted cancel. The board must count exactly the unfinished items. Otherwise, in a race between
+// the cancel and a completion, both have won or neither has.
 func (q *queueModel) cancel(r *history.Applied, taken selected) {
 	if tally := r.Result.GetTally(); tally.GetChanged() != uint64(len(taken.keys)) || tally.GetDependents() != uint64(len(taken.dependents)) {
 		q.report(r, violation("Q11", "a cancel counted %d items and %d dependents, and the unfinished ones were %v and %v",
@@ -292,13 +296,13 @@ func (q *queueModel) itemsOf(taken selected) (items []*queuedItem) {
 	return items
 }
 
-// checkWaits is Q8 for the claims whose waits are about to end: the board must have served them
-// by now if it could. It judges the state that the command before r left at the board time last.
+// checkWaits checks Q8 for the waiting claims that time out at r: the board must have served them by now if it could.
+// It judges the state that the previous command left, whose board time is last.
 func (q *queueModel) checkWaits(r *history.Applied, last int64) {
 	for _, loop := range slices.Sorted(maps.Keys(q.waiting)) {
 		wait := q.waiting[loop]
 		if it := q.byKey[wait.Command.GetClaim().GetKey()]; it != nil && (it.setAside() || q.done[it.key]) {
-			delete(q.waiting, loop) // that was its answer
+			delete(q.waiting, loop) // the claim was told that its item has ended, and waits no more
 		} else if r.T >= wait.T+max(wait.Command.GetClaim().GetWaitMs(), wait.Command.GetClaimNext().GetWaitMs()) {
 			delete(q.waiting, loop)
 			q.checkNothing(wait, last)

@@ -32,8 +32,9 @@ type stepCheck struct {
 	found     []Finding
 }
 
-// judgeSteps compares what jobs got from their steps with the steps that the board accepted (J1, J3 and J4).
-// J2 is part of Leases, which knows who holds an item. An attempt must use each name once, and before it forgets that name.
+// judgeSteps checks the saved steps of jobs. It compares what jobs got from their steps with what the board accepted
+// (rules J1, J3 and J4). Leases checks J2, because it knows who holds an item. The model assumes that an attempt calls
+// each step at most once, and never after it has forgotten that step.
 func judgeSteps(h *history.History, a *Order) (map[State]int, []Finding) {
 	c := &stepCheck{steps: map[string]map[string]storedStep{}, inherited: map[attemptName]map[string]storedStep{},
 		accepted: map[storedStep]bool{}, expired: map[attemptName]bool{}, met: map[State]int{}}
@@ -91,7 +92,8 @@ func (c *stepCheck) store(o *boardpb.StoreSteps) {
 	}
 }
 
-// judgeResult expects a list of the steps' values, in the order of their names.
+// judgeResult checks J3 for a completion. The workload's result is the list of the steps' values, in the order of their
+// names, so it must equal the list of the stored steps.
 func (c *stepCheck) judgeResult(r *history.Applied) {
 	o := r.Command.GetComplete()
 	var values []string
@@ -109,6 +111,7 @@ func (c *stepCheck) judgeResult(r *history.Applied) {
 	}
 }
 
+// judgeCall checks J1 and J4 for one call of a step. The step must run exactly if the attempt did not inherit its value.
 func (c *stepCheck) judgeCall(op *history.Op) {
 	attempt := attemptName{op.Key, op.Args.Generation}
 	before, known := c.inherited[attempt][op.Args.Place]

@@ -7,11 +7,11 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// clockMended is how long a node may take to read a clock that was set right.
+// clockMended is how long a node may take to notice that its clock was set right.
 const clockMended = 500 * time.Millisecond
 
-// Timestamps is L10: a write that began and ended while all clocks were right has a timestamp between its call and its
-// answer, however wrong a clock was before. It judges runs in which clocks were moved.
+// Timestamps checks rule L10: a write that began and ended while all clocks were right has a timestamp between its call
+// and its answer, however wrong a clock was before. It judges only runs in which clocks were moved.
 func Timestamps(h *history.History, a *Order) (found []Finding) {
 	clocks := slices.DeleteFunc(slices.Clone(h.Faults), func(f history.Fault) bool { return f.Name != "clock" })
 	if len(clocks) == 0 {
@@ -28,7 +28,9 @@ func Timestamps(h *history.History, a *Order) (found []Finding) {
 		if first := slices.IndexFunc(calls, (*history.Applied).OK); first >= 0 {
 			r := calls[first]
 			stamped := time.UnixMilli(r.Result.GetWallMs()).Sub(h.Run.Began)
-			if stamped < op.Invoke-amiss || stamped > op.Return+2*amiss { // wall time may stand still for as long as amiss
+			// A node's clock may differ from the harness's by amiss. The upper bound allows for that twice, because the
+			// board's wall time may also stand still for as long.
+			if stamped < op.Invoke-amiss || stamped > op.Return+2*amiss {
 				found = append(found, violation("L10", "%s of %s ran from %v to %v, when all clocks were right, and has the timestamp %v",
 					op.Kind, op.Client, op.Invoke, op.Return, stamped).causedBy(r))
 			}

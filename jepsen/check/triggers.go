@@ -11,6 +11,9 @@ import (
 	"raftboard/jepsen/history"
 )
 
+// A trigger posts an item for each write that matches its pattern, and that write is the item's cause. In the workload
+// "triggers" (W15), workers called verifiers complete some of those items. Codes such as P1 name the rules in Rules.
+
 // The states that only triggers lead to.
 const (
 	FiredAtOnce    State = "item in the commit of its write"
@@ -20,30 +23,30 @@ const (
 	CitedCause     State = "result that cites its cause"
 )
 
-// workedOn begins the keys of the items that the workload's verifiers claim.
-const workedOn = "claims/"
+// verifierPrefix begins the keys of the items that the workload's verifiers claim.
+const verifierPrefix = "claims/"
 
-// postedForVerifiers counts those items, which no client posts.
+// postedForVerifiers counts the items that triggers posted for the verifiers. No client's operation shows these posts.
 func postedForVerifiers(h *history.History, a *Order) (n int) {
 	spans := triggerSpans(h.Run.Board, a)
 	if len(spans) == 0 {
 		return 0
 	}
 	for _, e := range eventsOf(h) {
-		if postedByTrigger(spans, e) && strings.HasPrefix(e.Key, workedOn) {
+		if postedByTrigger(spans, e) && strings.HasPrefix(e.Key, verifierPrefix) {
 			n++
 		}
 	}
 	return n
 }
 
-// triggers is what W15 is judged by.
+// triggers runs the checkers for the workload "triggers".
 func (e *evidence) triggers() []Finding {
 	_, found := Triggers(e.History, e.order)
 	return append(found, Feed(e.History, e.order, e.windows)...)
 }
 
-// Triggers compares what writers were told with the items on the final board (P1 to P5). It takes from A only when
+// Triggers compares what writers were told with the items on the final board (P1 to P5). The agreed order tells it only when
 // each trigger existed. It needs writes whose values are unique and never overwritten.
 func Triggers(h *history.History, a *Order) (map[State]int, []Finding) {
 	if len(h.Finals) == 0 {
@@ -73,7 +76,7 @@ func Triggers(h *history.History, a *Order) (map[State]int, []Finding) {
 	return c.met, c.found
 }
 
-// firingCheck is the final board, sorted for Triggers.
+// firingCheck holds the board's final entries, indexed for Triggers.
 type firingCheck struct {
 	spans    []*triggerSpan
 	written  map[string]*boardpb.Entry // by value
@@ -85,9 +88,10 @@ type firingCheck struct {
 	found    []Finding
 }
 
+// firedItem is an item that a trigger has posted.
 type firedItem struct {
 	entry   *boardpb.Entry
-	trigger *triggerSpan // the first that has its prefix
+	trigger *triggerSpan // the first trigger whose prefix the item's key has
 	input   struct {
 		Ref, Key, Author string
 		Value            json.RawMessage
@@ -119,7 +123,8 @@ func (c *firingCheck) read(f history.Final) {
 	c.items[value], c.postedAt[e.Key] = append(c.items[value], item), e.Rev
 }
 
-// judgeWrite is P1 and P2. The answer says whether a write happened, and without one the board does.
+// judgeWrite checks that a write has one item from each trigger that matched it (P1), and no other item (P2).
+// The client's answer says whether the write happened. If the answer was lost, the final board says so.
 func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
 	stored, items := c.written[value], c.items[value]
 	delete(c.items, value)
@@ -158,7 +163,8 @@ func (c *firingCheck) judgeWrite(op *history.Op, key, value string) {
 	}
 }
 
-// judgeInput is P3. An item may be later than its write, because the budget of a log entry may have been spent.
+// judgeInput checks P3: an item names its cause, and its author is whoever added the trigger. The item may have a later
+// rev than its cause, because the work budget of a log entry may have been spent.
 func (c *firingCheck) judgeInput(op *history.Op, cause *boardpb.Entry, item firedItem) {
 	switch in, e := item.input, item.entry; {
 	case in.Ref != versionRef(cause) || in.Key != cause.Key || in.Author != cause.Author:
@@ -172,11 +178,12 @@ func (c *firingCheck) judgeInput(op *history.Op, cause *boardpb.Entry, item fire
 	}
 }
 
-// judgeResult is P4. A write without an answer may have arrived after the verifiers left.
+// judgeResult checks P4: a verifier's item has a result that cites the cause. The item of a write whose answer was lost
+// needs no result, because the write may have arrived after the verifiers had left.
 func (c *firingCheck) judgeResult(op *history.Op, cause, item *boardpb.Entry) {
 	switch result := c.byRef[strings.TrimPrefix(c.leases[item.Key].GetResultRef(), "kv:")]; {
 	case result == nil:
-		if op.Outcome == history.OK && strings.HasPrefix(item.Key, workedOn) {
+		if op.Outcome == history.OK && strings.HasPrefix(item.Key, verifierPrefix) {
 			c.say(violation("P4", "%s has no result at the end", item.Key).of(op.ID))
 		}
 	case !slices.Contains(result.Cites, "kv:"+versionRef(cause)):
@@ -186,7 +193,7 @@ func (c *firingCheck) judgeResult(op *history.Op, cause, item *boardpb.Entry) {
 	}
 }
 
-// judgeFeed is P5. Feed then holds each watcher to these events.
+// judgeFeed checks P5: the feed has exactly one post for each item. Feed then checks that each watcher got these events.
 func (c *firingCheck) judgeFeed(events []*boardpb.Event) {
 	for _, e := range events {
 		if postedByTrigger(c.spans, e) {

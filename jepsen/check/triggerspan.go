@@ -12,10 +12,11 @@ import (
 type triggerSpan struct {
 	name, on, prefix, author string
 	from, to                 uint64
-	existing                 bool
+	existing                 bool // it also fires for the writes from before it was added
 }
 
-// triggerSpans reads them from A. Workloads give prefixes that end in a separator or a star.
+// triggerSpans lists the triggers of a board from the agreed order. A trigger's items can be told by their prefix,
+// because workloads give prefixes that end in a separator or a star.
 func triggerSpans(board string, a *Order) (spans []*triggerSpan) {
 	live := map[string]*triggerSpan{}
 	for i := range a.Records {
@@ -38,13 +39,14 @@ func triggerSpans(board string, a *Order) (spans []*triggerSpan) {
 	return spans
 }
 
-// covers tells whether the trigger owes an item for a write.
+// covers tells whether the trigger must post an item for a write.
 func (s *triggerSpan) covers(key string, rev uint64) bool {
 	inSpan := (s.existing || rev > s.from) && rev < s.to
 	return inSpan && matchesAny(key, s.on)
 }
 
-// postedByTrigger tells the events that name no command because a trigger left them. P5 holds them to the items.
+// postedByTrigger tells whether an event is a trigger's post, which names no client's call. Rule P5 compares such events
+// with the items on the board.
 func postedByTrigger(spans []*triggerSpan, e *boardpb.Event) bool {
 	return e.Kind == boardpb.Kind_KIND_POST && e.CallId == "" && slices.ContainsFunc(spans, func(s *triggerSpan) bool {
 		return strings.HasPrefix(e.Key, s.prefix) && e.Author == s.author && e.Rev >= s.from

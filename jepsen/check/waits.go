@@ -13,7 +13,11 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// The board may leave the end of a wait to later log entries. A wake-up is lost once both of these have passed.
+// A job can wait for other items, or sleep. The board suspends the job's item, the parent, and grants it again when
+// the wait is over. This file models those waits. Codes such as X1 name the rules in Rules.
+
+// The board may leave the end of a wait to later log entries. A wake-up counts as lost only when both this
+// much time and this many entries have passed.
 const (
 	wakeWithinMs      = 1000
 	wakeWithinEntries = 20
@@ -27,11 +31,12 @@ type jobWait struct {
 	items []string // ascending, with the matches of its patterns
 	until int64    // the board time of its timeout
 
-	overSince *history.Applied // nil while it has a reason to go on
-	// possible has the state of its items at each moment at which the board could end it, until a job has seen that it is over.
+	overSince *history.Applied // the command since which the board could end the wait; nil while it must go on
+	// possible lists the answers that the wait may give. The board may end a wait late, so there is one answer for each
+	// moment at which it could have done so. The list stops growing once seenOver is set.
 	possible   [][]terms.WaitRow
-	seenOver   bool
-	outdatedAt uint64 // the first entry after that in which one of its items changed
+	seenOver   bool   // a command has shown that the board ended the wait
+	outdatedAt uint64 // the first log entry after that in which one of the wait's items changed
 }
 
 // waitCheck is a plain model of the waits on a board. It expects that a pattern gains no match during a wait,
@@ -46,8 +51,8 @@ type waitCheck struct {
 	found     []Finding
 }
 
-// judgeWaits holds grants, and what jobs read from their waits, to the model (X1 and X3 to X6).
-// X2 is part of Leases, which knows who holds an item.
+// judgeWaits compares the grants, and what jobs read from their waits, with the model (X1 and X3 to X6).
+// Leases checks X2, because it knows who holds an item.
 func judgeWaits(h *history.History, a *Order) (map[State]int, []Finding) {
 	c := &waitCheck{items: map[string]terms.WaitRow{}, waits: map[waitName]*jobWait{}, waitsFor: map[string][]*jobWait{},
 		suspended: map[string]*jobWait{}, grantedAt: map[attemptName]uint64{}, met: map[State]int{}}
@@ -117,6 +122,7 @@ func (c *waitCheck) follow(r *history.Applied, selectedKeys []string) {
 	}
 }
 
+// change records an item's new state, and updates the waits for that item.
 func (c *waitCheck) change(r *history.Applied, item terms.WaitRow) {
 	c.items[item.Key] = item
 	for _, w := range c.waitsFor[item.Key] {
@@ -171,6 +177,7 @@ func (c *waitCheck) begin(r *history.Applied, o *boardpb.WaitFor) *jobWait {
 	return w
 }
 
+// judgeWait follows an accepted wait_for. The board either suspends the item, or answers that the wait is over.
 func (c *waitCheck) judgeWait(r *history.Applied, o *boardpb.WaitFor) {
 	w := c.waits[waitName{o.Key, o.Name}]
 	if w == nil {
@@ -186,7 +193,7 @@ func (c *waitCheck) judgeWait(r *history.Applied, o *boardpb.WaitFor) {
 	}
 }
 
-// judgeEnd takes a command which shows that the board has ended a wait.
+// judgeEnd checks X3 for a command which shows that the board has ended a wait: the wait must not have ended early.
 func (c *waitCheck) judgeEnd(r *history.Applied, w *jobWait) {
 	if !w.seenOver && len(w.possible) == 0 {
 		c.say(violation("X3", "%s went on at %d, before its wait %s was over", w.key, r.T, w.name).causedBy(r))
@@ -212,6 +219,7 @@ func (c *waitCheck) judgeGrant(r *history.Applied, attempt attemptName) {
 	}
 }
 
+// judgeEmptyClaim checks X1 for a claim that found nothing: no matching parent may be overdue for its wake-up.
 func (c *waitCheck) judgeEmptyClaim(r *history.Applied) {
 	for _, key := range slices.Sorted(maps.Keys(c.suspended)) {
 		w := c.suspended[key]

@@ -9,7 +9,8 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// judgeAnswers holds the first answer of each wait to the model (X4), and every later one to the first (X5).
+// judgeAnswers checks what jobs read from their waits. The first answer of a wait must be one that the model allows
+// (rule X4), and every later answer must equal the first (X5).
 func (c *waitCheck) judgeAnswers(ops []history.Op) {
 	firstRows := map[*jobWait][]terms.WaitRow{}
 	for i := range ops {

@@ -8,5 +8,5 @@ const HTTPSuffix = "-http"
 // OverHTTP reports whether the workload used the HTTP routes.
 func (r Run) OverHTTP() bool { return strings.HasSuffix(r.Workload, HTTPSuffix) }
 
-// Load is the workload's name without its face. It decides which checkers judge the run.
+// Load is the workload's name without HTTPSuffix. It decides which checkers judge the run.
 func (r Run) Load() string { return strings.TrimSuffix(r.Workload, HTTPSuffix) }

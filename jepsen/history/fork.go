@@ -1,5 +1,5 @@
 package history
 
-// Fork is the name of a record that says that its targets ran a second history, from old copies of their data.
+// Fork is the name of a Fault whose target nodes ran from old copies of their data, and so wrote a second history.
 // No client could reach them, and what they stored was thrown away afterwards.
 const Fork = "fork"

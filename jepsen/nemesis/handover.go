@@ -10,8 +10,8 @@ import (
 	boardpb "raftboard/fsm/pb"
 )
 
-// handover operates the cluster beside a follower that has just failed. It gives each command only
-// once, because each must work the first time.
+// handover hangs or kills a follower, and at once has an operator move the leadership and remove nodes. It sends each
+// command only once, because each must work the first time. After each round, new nodes replace the removed ones.
 func handover(ctx context.Context, h *Hand, _ time.Duration) error {
 	free, ok := h.take(h.live(), true)
 	if !ok {
@@ -38,7 +38,7 @@ func handover(ctx context.Context, h *Hand, _ time.Duration) error {
 		follower := h.others(leader)[0]
 		f := h.begin("handover", "N13", []int{follower})
 		if err := round.fail(follower); err != nil {
-			f.Name = "handover setup" // this says nothing against the cluster
+			f.Name = "handover setup" // the harness failed, so the checkers must not blame the cluster
 			return h.end(f, "", err)
 		}
 		if err := h.end(f, "the operator's commands were answered while it was "+round.state, round.act(ctx, follower)); err != nil {
@@ -80,7 +80,7 @@ func (h *Hand) stepDownAndRemove(ctx context.Context, failed int) error {
 		leaving = []int{leader, failed}
 	}
 	return each(leaving, func(node int) error {
-		defer h.blame("N13", node).over() // a removed node ends itself
+		defer h.blame("N13", node).over() // a removed node exits, which must not count as a crash
 		name := h.Target.Nodes()[node]
 		if _, err := h.Admin.Remove(ctx, name); err != nil {
 			return fmt.Errorf("remove %s: %w", name, err)

@@ -9,7 +9,8 @@ import (
 // outageLasts is twice the time that the checkers allow for a failover, so that they can judge the second half.
 const outageLasts = 30 * time.Second
 
-// outage keeps the first node down. In the network "regions", every majority then needs a far link.
+// outage kills the first node, and restarts it after outageLasts. In the simulated network "regions", every majority
+// needs a long-distance link meanwhile.
 func outage(ctx context.Context, h *Hand, _ time.Duration) error {
 	nodes := h.live()[:1]
 	free, ok := h.take(nodes, false)

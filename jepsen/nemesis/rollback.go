@@ -20,15 +20,16 @@ type Copier interface {
 // noticeWithin is how many election timeouts the nodes have to notice that their histories differ.
 const noticeWithin = 20
 
-// oldCopy is one play of rollback.
+// oldCopy is the state of one rollback fault.
 type oldCopy struct {
 	*Hand
-	copied          int   // the node whose old copy comes back
-	absent, keepers []int // those that miss the writes, and those that alone keep them
-	putBack         []func() error
+	copied  int   // the node whose old copy comes back
+	absent  []int // the nodes that are down during the writes, and so miss them
+	keepers []int // the other nodes, which alone still have the writes afterwards
+	putBack []func() error
 }
 
-// rollback is N17: a node comes back from an old copy of its data, and elects a leader with nodes that were down.
+// rollback is the fault N17: a node comes back from an old copy of its data, and elects a leader with nodes that were down.
 // That majority lacks acknowledged writes, and when the nodes that have them return, one side must stop.
 //
 // No client sees the second history. At the end its nodes get their old data once more, and follow the keepers.
@@ -52,7 +53,7 @@ func rollback(ctx context.Context, h *Hand, length time.Duration) error {
 		err = c.fork(ctx)
 	}
 	over()
-	// The old copy has forgotten its votes, so it starts when there is a leader.
+	// The copied node has forgotten its votes and could vote twice, so it starts only when there is a leader.
 	err = errors.Join(err, c.restore(), each(h.others(c.copied), h.start), h.shape(clients, Shape{}))
 	_, _, leaderless := h.leader(ctx, down*h.Timeout)
 	err = errors.Join(err, leaderless, h.start(c.copied), h.ready(ctx, down*h.Timeout, nodes...))
@@ -95,7 +96,8 @@ func (c *oldCopy) restore() (err error) {
 	return err
 }
 
-// fork runs the second history, lets the keepers meet it, and leaves all nodes down.
+// fork starts the nodes with old data, which elect a leader and so begin a second history. It then starts the keepers,
+// and waits for a node to notice the difference and exit. It leaves all nodes down.
 func (c *oldCopy) fork(ctx context.Context) error {
 	forked := slices.Concat([]int{c.copied}, c.absent)
 	b := c.blame("N17", c.live()...)

@@ -8,7 +8,7 @@ import (
 
 const httpPort = "8972"
 
-// DialHTTP implements workload.HTTPCluster. Its connections pass the same gates as those of Dial.
+// DialHTTP implements workload.HTTPCluster. It connects in the same way as Dial, so the same faults hit its connections.
 func (c *Cluster) DialHTTP(name string) (t *http.Transport, token string, err error) {
 	dial := c.dialer(name)
 	t = &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) }}

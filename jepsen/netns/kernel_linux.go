@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file has the system calls that only Linux offers. kernel_other.go has stubs for the other systems.
+
 // The requests of ioctl(2) that x/sys does not name.
 const (
 	fsShutdown = 0x8004587D // FS_IOC_SHUTDOWN

@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// Needs refuses these systems. The package compiles there so that the command faults can run its other driver.
+// This driver works only on Linux, and the function Needs says so on other systems. These stubs let the package compile
+// there, so that the program jepsen/cmd/faults can still run its other driver, the simulation.
 
 func onFirstThread() bool                           { return false }
 func enterNamespace(*os.File) error                 { return errNeedsLinux }

@@ -6,6 +6,9 @@ import (
 	"raftboard/internal/testing/planted"
 )
 
+// A planted bug is a deliberate bug that a test switches on, to prove that the checkers find it. Each name here forwards
+// to the same name in raftboard/internal/testing/planted, which describes it.
+
 // On tells that this build can have planted bugs.
 const On = planted.On
 

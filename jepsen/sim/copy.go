@@ -2,7 +2,7 @@ package sim
 
 import "errors"
 
-// CopyData implements nemesis.Copier. It copies the disk of memory; the other files of a member do not change.
+// CopyData implements nemesis.Copier. It copies only the node's in-memory disk, because its other files do not change.
 func (r *Run) CopyData(i int) (putBack func() error, err error) {
 	whileDown := func(do func() error) error {
 		_, give, err := r.take(i)

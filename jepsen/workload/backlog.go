@@ -11,6 +11,9 @@ import (
 	"raftboard/jepsen/history"
 )
 
+// This file makes the queue of the workload "work" harder to search: it adds a backlog that claims must pass over,
+// and gives items priorities, prerequisites and delays.
+
 // postBacklog puts items that no worker asks for at the head of the queue. It sends them all at
 // once, so that the workers are busy well before the first fault.
 func (s *staff) postBacklog() error {
@@ -34,8 +37,8 @@ func (s *staff) postBacklog() error {
 
 func itemKey(i int) string { return fmt.Sprintf("claims/i-%d-job", i) }
 
-// claimPattern matches every itemKey and nothing in the backlog or the lanes. It is usually a prefix, which the
-// board can look up, and sometimes a suffix, which the board has to search for.
+// claimPattern matches every itemKey and nothing in the backlog or the lanes (see lane). It is usually a prefix,
+// which the board can look up, and sometimes a suffix, which the board has to search for.
 func (w Work) claimPattern(dice *rand.Rand) string {
 	switch {
 	case w.Backlog == 0 && !w.Steered:

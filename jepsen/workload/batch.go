@@ -10,13 +10,16 @@ import (
 	"raftboard/jepsen/history"
 )
 
+// This file lets a worker of the workload "work" claim and finish several items in one call.
+
 const (
-	batchOneIn = 4 // of a worker's turns takes several items
+	batchOneIn = 4 // one in so many of a worker's claims takes several items
 	batchSize  = 3
-	slots      = 8 // the client lets a few calls go alone before it shares batches
+	slots      = 8 // concurrent jobs in workInSlots; with few, the client would send each call alone and not in a batch
 )
 
-// takesSeveral tells whether the next turn is one for batches. Who is soon to meet its fate takes single items, so that short runs have it.
+// takesSeveral decides whether the next claim is for a batch. A worker's planned crashes, pauses and failures happen only
+// on single items. So it takes single items until the first of those faults, and even a short run has that fault.
 func (p *process) takesSeveral() bool {
 	hasFaults := p.crashes || p.pauses || p.fails
 	firstFaultAhead := hasFaults && p.next <= 2+early
@@ -24,7 +27,7 @@ func (p *process) takesSeveral() bool {
 	return plainGRPCWorker && !firstFaultAhead && p.dice.IntN(batchOneIn) == 0
 }
 
-// severalItems claims and finishes items in batches; false if there was none.
+// severalItems claims and finishes items in batches. It returns false if its claim got no item.
 func (p *process) severalItems(ctx, work context.Context) bool {
 	if p.dice.IntN(4) == 0 {
 		p.workInSlots(ctx)
@@ -116,8 +119,8 @@ func (p *process) completeTwice(ctx context.Context, leases []*client.Lease) []b
 	return done
 }
 
-// workInSlots runs Board.Work for a moment. Its slots share batches, with steps for several loops. Its calls are not
-// recorded, so only the checkers of A and of the feed judge them.
+// workInSlots runs Board.Work for a moment. Its concurrent jobs share batches, so one batch acts for several loops (client
+// sessions). Its calls are not recorded, so only the checkers of the applied commands and of the feed judge them.
 func (p *process) workInSlots(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, p.work.Step)
 	defer cancel()
@@ -128,7 +131,7 @@ func (p *process) workInSlots(ctx context.Context) {
 	})
 }
 
-// callForLeases is call for an operation whose answer names several leases.
+// callForLeases runs and records an operation, like Env.call, whose answer names several leases.
 func (e Env) callForLeases(ctx context.Context, op history.Op, do func(context.Context) ([]string, *boardpb.Result, error)) error {
 	op.Board = e.Board
 	rec := e.Log.Begin(op)

@@ -11,14 +11,17 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// paidItems have a namespace of their own, because fair turns need a segment for the team.
+// This file is the lane "paid" of the workload "work" (see lane). Its jobs report what they cost, and its queue has a
+// budget and gives teams fair turns.
+
+// paidItems have a pattern unlike those of the other lanes, because fair turns need a key segment for the team.
 const paidItems = "claims/paid/*/*"
 
 func budgetOf(limit float64) *boardpb.QueueSet {
 	return &boardpb.QueueSet{Pattern: paidItems, Fair: new(true), Budgets: []*boardpb.QueueBudget{{Name: "usd", Limit: &limit}}}
 }
 
-// pay lets three teams take turns under a budget, and raises it by a few jobs whenever it is spent.
+// pay lets three teams take turns under a budget, and raises the budget by the cost of a few jobs whenever it is spent.
 func (s *script) pay() {
 	fill := func() {
 		if counts := s.counts(paidItems); counts != nil && counts.Ready < 3 {
@@ -60,7 +63,7 @@ func (s *staff) readBudget(name string, c *client.Client) (spent bool) {
 
 func (p *process) isPaid() bool { return p.lane != nil && p.lane.paid }
 
-// spend is the part of a job that costs money. It returns the total for a late report.
+// spend is the part of a job that costs money. It returns the total to report once more after the attempt has ended.
 // Most jobs of the Go client pay in steps. Some of the green team, and all over HTTP, report totals.
 func (p *process) spend(ctx context.Context, lease heldLease) (lateTotal int) {
 	crashesOrResumes := p.crashes || len(lease.Previous()) > 0
@@ -69,11 +72,12 @@ func (p *process) spend(ctx context.Context, lease heldLease) (lateTotal int) {
 		return p.payInSteps(ctx, held.Lease)
 	}
 	p.reportCost(ctx, lease, 2)
-	return 1 + p.count%4 // lower, the same or higher
+	return 1 + p.count%4 // lower than the total just reported, the same, or higher
 }
 
-// payInSteps pays a dollar in each step. Every attempt has one step more, so one that resumes both skips and pays.
-// A worker that crashes does so right afterwards, when only the steps' commits have told the board.
+// payInSteps pays a dollar in each step. Every attempt has one step more than the last, so a resumed attempt both skips
+// steps and pays for a new one. A worker that is due to crash does so right after this call, when the board knows the
+// costs only from the stored steps.
 func (p *process) payInSteps(ctx context.Context, lease *client.Lease) (paid int) {
 	ctx, cancel := context.WithTimeout(ctx, shortly(p.dice))
 	defer cancel()

@@ -20,16 +20,17 @@ type claimant struct {
 	board *client.Board
 	dice  *rand.Rand
 	pace  time.Duration
-	loop  *client.Loop
+	loop  *client.Loop // the session that holds its leases; nil until claim opens one
 }
 
-// attemptHolder can speak for an attempt, also after that has ended.
+// attemptHolder has what is needed to send a command in the name of an attempt, even after the attempt has ended.
 type attemptHolder struct {
 	loop *client.Loop
 	ref  *boardpb.LeaseRef
 }
 
-// claimants runs n of them until all have returned, and closes their loops.
+// claimants runs n claimants until all have returned, and closes their loops. The context load ends when they
+// should begin no new work.
 func (e Env) claimants(ctx context.Context, n int, run func(load context.Context, w *claimant)) error {
 	return e.clients(ctx, "worker", n, func(load context.Context, i int, name string, b *client.Board) {
 		w := &claimant{env: e, name: name, board: b, dice: e.dice(i), pace: e.pace(n)}

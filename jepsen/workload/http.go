@@ -30,7 +30,7 @@ type HTTPCluster interface {
 }
 
 // overHTTP runs a workload with its claims and writes on the HTTP routes. The harness still sets up
-// and observes over gRPC, so the two faces must agree.
+// and observes over gRPC, so the two APIs must agree.
 type overHTTP struct{ Workload }
 
 // Name implements Workload.
@@ -47,17 +47,17 @@ func (w overHTTP) Run(ctx context.Context, e Env) error {
 // callID is the context key of the recorded operation that a request belongs to.
 type callID struct{}
 
-// httpCaller is a script: it knows the routes and their JSON, and shares no code with the gateway.
+// httpCaller plays a user's script: it knows the routes and their JSON, and shares no code with the gateway.
 type httpCaller struct {
 	env         Env
 	name, token string
 	transport   *http.Transport
 
-	// Only call uses these.
-	node    int
-	lane    string
-	counter int
-	took    time.Duration // by the last answer
+	// Only httpCaller.call changes these.
+	node      int    // the node to ask next
+	keyPrefix string // an idempotency key is this prefix and the counter
+	counter   int
+	took      time.Duration // how long the last answer took
 }
 
 // dialHTTP returns nil if the workload runs over gRPC.
@@ -75,7 +75,7 @@ func (e Env) dialHTTP(name string, first int) (*httpCaller, error) {
 		defer cancel()
 		return dial(ctx, network, addr)
 	}
-	return &httpCaller{env: e, name: name, token: token, transport: t, node: first, lane: fmt.Sprintf("lane:%.12x:", cryptorand.Text())}, nil
+	return &httpCaller{env: e, name: name, token: token, transport: t, node: first, keyPrefix: fmt.Sprintf("lane:%.12x:", cryptorand.Text())}, nil
 }
 
 func (h *httpCaller) close() {
@@ -84,14 +84,15 @@ func (h *httpCaller) close() {
 	}
 }
 
+// members are the members of a JSON object.
 type members = map[string]any
 
 type httpRequest struct {
 	method, path string // the path is below the board
 	body         any
-	key          string
-	// fresh marks a request whose retry may be refused although the first try was applied, because
-	// its answer speaks of the lease as it is now.
+	key          string // the idempotency key
+	// fresh marks a claim or a renewal. Its answer describes the lease as it is now, so a retry may be refused
+	// although the first try was applied.
 	fresh bool
 }
 
@@ -112,7 +113,7 @@ type httpAnswer struct {
 	TTL                              int64 `json:"ttl_ms"`
 	ExpiresIn                        int64 `json:"expires_in_ms"`
 	Ended                            []leaseName
-	Claim                            *httpAnswer // of a completion
+	Claim                            *httpAnswer // the next item, if a completion has claimed one
 	Previous                         []struct {
 		EndedBy string `json:"ended_by"`
 	}
@@ -125,6 +126,7 @@ type leaseName struct {
 	Generation uint64
 }
 
+// noAnswer stands in for an answer that did not arrive.
 func noAnswer(mayHaveRun bool, why string) httpAnswer {
 	if mayHaveRun {
 		return httpAnswer{Code: "unavailable", Proposed: "unknown", Message: why}
@@ -187,13 +189,13 @@ func (h *httpCaller) try(ctx context.Context, node int, r httpRequest) httpAnswe
 	return a
 }
 
-// hangUpOneIn is how often a first try is cut short, so that answers are lost without a fault too.
+// hangUpOneIn says that one in so many first tries is cut short, so that answers are lost without a fault too.
 const hangUpOneIn = 8
 
-// call repeats a request under one numbered key, from node to node, until it is answered or ctx ends.
+// call repeats a request under one idempotency key, from node to node, until it is answered or ctx ends.
 func (h *httpCaller) call(ctx context.Context, r httpRequest) httpAnswer {
 	h.counter++
-	r.key = fmt.Sprintf("%s%012x", h.lane, h.counter)
+	r.key = fmt.Sprintf("%s%012x", h.keyPrefix, h.counter)
 	uncertain := false
 	for n := 0; ; n++ {
 		patience := time.Duration(2+n) * time.Second / 2
@@ -232,7 +234,7 @@ func (h *httpCaller) postItem(ctx context.Context, item *boardpb.Item) (*boardpb
 		"delay_ms": item.DelayMs, "needs": item.Needs})).result()
 }
 
-// writeAt is Env.applyAt for the set or append that op describes.
+// writeAt sends the set or append that op describes to one node, once, and records it. Env.applyAt does so over gRPC.
 func (h *httpCaller) writeAt(ctx context.Context, node int, op history.Op) *boardpb.Result {
 	r := post("/append/"+op.Key, json.RawMessage(op.Args.Value))
 	if op.Kind == history.Set {

@@ -17,7 +17,8 @@ import (
 
 var errOwnClock = errors.New("no renewal was acknowledged in time")
 
-// httpLease is a lease that a script holds by its handle.
+// httpLease implements heldLease over the HTTP routes, which name a lease by the handle in its grant. Like the Go
+// client, it counts the lease as lost if no renewal is acknowledged before the deadline on its own clock.
 type httpLease struct {
 	caller *httpCaller
 	grant  httpAnswer
@@ -30,8 +31,8 @@ type httpLease struct {
 	expiry   *time.Timer
 }
 
-// claim asks for the key or the next item that body names. Without a loop, the node opens one, and
-// heartbeats renew the lease until work ends. With a loop, the holder has to renew it.
+// claim asks for the key or the next item that body names. A loop is the session that holds the lease. If loop is "",
+// the node opens one, and heartbeats renew the lease until work ends. Otherwise the caller has to renew the lease.
 func (h *httpCaller) claim(work context.Context, loop string, body members, opts client.ClaimOptions) (heldLease, *boardpb.Result, error) {
 	ctx, cancel := context.WithTimeout(work, opts.Timeout)
 	defer cancel()
@@ -45,7 +46,7 @@ func (h *httpCaller) claim(work context.Context, loop string, body members, opts
 	return h.hold(work, a, loop == ""), res, nil
 }
 
-// addTimeLimit leaves the member out if there is no limit, as a script for an older cluster does.
+// addTimeLimit leaves the JSON member out if there is no limit, as a script for an older cluster does.
 func addTimeLimit(body members, limit time.Duration) members {
 	if limit > 0 {
 		body["time_limit_ms"] = limit.Milliseconds()
@@ -65,7 +66,7 @@ func (h *httpCaller) hold(work context.Context, a httpAnswer, heartbeats bool) *
 	return l
 }
 
-// sendHeartbeats asks the nodes in turn and waits for none, so that a dead one costs no time. The
+// sendHeartbeats asks the nodes in turn without waiting for answers, so that a dead node costs no time. The
 // first heartbeat comes early, or short work would never have one.
 func (l *httpLease) sendHeartbeats(work context.Context, node int) {
 	for pause := l.Duration() / 30; rest(work, pause); pause = l.Duration() / 6 {
@@ -84,7 +85,8 @@ func (l *httpLease) heartbeat() httpRequest {
 	return httpRequest{method: http.MethodPost, path: l.route("heartbeat"), fresh: true}
 }
 
-// observe updates what the holder believes.
+// observe learns from an answer: it gives the lease up if the board says that it has ended, and moves the deadline
+// if a renewal succeeded.
 func (l *httpLease) observe(a httpAnswer, renews bool) {
 	if slices.Contains([]string{"lease_expired", "stale_lease", "no_lease", "not_holder", "loop_ended"}, a.Code) ||
 		slices.Contains(a.Ended, leaseName{l.Key(), l.Generation()}) {

@@ -11,6 +11,9 @@ import (
 	"raftboard/jepsen/history"
 )
 
+// This file has the scripts of the lanes. A lane is a part of the queue with workers of its own. Its script plays the
+// operator, and tests one feature there, such as a running limit or a rate. steer.go starts the scripts.
+
 // absentWorker is the assignee of items that no worker may take.
 const absentWorker = "nobody"
 
@@ -55,7 +58,8 @@ func (s *script) fill() {
 	}
 }
 
-// claimUntil claims in the lane until the board names a reason why there is nothing to have.
+// claimUntil claims in the lane until the board gives this reason for granting nothing. It calls before ahead of each
+// try, and hands back any item that it gets.
 func (s *script) claimUntil(reason string, before func()) {
 	for s.hard.Err() == nil {
 		if before(); s.openLoop(s.hard) {
@@ -91,9 +95,9 @@ func (s *script) assign() {
 	}
 }
 
-// crawl posts pages into an open queue, with steps after one page and after all of them. The workers
-// take two of these steps as soon as they can. The third is outside the lane, so it is ready and
-// unclaimed when a further page comes.
+// crawl tests "after". It posts pages into an open queue, and three items that must wait: an index for the first page,
+// and a summary and a report for all pages. The workers take the index and the summary as soon as they can. The report
+// is outside the lane, so it is ready but unclaimed when a late page comes, which must block it again.
 func (s *script) crawl() {
 	for round := 0; s.goesOn(round == 0); round++ {
 		prefix := fmt.Sprintf("claims/%s-%d-", s.lane.name, round)
@@ -116,7 +120,7 @@ func (s *script) crawl() {
 		late := s.post(&boardpb.Item{Key: prefix + "page-3", Assignee: s.as})
 		s.tryEarly(report)
 		s.finish(late, nil)
-		s.finish(report, finishQueue) // a lost command may open the queue again
+		s.finish(report, finishQueue) // a command whose answer was lost may arrive late, and open the queue again
 		rest(s.load, time.Second)
 	}
 }
@@ -133,7 +137,7 @@ func (s *script) await(pattern string, reached func(*boardpb.NamespaceCounts) bo
 	}
 }
 
-// tryEarly claims a last step that must not start yet, until the board answers.
+// tryEarly claims an item whose "after" should still block it, and repeats that until the board answers.
 func (s *script) tryEarly(key string) {
 	for s.hard.Err() == nil {
 		lease, res := s.claim(key, client.ClaimOptions{})
@@ -147,8 +151,8 @@ func (s *script) tryEarly(key string) {
 	}
 }
 
-// drill plays in a fixed order what the workers meet only by chance. Each drill gets a held item, and
-// tells whether all went as planned.
+// drill plays, in a fixed order, the cases that the workers meet only by chance. Each case gets a held item, and
+// tells whether all went as planned. After the load has ended, only the cases that have never gone so are repeated.
 func (s *script) drill() {
 	drills := []struct {
 		play      func(heldLease) bool

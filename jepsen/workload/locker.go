@@ -17,26 +17,27 @@ import (
 type lockEnd int
 
 const (
-	endUnlock   lockEnd = iota // and complete the item, if there is one
-	endComplete                // the item, without unlocking
-	endFail
-	endCancel
-	endForce
-	endCloseLoop
-	endSilent
-	endCrash
-	endPause
+	endUnlock    lockEnd = iota // unlock, and complete the item if there is one
+	endComplete                 // complete the item, without unlocking
+	endFail                     // fail the item, without unlocking
+	endCancel                   // an operator cancels the item
+	endForce                    // an operator forces the locks off
+	endCloseLoop                // close the session that holds the locks
+	endSilent                   // stop renewing; this and the ends below are the worker's own faults
+	endCrash                    // close the client without a word
+	endPause                    // be cut off for a while, and then unlock
 )
 
 // turn is what a worker plans to do with some paths.
 type turn struct {
 	paths   []string
 	more    []string // it asks for these while it holds the others, which can be a deadlock
-	forItem bool
+	forItem bool     // it first claims an item, and takes the locks for that item
 	end     lockEnd
 }
 
-// locker is one life of a worker that locks paths.
+// locker is a worker that locks paths, from its start until it crashes or the run ends. It works in turns: it locks
+// some paths, holds them for a moment, and gives them up or loses them in one of the ways that lockEnd lists.
 type locker struct {
 	*tree
 	name, as string
@@ -50,11 +51,11 @@ type locker struct {
 	// Of the current turn:
 	item    *client.Lease
 	locks   []*client.Lock
-	beliefs []*belief
+	beliefs []*belief // for each path, the record of how long the worker thought that it held it
 }
 
 func (w *locker) run() {
-	for due := w.nextFate(); !w.crashed && w.dawdle(); {
+	for due := w.nextFaultAt(); !w.crashed && w.dawdle(); {
 		t := turn{paths: w.drawPaths(), forItem: w.dice.IntN(3) == 0}
 		if w.dice.IntN(3) == 0 {
 			t.more = w.drawPaths()
@@ -68,21 +69,23 @@ func (w *locker) run() {
 		}
 		t.end = ends[w.dice.IntN(len(ends))]
 		if w.take(t) && t.end >= endSilent {
-			due = w.nextFate()
+			due = w.nextFaultAt()
 		}
 	}
 }
 
-func (w *locker) nextFate() time.Time {
+// nextFaultAt draws the time after which the worker next falls silent, crashes or is paused.
+func (w *locker) nextFaultAt() time.Time {
 	return time.Now().Add(time.Duration(w.dice.Int64N(int64(2 * fateEvery))))
 }
 
-// drill repeats each turn until it has gone as planned, also after the load has ended. No operator forces its paths off.
+// drill plays a fixed list of turns, and repeats each until it has gone as planned, even after the load has ended.
+// It uses paths of its own, so that the operator's random forced unlocks never hit it.
 func (w *locker) drill() {
 	for n, t := range []turn{{forItem: true, end: endComplete}, {forItem: true, end: endCancel}, {end: endForce},
 		{forItem: true, end: endSilent}, {end: endSilent}} {
 		if t.end == endSilent {
-			rest(w.load, time.Second) // nobody gets "." until these have expired
+			rest(w.load, time.Second) // leave the others time to lock ".", which nobody gets until the silent locks have expired
 		}
 		t.paths = []string{fmt.Sprintf("drill/%d/a", n), fmt.Sprintf("drill/%d/b", n)}
 		for !w.take(t) && rest(w.hard, w.pace) {
@@ -91,6 +94,7 @@ func (w *locker) drill() {
 	}
 }
 
+// dawdle waits for a short random time, and reports whether the load goes on.
 func (w *locker) dawdle() bool { return rest(w.load, time.Duration(1+w.dice.Int64N(int64(w.pace)))) }
 
 func (w *locker) drawPaths() []string {
@@ -123,12 +127,12 @@ func (w *locker) take(t turn) bool {
 		}
 		work = w.item.Context()
 	}
-	if t.end == endCrash && w.dice.IntN(2) == 0 { // perhaps while it waits in line
+	if t.end == endCrash && w.dice.IntN(2) == 0 { // crash at a random moment, perhaps while a lock request waits
 		defer time.AfterFunc(time.Duration(w.dice.Int64N(int64(w.pace))), func() { _ = w.c.Close() }).Stop()
 		defer w.crash()
 	}
 	locked := w.lock(work, t.paths)
-	if !locked { // at once, so that the client may still be withdrawing the first request
+	if !locked { // ask again at once, so that the client may still be withdrawing the first request
 		locked = w.lock(work, t.paths)
 	}
 	if !locked {
@@ -217,6 +221,7 @@ func (p lockedPath) Deadline() time.Time {
 	return p.grpcLease.Deadline()
 }
 
+// disbelieve records that the worker no longer thinks that it holds its paths.
 func (w *locker) disbelieve(why string) {
 	for _, b := range w.beliefs {
 		b.end(why)

@@ -14,15 +14,15 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// Locks is W14: workers lock files and directories of one small tree, under many spellings, with
+// Locks is the workload W14: workers lock files and directories of one small tree, under many spellings, with
 // and without waiting, for themselves or for an item. Some fall silent, crash or are paused, and an
 // operator cancels items and forces locks off. Other clients send each other messages meanwhile.
 type Locks struct{ Workers int }
 
 const (
-	forceLocksMost = 2 * time.Second
-	// lockedMost is how long locks may outlast the load: a wait, the grace of an election, and the 60 s of a lock
-	// that its loop took for one item and again for another, which binds it to neither.
+	forceLocksMost = 2 * time.Second // the longest pause between two forced unlocks
+	// lockedMost is how long locks may outlast the load. It covers a wait, the grace period after an election, and the
+	// 60 s that a lock lasts if its holder took it for one item and again for another, which binds it to neither.
 	lockedMost = 90 * time.Second
 )
 
@@ -58,7 +58,8 @@ func (l Locks) Run(ctx context.Context, e Env) error {
 	}
 	t.force()
 	group.Wait()
-	// The loops stay open until now. Closing them would hide a lock that a client renews by mistake.
+	// The workers' loops (their sessions) stay open until the locks are gone.
+	// Closing them would hide a lock that a client renews by mistake.
 	t.awaitEmpty()
 	for _, w := range survivors {
 		if w != nil {
@@ -72,7 +73,7 @@ func (l Locks) Run(ctx context.Context, e Env) error {
 // tree is what the workers of one run share.
 type tree struct {
 	env      Env
-	load     context.Context // ends when nothing new is to be invented
+	load     context.Context // ends when the workers should begin no new turn
 	hard     context.Context // ends when the run has to return
 	operator *client.Board
 	pace     time.Duration
@@ -98,7 +99,7 @@ func spell(dice *rand.Rand, path string) string {
 	return spellings[dice.IntN(len(spellings))]
 }
 
-// employ runs a worker and, after a crash, its successor. It returns the one that lives at the end, if any.
+// employ runs a worker and, after a crash, its successor. It returns the worker that lives at the end, if any.
 // The first worker follows a script, so that short runs meet every end of a lock.
 func (t *tree) employ(i int) *locker {
 	as := fmt.Sprintf("locker-%d", i)
@@ -140,7 +141,7 @@ func (t *tree) forceOff(name string, paths []string) (ended bool) {
 	return res.GetTally().GetChanged() > 0
 }
 
-// awaitEmpty lists the locks and the line until both are empty, or should long have been.
+// awaitEmpty lists the held locks and the waiting requests until none is left, or lockedMost has passed.
 func (t *tree) awaitEmpty() {
 	for until := time.Now().Add(lockedMost); ; {
 		ctx, cancel := context.WithTimeout(t.hard, callPatience)

@@ -16,11 +16,11 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// schedules is W18: schedules post an item every second or two, workers end those, and retention removes them.
+// schedules is the workload W18: schedules post an item every second or two, workers end the items, and retention removes them.
 // So the key of a due time is soon free again, and only the schedule's own record keeps it from posting twice.
 type schedules struct{ Workers int }
 
-// These schedules have a part of their own. The items of all others are completed at once.
+// Each of these schedules tests a special case. The items of all others are completed at once.
 const (
 	slowSchedule   = "slow"   // its items outlast the next due times
 	parkedSchedule = "parked" // its items are parked
@@ -95,6 +95,7 @@ func (s schedules) Run(ctx context.Context, e Env) error {
 	return errors.Join(err, operatorErr)
 }
 
+// operate adds the schedules, and disturbs them until the load ends. It then waits until they all post again, and pauses them.
 func (r *schedulesRun) operate(ctx context.Context) error {
 	for _, add := range r.all {
 		if err := r.operator.add(ctx, add); err != nil {

@@ -11,13 +11,14 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// scout is a writer of W15. It uses no value twice and overwrites none, so the final board shows each write that happened.
+// scout is a client of the workload "triggers". It writes findings, for which the triggers post items.
+// It uses no value twice and overwrites none, so the final board shows each write that happened.
 type scout struct {
 	env            Env
 	name           string
 	b              *client.Board
 	dice           *rand.Rand
-	writes, firsts int
+	writes, firsts int // they number its values and its contested keys
 }
 
 func (s *scout) writeBacklog(ctx context.Context, n int) {
@@ -51,7 +52,7 @@ func (s *scout) finding() history.Part {
 	return s.part(history.Append, fmt.Sprint("findings/list-", s.dice.IntN(2)))
 }
 
-// contested creates a key that every scout tries to create.
+// contested returns a write that creates a key. Every scout tries the same keys, so all but the first get a conflict.
 func (s *scout) contested() history.Part {
 	s.firsts++
 	return s.part(history.Set, fmt.Sprint("findings/first-", s.firsts))

@@ -16,16 +16,19 @@ import (
 	"raftboard/jepsen/history"
 )
 
-const (
-	waitOneIn     = 3 // of the claims over gRPC may wait on the board
-	raceOneIn     = 12
-	postponeOneIn = 12
-	claimWait     = time.Second
-	laneStep      = 600 * time.Millisecond // Work.Step in a lane
-	moment        = 300 * time.Millisecond // of a short delay or time limit
-	levelWithin   = 5 * time.Second        // a new cluster has reached its feature level
+// Steering is what an operator does to a queue: cancelling, retrying and editing items, and setting rules such as a
+// pause or a rate. This file adds it to the workload "work". The scripts that do it are in lanes.go and budget.go.
 
-	// dropped ends the keys of the items that stay cancelled. All others are retried.
+const (
+	waitOneIn     = 3  // one in so many claims over gRPC may wait on the board
+	raceOneIn     = 12 // one in so many completions races with a cancel
+	postponeOneIn = 12 // one in so many items is released with a delay
+	claimWait     = time.Second
+	laneStep      = 600 * time.Millisecond // the longest time that a part of a job takes in a lane, in place of Work.Step
+	moment        = 300 * time.Millisecond // the length of a short delay or time limit
+	levelWithin   = 5 * time.Second        // how long a new cluster may take to reach its feature level
+
+	// dropped is the key suffix of the items that stay cancelled. All others are retried.
 	dropped = "-dropped"
 )
 
@@ -34,7 +37,7 @@ const (
 type lane struct {
 	name      string // its keys begin with claims/NAME-
 	workers   int
-	crashes   bool // the first worker does, and its lease counts as running until it expires
+	crashes   bool // its first worker crashes, and that worker's lease counts as running until it expires
 	paid      bool // its keys are paidItems instead, and its jobs report what they cost
 	timeLimit time.Duration
 	script    func(*script)
@@ -146,7 +149,8 @@ func (s *staff) retry(ctx context.Context, l *boardpb.Lease, dice *rand.Rand) {
 	}
 }
 
-// liftRules lets the last items through. It is repeated, because a command whose answer was lost may still arrive.
+// liftRules removes the pauses and rates, finishes the open queues and raises the budgets, so that the last items can run.
+// The caller repeats it, because a command whose answer was lost may still arrive and set a rule again.
 func (s *staff) liftRules() {
 	got, _, _ := s.poster.Board(s.env.Board).Rules(s.hard, "", client.ReadOptions{})
 	for _, row := range got.GetRules() {
@@ -165,7 +169,8 @@ type script struct {
 	posted []string
 }
 
-// goesOn tells whether another round is due.
+// goesOn tells whether the script should play another round. It does while the load lasts. A round that is owed,
+// because its case has not been met yet, is played after that too, until the run has to return.
 func (s *script) goesOn(owed bool) bool { return s.hard.Err() == nil && (owed || s.load.Err() == nil) }
 
 // insist repeats a command until the board has decided it, and returns the answer or the refusal.
@@ -179,7 +184,7 @@ func (s *script) insist(kind history.Kind, key string, cmd *boardpb.Command) *bo
 		if refused := clientRefusal(err); refused != nil && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrLimitRequests) {
 			return refused
 		}
-		if kind == history.Retry {
+		if kind == history.Retry { // it may still arrive and add work, so the run must not end too soon
 			s.lost.Store(int64(s.env.Log.Now()))
 		}
 		s.pauseBriefly(s.hard)
@@ -191,7 +196,7 @@ func (s *script) setQueue(op *boardpb.QueueSet) *boardpb.Result {
 	return s.insist(history.QueueSet, op.Pattern, queueSetOf(op))
 }
 
-// post numbers an item that has no key, and returns the key.
+// post posts an item and returns its key. An item without a key gets the next number in the lane.
 func (s *script) post(item *boardpb.Item) string {
 	if item.Key == "" {
 		item.Key = fmt.Sprintf("claims/%s-%d", s.lane.name, len(s.posted))
@@ -205,8 +210,8 @@ func (s *script) cancel(key string, dependents bool) *boardpb.Result {
 	return s.insist(history.Cancel, key, cancelOf(&boardpb.Selection{Pattern: key}, dependents))
 }
 
-// claim asks for a key by its name. If the outcome is unknown it closes the loop, so that no grant or
-// wait is left over for the next claim of that key.
+// claim asks for a key by its name. If the outcome is unknown it closes the loop (the script's session), so that
+// no grant or wait is left over for the next claim of that key.
 func (s *script) claim(key string, opts client.ClaimOptions) (lease heldLease, res *boardpb.Result) {
 	if !s.openLoop(s.hard) {
 		return nil, nil
@@ -241,7 +246,7 @@ func (s *script) finish(key string, meanwhile func()) {
 	}
 }
 
-// counts are those of a pattern, or nil if no node answers.
+// counts returns how many items of a pattern have each status, or nil if no node answers.
 func (s *script) counts(pattern string) *boardpb.NamespaceCounts {
 	ctx, cancel := context.WithTimeout(s.hard, callPatience)
 	defer cancel()

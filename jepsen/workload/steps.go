@@ -12,13 +12,14 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// steps is W16: workers run jobs of several steps, and most attempts end early, so that others resume them.
+// steps is the workload W16: workers run jobs of several steps, and most attempts end early, so that others resume them.
 // A planner retries the items that have ended, so each key lives through many sets of steps.
 type steps struct{ Workers, Items int }
 
 const stepsRetryEvery = 500 * time.Millisecond
 
-// Workers fall silent only on these items. Elections put off every expiry, so otherwise the faults would soon meet an empty queue.
+// Workers abandon only these items, and leave their leases to expire. Every election postpones the expiries. If workers
+// could abandon any item, all items would soon be held, and the faults would hit an idle queue.
 const (
 	silentItemPrefix = "claims/silent-"
 	silentItems      = 12
@@ -63,7 +64,7 @@ func (s steps) Run(ctx context.Context, e Env) error {
 	group.Go(func() { run.retryEnded(working, ctx) })
 	return e.claimants(ctx, s.Workers, func(load context.Context, c *claimant) {
 		w := &stepWorker{claimant: c, run: run}
-		// No lease expires in the grace after an election, so a short run must go on after its load.
+		// No lease expires in the grace period after an election, so a short run must go on after its load.
 		for ctx.Err() == nil && (load.Err() == nil || run.takeovers.Load() < int64(s.Workers)) {
 			w.attempt(ctx)
 			w.pause(ctx)
@@ -88,7 +89,8 @@ func (r *stepsRun) post(ctx context.Context, count int) error {
 	}
 }
 
-// retryEnded brings back the done and cancelled items, and forgets their steps every second time.
+// retryEnded retries the done and cancelled items until working ends, and forgets their steps every other time.
+// A call in flight goes on until hard ends.
 func (r *stepsRun) retryEnded(working, hard context.Context) {
 	ended := []boardpb.ItemStatus{boardpb.ItemStatus_ITEM_STATUS_DONE, boardpb.ItemStatus_ITEM_STATUS_CANCELLED}
 	for forget := false; rest(working, stepsRetryEvery); forget = !forget {

@@ -22,7 +22,8 @@ const (
 	earlyEndings
 )
 
-// stepWorker is a worker of W16. No two runs of a step give the same value, so a value tells which run made it.
+// stepWorker is a worker of the workload "steps".
+// No two runs of a step give the same value, so a value tells which run made it.
 type stepWorker struct {
 	*claimant
 	run      *stepsRun
@@ -38,7 +39,7 @@ func (w *stepWorker) attempt(ctx context.Context) {
 		return
 	}
 	defer lease.LetGo()
-	// The earlier holder wakes up now, and hands in a step as if it had only been paused.
+	// Store a step in the name of the item's earlier holder, as if that had only been paused. The board must refuse it.
 	earlier, _ := w.run.holders.Swap(lease.Key(), attemptHolder{w.loop, lease.For()})
 	if h, found := earlier.(attemptHolder); found && h.ref.Generation < lease.Generation() {
 		w.store(ctx, h, &boardpb.StepValue{Name: stepName(w.dice.IntN(stepsPerJob)), Value: []byte(`"too late"`)})

@@ -13,11 +13,11 @@ import (
 	"raftboard/jepsen/history"
 )
 
-// triggers is W15: scouts write findings, a trigger posts an item for each, and verifiers complete those items.
+// triggers is the workload W15: scouts write findings, a trigger posts an item for each, and verifiers complete those items.
 // An operator adds and removes further triggers meanwhile, whose items nobody claims.
 type triggers struct {
 	Scouts, Verifiers int
-	Backlog           int // findings from before any trigger; one log entry should not have the budget for their items
+	Backlog           int // findings from before any trigger; their items should exceed the work budget of one log entry
 }
 
 const (
@@ -68,21 +68,22 @@ func (t triggers) Run(ctx context.Context, e Env) error {
 		})
 	})
 	err = e.clients(ctx, "scout", t.Scouts, func(load context.Context, i int, name string, b *client.Board) {
-		(&scout{env: e, name: name, b: b, dice: e.dice(i)}).run(load, ctx, 2*e.pace(t.Scouts)) // the verifiers make up the rate
+		(&scout{env: e, name: name, b: b, dice: e.dice(i)}).run(load, ctx, 2*e.pace(t.Scouts)) // half the rate; the verifiers' calls add the rest
 	})
 	scoutsDone()
 	group.Wait()
 	return errors.Join(err, operatorErr, verifierErr)
 }
 
-// verify cites nothing itself, because the board must add the cause to each result.
+// verify completes items with their own input as the result.
+// It cites nothing itself, because the board must add the cause to each result.
 func verify(ctx context.Context, b *client.Board, name string, opts client.WorkOptions) {
 	opts.Pattern, opts.Duration, opts.Concurrency = verifications, 5*time.Second, 2
 	echo := func(_ context.Context, item *client.Lease) (client.Done, error) {
 		return client.Done{Result: item.Value(), ResultsKey: "results/" + name + "/" + item.Key()}, nil
 	}
 	for b.Work(ctx, opts, echo) != nil && rest(ctx, time.Second) {
-		continue // it may have started without a leader, and P4 objects to whatever stays undone
+		continue // Work may have started without a leader; rule P4 reports any item that stays undone
 	}
 }
 
@@ -93,7 +94,8 @@ type triggerOperator struct {
 	dice *rand.Rand
 }
 
-// run takes each of its steps at least once, even if the load ends first.
+// run adds some triggers, and then adds and removes one more until load ends. It makes each change at least once, even
+// if load ends first. It gives up when hard ends.
 func (o *triggerOperator) run(load, hard context.Context) error {
 	pause := func() bool { return rest(load, time.Duration(1+o.dice.Int64N(int64(operatorPause)))) }
 	for _, add := range []*boardpb.TriggerAdd{

@@ -13,18 +13,19 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// jobWaits is W17: parents post children, wait for them, sleep, and read the same wait again in a later attempt.
+// jobWaits is the workload W17: parents post children, wait for them, sleep, and read the same wait again in a later attempt.
 // Children are completed, parked, cancelled and retried meanwhile, in a namespace that keeps fewer done items than one parent has.
 type jobWaits struct {
 	Workers int
-	Crowd   int // items that nobody claims; one log entry should not have the budget to gather them for a wait
+	Crowd   int // items that nobody claims; gathering them for a wait should exceed the work budget of one log entry
 }
 
 const (
 	childItems   = "children/*"
 	crowdItems   = "crowd/*"
 	crowdPerPost = 256
-	// callsPerFamily is about what a parent and its children take, so that the planner does not outrun the workers.
+	// callsPerFamily is about how many calls a parent and its children take. The planner paces itself by it,
+	// so that it does not outrun the workers.
 	callsPerFamily = 20
 	// waitsPatience outlasts an election's grace and a lease. After so long without a grant, no further one will come.
 	waitsPatience = 20 * time.Second
@@ -36,7 +37,8 @@ func (jobWaits) Name() string { return "waits" }
 // Watched implements Workload.
 func (jobWaits) Watched() bool { return false }
 
-// Settings of the board that W17 needs. With a limit on attempts, Q7 counts them, and so notices a wait that uses one.
+// Settings of the board that W17 needs. The parents have a limit on attempts, because rule Q7 then counts
+// their attempts, and so notices if a wait uses one up.
 func (jobWaits) Settings() *boardpb.BoardSettings {
 	return &boardpb.BoardSettings{MaxBoardBytes: 256 << 20, Namespaces: []*boardpb.Namespace{
 		{Pattern: terms.Parents, Mode: boardpb.Mode_MODE_LEASED, MaxAttempts: 100, Purpose: "items whose jobs wait"},
@@ -91,6 +93,7 @@ func (s jobWaits) Run(ctx context.Context, e Env) error {
 	})
 }
 
+// expectsGrants tells whether the workers should go on after the load: a parent is unfinished, and grants still come.
 func (r *waitsRun) expectsGrants() bool {
 	return r.open.Load() > 0 && time.Since(time.UnixMilli(r.lastGrant.Load())) < waitsPatience
 }

@@ -10,18 +10,20 @@ import (
 	"raftboard/jepsen/internal/terms"
 )
 
-// family is the number of a parent. It decides what the job does, which is therefore the same in every attempt.
+// family stands for a parent item and the children that its job posts and waits for, in the workload "waits".
+// Its value is the parent's number. That alone decides what the job does, which is therefore the same in every attempt.
 type family int
 
-// Parents take these kinds in turn. Their number is odd, so that each kind waits both by keys and by a pattern.
+// Parents take these kinds in turn. Even parents wait by a pattern and odd ones by keys, so familyKinds must be odd
+// for each kind to get both.
 const (
 	allDone = iota
 	oneParked
 	oneCancelled
 	racingItsTimeout // the children may or may not end in time
-	oneMissing
-	oneNeverClaimed
-	besideTheCrowd
+	oneMissing       // it also waits for an item that does not exist
+	oneNeverClaimed  // it also waits for an item that nobody claims, until its timeout
+	besideTheCrowd   // it also waits for the crowd, a great many items that nobody claims
 	familyKinds
 )
 
@@ -32,7 +34,7 @@ const (
 
 func (f family) kind() int { return int(f) % familyKinds }
 
-// children have as their input the status in which they are to end.
+// children returns the items that the parent posts. The input of each is the status in which it is to end.
 func (f family) children() (all []*boardpb.Item) {
 	for i := range childrenPerParent {
 		fate, last := terms.Done, i == childrenPerParent-1

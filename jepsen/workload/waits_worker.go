@@ -16,7 +16,7 @@ import (
 	wirepb "raftboard/transport/pb"
 )
 
-// waitWorker is a worker of W17. It has one slot for parents and children alike.
+// waitWorker is a worker of the workload "waits". It runs one job at a time, for parents and children alike.
 type waitWorker struct {
 	*claimant
 	run *waitsRun
@@ -44,7 +44,7 @@ func (w *waitWorker) attempt(ctx context.Context, pattern string, job func(conte
 func (w *waitWorker) runParent(ctx context.Context, lease *client.Lease) {
 	number, _ := strconv.Atoi(string(lease.Value())) // the planner posts only numbers
 	f, me := family(number), attemptHolder{w.loop, lease.For()}
-	// The earlier holder wakes up now, and asks for a sleep as if it had only been paused.
+	// Ask for a sleep in the name of the item's earlier holder, as if that had only been paused. The board must refuse it.
 	earlier, _ := w.run.holders.Swap(lease.Key(), me)
 	if h, found := earlier.(attemptHolder); found && h.ref.Generation < lease.Generation() {
 		w.isOver(ctx, h, sleepOf("too-late"))
@@ -74,7 +74,7 @@ func (w *waitWorker) runParent(ctx context.Context, lease *client.Lease) {
 
 func (w *waitWorker) endParent(ctx context.Context, lease *client.Lease) {
 	switch w.dice.IntN(8) {
-	case 0: // it falls silent
+	case 0: // say nothing, so that the lease expires
 	case 1:
 		w.send(ctx, history.Fail, lease.For(), func(ctx context.Context) (*boardpb.Result, error) {
 			return lease.Fail(ctx, "the dice said so", 0)
@@ -87,7 +87,8 @@ func (w *waitWorker) endParent(ctx context.Context, lease *client.Lease) {
 	}
 }
 
-// runChild gives each attempt a result of its own, so that a result tells which attempt made it.
+// runChild ends a child in the status that its input names.
+// It gives each attempt a result of its own, so that a result tells which attempt made it.
 func (w *waitWorker) runChild(ctx context.Context, lease *client.Lease) {
 	fate := strings.Trim(string(lease.Value()), `"`)
 	switch fate {
@@ -123,7 +124,7 @@ func (w *waitWorker) isOver(ctx context.Context, h attemptHolder, wait *boardpb.
 	return res.GetField() == leaseinfo.FieldOver
 }
 
-// read records what the wait for the children came to. It returns no rows if a page could not be read.
+// read reads and records the answer of the wait for the children. It returns no rows if a page could not be read.
 func (w *waitWorker) read(ctx context.Context, ref *boardpb.LeaseRef, pageSize uint32) []terms.WaitRow {
 	ctx, cancel := context.WithTimeout(ctx, callPatience)
 	defer cancel()

@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// DeployPage sets a cluster up with strings, or with certificates that the operator issues.
+	// DeployPage is the page that sets a cluster up, with join and login strings or with certificates that the operator issues.
 	DeployPage = "docs/deploy.md"
 	// ProfileAuthority is the file in which a login keeps the cluster's authority.
 	ProfileAuthority = "/home/admin/.config/raftboard/profiles/default/ca.crt"
 )
 
-// SecuredCluster follows DeployPage with the package, and returns when the nodes n1, n2 and n3 are healthy. On the
-// fourth machine, workstation, raftboard commands run with an operator's login. Each setting, such as
+// SecuredCluster follows DeployPage with the Debian package, and returns when the nodes n1, n2 and n3 are healthy.
+// On the fourth machine, workstation, raftboard commands run with an operator's login. Each setting, such as
 // "RAFTBOARD_CERT_TTL=1m", is a line of every node's raftboard.env.
 func SecuredCluster(t T, settings ...string) *Network {
 	t.Helper()
@@ -35,7 +35,7 @@ func OwnAuthorityCluster(t T) *Network {
 	return n
 }
 
-// Deploy follows DeployPage with the package on the empty machines n1, n2 and n3, and logs the workstation in.
+// Deploy follows DeployPage with the Debian package on the empty machines n1, n2 and n3, and logs the workstation in.
 func (n *Network) Deploy(settings ...string) {
 	n.t.Helper()
 	blocks := Blocks(n.t, DeployPage, "With the Debian package")
@@ -46,7 +46,7 @@ func (n *Network) Deploy(settings ...string) {
 	n.DeployWith(configure.String()+blocks[0], configure.String()+blocks[1])
 }
 
-// DeployWith follows the steps of DeployPage. It starts n1 with the script found, and the others with the script join.
+// DeployWith follows the steps of DeployPage with the caller's scripts: found starts n1, and join starts the others.
 func (n *Network) DeployWith(found, join string) {
 	n.t.Helper()
 	n1 := n.On("n1")
@@ -75,7 +75,8 @@ func (n *Network) DeployWithOwnAuthority() {
 // anyString matches a join string or a login string, but not a message's abbreviation of one.
 const anyString = `rb(join|login)_[A-Za-z0-9_-]{40,}`
 
-// Paste picks the string out of what another terminal shows, and runs a script with it in place of the word STRING.
+// Paste picks the join or login string out of screen, the output of another terminal.
+// It runs the script with that string in place of the word STRING.
 func (m *Machine) Paste(script, screen string) string {
 	m.network.t.Helper()
 	text := regexp.MustCompile(anyString).FindString(screen)
@@ -85,7 +86,8 @@ func (m *Machine) Paste(script, screen string) string {
 	return m.Run(strings.ReplaceAll(script, "STRING", text))
 }
 
-// WantNoStringInLogs fails the test if a node has logged a string or a token, even on a machine that was destroyed.
+// WantNoStringInLogs fails the test if a node has logged a join string, a login string or a token,
+// even on a machine that was destroyed.
 func (n *Network) WantNoStringInLogs() {
 	n.t.Helper()
 	logs, err := n.run("bash", "-c", "cat /run/machines/*/upper/var/lib/standins/journal")

@@ -10,8 +10,8 @@ import (
 	"raftboard/internal/testing/wan"
 )
 
-// Separate puts links between the named machines, in the order of links' host numbers, until the test ends.
-// They still reach all other machines through the bridge.
+// Separate puts simulated long-distance links between the named machines until the test ends. The order of names gives
+// the host numbers by which links describes them. They still reach all other machines through the bridge.
 func (n *Network) Separate(links wan.Links, names ...string) *wan.Network {
 	n.t.Helper()
 	far := wan.New(links)
@@ -24,7 +24,8 @@ func (n *Network) Separate(links wan.Links, names ...string) *wan.Network {
 	return far
 }
 
-// BehindProxy leaves the machine worker only a link of 10 Mbit/s to the machine proxy, and starts tinyproxy there.
+// BehindProxy starts tinyproxy on the machine "proxy". It cuts the machine "worker" off from all others, except for
+// a link of 10 Mbit/s to the proxy.
 func (n *Network) BehindProxy() *wan.Network {
 	n.t.Helper()
 	n.On("proxy").WriteFile("tinyproxy.conf", "Port 3128\nTimeout 600\nLogLevel Connect\n")
@@ -33,7 +34,7 @@ func (n *Network) BehindProxy() *wan.Network {
 	worker := n.On("worker")
 	worker.Run("ip link delete eth0; export HTTPS_PROXY=http://proxy:3128")
 	worker.Eventually("curl --silent --insecure --fail https://n1:8972/ui/")
-	worker.Run("curl --noproxy '*' https://n1:8972/ui/ || status=$?; [[ $status == 7 ]]")
+	worker.Run("curl --noproxy '*' https://n1:8972/ui/ || status=$?; [[ $status == 7 ]]") // 7: curl could not connect
 	return thin
 }
 

@@ -15,7 +15,7 @@ type Machine struct {
 	Address  string // the IPv4 address of eth0
 	network  *Network
 	aliases  []string
-	unlisted bool
+	unlisted bool // no /etc/hosts has its address
 }
 
 // terminal carries the exported variables, the directory and the umask from one script to the next.
@@ -82,7 +82,8 @@ func (m *Machine) SetResolvable(resolvable bool) {
 	m.network.writeHosts()
 }
 
-// Destroy loses the machine for good. Its cable goes first, so the others get no word of it.
+// Destroy removes the machine for good. It deletes the network interface before it kills the processes, so that the
+// other machines see no connection close.
 func (m *Machine) Destroy() {
 	n := m.network
 	n.t.Helper()

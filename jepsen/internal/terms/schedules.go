@@ -9,7 +9,7 @@ type ScheduledInput struct {
 	Missed  int64     `json:"missed"`
 }
 
-// These are values of check.State.
+// These are values of check.State: situations that a run must meet to have tested schedules.
 const (
 	MergedDueTimes       = "item for several due times"
 	ScheduledAfterParked = "scheduled item after a parked one"

@@ -9,7 +9,7 @@ const (
 	StoreSteps = "store_steps"
 )
 
-// These are values of check.State.
+// These are values of check.State: situations that a run must meet to have tested steps.
 const (
 	ResumedAfterExpiry = "step skipped after its lease expired"
 	RanAfterForgetting = "step run again after it was forgotten"

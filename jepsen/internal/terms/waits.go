@@ -4,7 +4,7 @@ package terms
 const (
 	// Wait is one WaitFor, for items or for the clock.
 	Wait = "wait_for"
-	// ReadWait reads all pages of a wait that is over. Args.Place is its name, and Result.Value is an WaitAnswer in JSON.
+	// ReadWait reads all pages of a wait that is over. Args.Place is its name, and Result.Value is a WaitAnswer in JSON.
 	ReadWait = "read_wait"
 )
 
@@ -34,7 +34,7 @@ const (
 	Missing   = "missing"
 )
 
-// These are values of check.State.
+// These are values of check.State: situations that a run must meet to have tested waits.
 const (
 	Woken          = "parent woken by its children"
 	Slept          = "job woken from a sleep"

@@ -1,4 +1,5 @@
-// Package main is the Go worker of the scenarios. Its argument is its pattern.
+// Package main is the Go worker for the scenarios in internal/e2e/workers. Its argument is the pattern of its items.
+// An item's input is a style, which chooses the job, and the URL of the test's provider, which the job calls.
 package main
 
 import (
@@ -103,7 +104,7 @@ func ask(ctx context.Context, url string) (any, error) {
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	if string(text) == "\xff" {
+	if string(text) == "\xff" { // the scenario wants a value that JSON cannot hold
 		return math.NaN(), nil
 	}
 	if string(text) == "refused" {

@@ -1,5 +1,6 @@
-// Command samplelogs takes all scripts and a sample of the other recordings from the directory in its first argument.
-// It packs the short ones and the long ones into two files in its second.
+// Command samplelogs packs recordings of the state machine as fixtures for a release. Its first argument is the directory
+// of the recordings. It takes those of all test scripts, and a sample of the others. Its second argument is the
+// directory in which it writes one file with the short recordings and one with the long ones.
 package main
 
 import (
@@ -24,8 +25,8 @@ const (
 	commandsOfALog  = 4000 // a longer log is left out, unless it is a script
 	shortCommands   = 700
 	shortBytes      = 512 << 10
-	digestBytes     = 4  // digests do not compress, and the sums of the snapshots stay whole
-	digestEvery     = 16 // in a log of more than shortCommands entries, so a lasting difference shows a little later
+	digestBytes     = 4  // digests do not compress, so they are cut to this; the sums of the snapshots stay whole
+	digestEvery     = 16 // a log of more than shortCommands entries keeps one digest in so many; a lasting difference still shows
 )
 
 // slowKind has few commands, but takes longer to replay than all short logs together.
@@ -54,7 +55,8 @@ func main() {
 		commands := rec.commands()
 		isShort := commands <= shortCommands && len(data) <= shortBytes
 		if strings.Contains(kind, "script-") {
-			// A long script runs only at the release's own level. Its raised form sorts first.
+			// Of a long script, keep only the recording that was raised to the release's own feature level.
+			// Its name begins with "raised-" and sorts first, so it has been taken by now.
 			if !isShort && taken["raised-"+kind] > 0 {
 				continue
 			}

@@ -1,5 +1,6 @@
-// Command trimapi copies a file of apidiff -m -w to standard output. It leaves out the positions of the names, which hold paths
-// of this machine, and what apidiff ignores: internal packages, and the contents of the structs that a package imports.
+// Command trimapi shrinks the export file that "apidiff -m -w" has written, and prints the result to standard output.
+// It leaves out source positions, which hold local paths, and what apidiff ignores: internal packages, and the
+// contents of the structs that a package imports.
 package main
 
 import (
@@ -37,7 +38,7 @@ func main() {
 	check(out.Close())
 }
 
-// read takes a type from imports if it is there, and otherwise adds it.
+// read decodes the export data of one package. It reuses the types that imports has, and adds the others to imports.
 func read(data []byte, path string, imports map[string]*types.Package) *types.Package {
 	pkg, err := gcexportdata.Read(bytes.NewReader(data), token.NewFileSet(), imports, path)
 	check(err)
@@ -45,7 +46,7 @@ func read(data []byte, path string, imports map[string]*types.Package) *types.Pa
 }
 
 // emptyStructs makes stand-ins for the structs of all packages but one. Otherwise each package would repeat most of the module.
-// A struct that lends its fields and methods to another type gets none, and so stays whole.
+// A struct that is embedded or aliased lends its fields and methods to another type, so it gets no stand-in and stays whole.
 func emptyStructs(packages map[string]*types.Package, except string) map[string]*types.Package {
 	lenders, standIns := embeddedOrAliased(packages), map[string]*types.Package{}
 	for path, pkg := range packages {
