@@ -113,7 +113,6 @@ func Next(t *boardpb.Trigger, items *Items, news News, nowMs, wallMs int64) *boa
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs, Tolerated: toleratedFailures}
 	case s == nil, items.Due() > 0 && hadEnded(s) && now-s.EndedTMs >= t.StalledForMs: // a new run deserves its own notice
 		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: dueTMs}
-		s = &boardpb.Stall{SinceWallMs: wallMs, CheckTMs: now + t.StalledForMs}
 	}
 	tolerated := s.Tolerated - min(s.Tolerated, news.FirstFailures)
 	parked := s.Parked || news.Parked && tolerated == 0

@@ -7,6 +7,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	boardpb "raftboard/fsm/pb"
@@ -38,6 +39,18 @@ func (f File) Open() (*os.File, error) {
 	}
 	defer func() { _ = root.Close() }()
 	return root.OpenFile(f.below, readNow, 0)
+}
+
+// HiddenPart is the path of the hidden file or folder in which a walk has found the file, or "". What the user has named does not count.
+func (f File) HiddenPart() string {
+	hidden := f.dir
+	for _, name := range strings.Split(filepath.ToSlash(f.below), "/") {
+		hidden = filepath.Join(hidden, name)
+		if strings.HasPrefix(name, ".") || name == "Thumbs.db" {
+			return hidden
+		}
+	}
+	return ""
 }
 
 // Walk lists what to attach for the path local. A file gets the name top, and the files of a directory get names below top,

@@ -175,7 +175,7 @@ func (c *session) collectAnswers(ctx context.Context) {
 			r = refusal.ResultOf(a.err)
 		}
 		mayTryAgain := refusal.WasNotDone(r) && !a.abandoned
-		readsBoard := r.File != nil || query.NeedsMarks(r) || service.MayWarnOfWrite(a.command, r) // which may wait for a View
+		readsBoard := r.File != nil || query.NeedsMarks(r) || s.MayWarnOfWrite(a.command, r) // which may wait for a View
 		if mayTryAgain || readsBoard {
 			c.finishInGoroutine(ctx, a, r, a.leader)
 			continue

@@ -118,7 +118,10 @@ class KeyCalls(Client):
         if attach and (files := await self._attach(attach, progress)):
             body = b'{"value":%b,"attachments":%b}' % (request.body, encode(files))
             request = replace(request, body=body, query=request.query | {"envelope": True})
-        return await self._write(request)
+        written = await self._write(request)
+        if warning := written.json.get("warning"):
+            log.warning("%s", warning)
+        return written
 
     async def delete(
         self, key: str, *, if_version: int | None = None, lease: str | None = None, idempotency_key: str | None = None

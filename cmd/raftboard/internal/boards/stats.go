@@ -64,7 +64,7 @@ func statsTable(s *wirepb.StatsAnswer, rev uint64) *render.Table {
 	t.Row("claims", cli.Num(c.GetClaims()), fmt.Sprintf("%d completed", c.GetCompletes()))
 	t.Row("reclaims", cli.Num(c.GetReclaims()), reclaimNote(s))
 	t.Row("fence rejections", cli.Num(c.GetFenceRejections()))
-	t.Row("parked items", cli.Num(jsonform.ParkedNow(s)), fmt.Sprintf("%d times an item was tried out", c.GetParks()))
+	t.Row("parked items", cli.Num(jsonform.ParkedNow(s)), fmt.Sprintf("items were parked %s so far", cli.CountOf(c.GetParks(), "time")))
 	if n := jsonform.CancelledNow(s); n > 0 {
 		t.Row("cancelled items", cli.Num(n))
 	}

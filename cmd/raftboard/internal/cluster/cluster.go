@@ -158,7 +158,8 @@ func statusTitle(s *wirepb.StatusResponse) string {
 
 // healthText adds to the health of the nodes whether the boards have used up their room, because such a cluster refuses new work.
 func healthText(s *wirepb.StatusResponse) string {
-	isFull := func(used, budget uint64) bool { return budget > 0 && used >= budget }
+	// The board refuses the write that would pass a budget, so a full cluster stays a little below it.
+	isFull := func(used, budget uint64) bool { return budget > 0 && used >= budget-budget/100 }
 	memory, disk := s.GetMemory(), s.GetDisk()
 	if isFull(memory.GetUsedBytes(), memory.GetBudgetBytes()) || isFull(disk.GetUsedBytes(), disk.GetBudgetBytes()) {
 		return s.GetHealth() + " but full"

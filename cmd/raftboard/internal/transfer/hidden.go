@@ -13,7 +13,7 @@ const hiddenNamed = 3
 func (u *Uploader) warnOfHidden(files []File) {
 	var hidden []string
 	for _, f := range files {
-		if name := hiddenPart(f.Name); name != "" && !slices.Contains(hidden, name) {
+		if name := f.HiddenPart(); name != "" && !slices.Contains(hidden, name) {
 			hidden = append(hidden, name)
 		}
 	}
@@ -24,16 +24,5 @@ func (u *Uploader) warnOfHidden(files []File) {
 		hidden = append(hidden[:hiddenNamed], "and more")
 	}
 	u.hasNamedHidden = true
-	u.console.Warn("warning: hidden files are attached too: %s; to leave them out, attach the other files by name", strings.Join(hidden, ", "))
-}
-
-// hiddenPart is a name up to the end of its first hidden file or folder, or "". The user has typed the first segment, so that does not count.
-func hiddenPart(name string) string {
-	segments := strings.Split(name, "/")
-	for i := 1; i < len(segments); i++ {
-		if strings.HasPrefix(segments[i], ".") || segments[i] == "Thumbs.db" {
-			return strings.Join(segments[:i+1], "/")
-		}
-	}
-	return ""
+	u.console.Warn("warning: hidden files are attached too: %s; to leave them out, attach a directory without them", strings.Join(hidden, ", "))
 }

@@ -191,7 +191,9 @@ func (a *app) child(ctx context.Context, f *runFlags, lease *client.Lease, guard
 	running, stop := commandContext(lease.Context(), ctx, lease, f.timeLimit)
 	err = job.StepDirOf(files.in).Await(running, process, func(running context.Context) error { return cli.AwaitChild(ctx, running, process) })
 	job.StepDirOf(files.in).Finish(moving, err, files.show)
-	storePendingSteps(ctx, files.in, lease, files.show)
+	storing, stopStoring := context.WithTimeout(ctx, max(cli.LastWords, a.g.Timeout)) // unlike a worker, run does not wait out an outage
+	storePendingSteps(storing, files.in, lease, files.show)
+	stopStoring()
 	stopCounts()
 	defer a.confirmCounts(ctx, lease, job.CountFileOf(files.in, lease.For()).Read().Unsent())
 	stop()
