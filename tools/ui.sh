@@ -50,7 +50,11 @@ lint)
   echo 'export * from "preact/hooks";' >ui/static/third_party/hooks.d.ts
   echo 'export { default } from "htm";' >ui/static/third_party/htm.d.ts
   strict=(--noEmit --strict --skipLibCheck --target es2024 --module preserve)
-  tsc "${strict[@]}" --allowJs --checkJs ui/types.d.ts ui/static/app.js
+  # types.d.ts imports the generated types by a relative path, so both need their places in the repository.
+  mkdir -p tree/internal/gateway tree/client/typescript/src
+  cp -r ui tree/internal/gateway
+  cp "$root/client/typescript/src/openapi.ts" tree/client/typescript/src
+  tsc "${strict[@]}" --allowJs --checkJs tree/internal/gateway/ui/{types.d.ts,static/app.js}
   tsc "${strict[@]}" --allowImportingTsExtensions --types node ./*.ts
   biome ci --error-on-warnings --colors=off
   ;;

@@ -1,4 +1,9 @@
 // The public types. Options are in camel case, while records keep the names that they have over HTTP and in `-o json`.
+//
+// A record takes its members from the generated types in openapi.ts. It picks them by name, so that a new field of the server
+// changes no public type by accident. It repeats a member only to describe it or to narrow its type.
+// test/answer-types.ts makes the compiler check that each record fits the answer that it stands for.
+import type * as http from "./openapi.js";
 
 /** A JSON object of the HTTP interface. A node's /openapi.json describes its members. */
 // biome-ignore lint/suspicious/noExplicitAny: the members depend on the route.
@@ -83,29 +88,19 @@ export interface LockOptions {
   signal?: AbortSignal;
 }
 
-export interface Written {
-  key: string;
-  version: number;
-  rev: number;
-}
+export interface Written extends Required<Pick<http.Result, "key" | "version" | "rev">> {}
 
 /** These members say that a record, or something that it cites, was found to be wrong. */
-export interface Marks {
-  invalidated?: { by: string; reason?: string; time: string };
-  rests_on_invalidated?: string[];
-  rests_on_more?: boolean;
-  rests_on_unknown?: boolean;
+export interface Marks extends Pick<http.Mark, "rests_on_invalidated" | "rests_on_more" | "rests_on_unknown"> {
+  invalidated?: Pick<http.Invalidation, "by" | "reason" | "time">;
 }
 
-export interface Entry<T> extends Written, Marks, Provenance {
+export interface Entry<T> extends Written, Marks, Provenance, Pick<http.Entry, "author" | "time" | "attachments"> {
   value: T;
-  author: string;
-  time: string;
-  attachments?: Attachment[];
 }
 
 /** A version that deleted its key has no value. */
-export type Version<T> = Entry<T | undefined> & { deleted?: boolean };
+export type Version<T> = Entry<T | undefined> & Pick<http.Entry, "deleted">;
 
 /** `await` gives all rows as an array. `for await` reads them page by page, which needs little memory. Use only one of the two. */
 export type Listing<Row> = AsyncGenerator<Row> & Promise<Row[]>;
@@ -139,37 +134,26 @@ export interface WatchOptions {
   signal?: AbortSignal;
 }
 
-export interface BoardEvent<T> extends Marks {
-  kind: string;
+type EventMember = "kind" | "key" | "rev" | "sub" | "time" | "author" | "version" | "reason" | "value" | "value_gone" | "attachments";
+
+export interface BoardEvent<T> extends Marks, Pick<http.FeedEvent, EventMember> {
   key: string;
-  rev: number;
   /** Numbers the events of one revision. */
   sub: number;
   /** Lets a later watch go on after this event. */
   cursor: string;
-  time: string;
-  author?: string;
-  version?: number;
-  reason?: string;
   value?: T;
   /** The board no longer has the value. */
   value_gone?: boolean;
-  attachments?: Attachment[];
 }
 
 /** Read it with `for await`. Awaiting the watch itself makes sure that it has begun. */
 export type Watch<T> = AsyncGenerator<BoardEvent<T>> & Promise<AsyncGenerator<BoardEvent<T>>>;
 
-export interface Attachment {
-  name: string;
-  size: number;
-  sha256: string;
-  executable?: boolean;
-}
+export interface Attachment extends Pick<http.Attachment, "name" | "size" | "sha256" | "executable"> {}
 
-export interface Hits {
-  hits: (Marks & { ref: string; key: string; kind: string; author: string; score: number; snippet: string; superseded?: boolean })[];
-  total: number;
+export interface Hits extends Pick<http.Answers["find"], "total" | "left_out" | "unmatched"> {
+  hits: (Marks & Pick<http.Hit, "ref" | "key" | "kind" | "author" | "score" | "snippet" | "superseded">)[];
   /** What the search could not look at. */
   left_out: string[];
   /** The words that no record has. */
@@ -201,30 +185,22 @@ export interface ResultOptions {
   signal?: AbortSignal;
 }
 
-export interface Posted {
-  posted: number;
-  existing: number;
+export interface Posted extends Pick<http.Answers["postItems"], "posted" | "existing" | "different"> {
   /** How many of the existing items have another value on the board. */
   different: number;
 }
 
-export interface ItemResult<Result, Input> {
-  key: string;
+type ResultMember = "key" | "input" | "result" | "attempts" | "worker" | "result_ref" | "attachments" | "sums";
+type ResultCaveat = "result_gone" | "result_withheld" | "input_warnings" | "repeated_step" | "result_warnings";
+
+export interface ItemResult<Result, Input> extends Pick<http.ItemResult, ResultMember | ResultCaveat> {
   input: Input;
   result: Result;
-  attempts: number;
-  worker: string;
-  result_ref?: string;
   result_mark?: Marks;
-  result_gone?: boolean;
-  result_withheld?: boolean;
-  input_warnings?: string[];
   /** The name of a step that the job used twice, so that the second call got the result of the first. */
   repeated_step?: string;
   /** A sentence for each reason to doubt the result. */
   result_warnings?: string[];
-  attachments?: Attachment[];
-  sums?: Record<string, number>;
 }
 
 export interface Tool<Schema> {
@@ -251,7 +227,7 @@ export interface Job<Input = unknown> {
   readonly outputDir: string;
   /** A sentence for each part of the input that is invalidated, outdated or missing. */
   readonly inputWarnings: readonly string[];
-  readonly needs: readonly { key: string; result_ref?: string; purged?: boolean }[];
+  readonly needs: readonly Pick<http.Need, "key" | "result_ref" | "purged">[];
   /** The whole answer to the claim, with `previous`, `retried`, `input_marks` and `input_gaps`. */
   readonly grant: Answer;
   /** Reads the result of one of `needs`. */
@@ -328,24 +304,21 @@ export interface WaitOptions {
   partial?: boolean;
 }
 
+type WaitRowMember = "key" | "status" | "input" | "input_ref" | "by" | "for" | "reason" | "child" | "question";
+
 /** What a wait knows of one item. */
-export interface WaitRow<T = unknown> {
-  key: string;
+export interface WaitRow<T = unknown> extends Pick<http.AwaitedItem, WaitRowMember | "result" | "result_ref" | "attachments"> {
   status: "done" | "parked" | "cancelled" | "timed_out" | "missing" | "removed" | "wrong_person";
-  input?: unknown;
   /** `board.answer` takes this in place of the key, and is then refused if the question has changed. */
   input_ref?: string;
   result?: T;
   /** `board.download` takes this to fetch the attachments. */
   result_ref?: string;
-  attachments?: Attachment[];
   /** Who has completed the item. */
   by?: string;
-  for?: string;
   /** Why it is not done. */
   reason?: string;
   mark?: Marks;
-  child?: boolean;
   /** It was posted with `ask`. */
   question?: boolean;
 }
@@ -386,36 +359,21 @@ export interface TriggerOptions {
   signal?: AbortSignal;
 }
 
-interface TriggerState {
-  name: string;
+interface TriggerState extends Pick<http.Trigger, "name" | "items" | "next" | "paused" | "paused_by" | "warning"> {
   /** The pattern for a worker. */
   items: string;
   /** The next three times of a schedule that is not paused. */
   next?: string[];
-  paused?: boolean;
   paused_by?: "request" | "fork" | "import";
-  warning?: string;
 }
 
-export interface TriggerChange extends TriggerState {
-  changed: boolean;
-}
+export interface TriggerChange extends TriggerState, Pick<http.TriggerChange, "changed"> {}
 
-export interface Trigger extends TriggerState {
-  event: string;
-  on: string;
-  post: string;
-  author: string;
-  posted: number;
-  cron?: string;
-  tz?: string;
-  every_ms?: number;
-  value?: unknown;
-  last_item?: string;
+type ScheduleMember = "cron" | "tz" | "every_ms" | "value" | "last_item" | "held_up" | "held_up_since" | "reason";
+
+export interface Trigger extends TriggerState, Pick<http.Trigger, "event" | "on" | "post" | "author" | "posted" | ScheduleMember> {
   /** A time is due and has no item yet, which `reason` explains. */
   held_up?: "last_item" | "full" | "unreadable";
-  held_up_since?: string;
-  reason?: string;
 }
 
 /** The input of an item that a schedule has posted. */

@@ -5,7 +5,7 @@ const STREAM_SILENCE_MS = 45000;
 
 /** A refusal by the node. The status is 0 if the node did not answer. */
 export class Problem extends Error {
-  /** @param {number} status @param {{detail?: string, title?: string, hint?: string, code?: string, field?: string, oldest_rev?: number}} body */
+  /** @param {number} status @param {Partial<ProblemBody>} body */
   constructor(status, body) {
     super(body.detail || body.title);
     this.status = status;
@@ -126,7 +126,7 @@ export const post = ({ board, counts }, path, body, name) =>
 
 /**
  * @param {Session} session @param {Params} params @param {ArrayBuffer} body @param {AbortSignal} signal
- * @returns {Promise<{stored: number, resume: string, attachment?: Attachment}>}
+ * @returns {Promise<Answer<"uploadAttachment", "attachment"> & Required<Answer<"uploadAttachment", "stored" | "resume">>>}
  */
 export const sendPiece = ({ board }, params, body, signal) =>
   call(urlOf(board, "uploads") + queryString(params), {

@@ -21,7 +21,7 @@ function matcher(pattern) {
 
 /** A person may run workers under their own name, so a worker counts only for its pattern. @param {Get} get @param {AwaitedRow[]} rows @param {Me} [me] */
 async function withoutThoseOfWorkers(get, rows, me) {
-  /** @type {{workers: WorkerRow[]}[]} */
+  /** @type {Answer<"listWorkers", "workers">[]} */
   const answers = await Promise.all(
     (me?.keys ?? [""]).map((pattern) => get("workers", { pattern, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({ workers: [] }))),
   );

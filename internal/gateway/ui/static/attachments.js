@@ -101,7 +101,7 @@ export const fileList = (version, files) => (files?.length ? h(Files, { key: ver
 /** For a version of which the screen has only the start. @param {{version: string}} props */
 export function FilesOf({ version }) {
   const known = knowsAttempts(useSession());
-  /** @type {Loaded<{rows: {attachments?: Attachment[]}[]}>} */
+  /** @type {Loaded<Answer<"listAttachments", "rows">>} */
   const { data, error } = useLive(async (get) => (known ? get("attachments", { ref: version }) : { rows: [] }), [version, known], {
     on: "once",
   });

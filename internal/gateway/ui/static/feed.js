@@ -44,7 +44,7 @@ export const KINDS = {
 async function readWindow(get, filter, from, to) {
   const found = [];
   for (let start = /** @type {Params} */ ({ from_rev: from }); ; ) {
-    /** @type {{events: BoardEvent[], has_more: boolean, cursor: string, rev: number}} */
+    /** @type {Answer<"getEvents">} */
     const page = await get("events", { ...filter, ...start, limit: 3 * PAGE });
     found.push(...page.events.filter((event) => event.rev <= to));
     if (!page.has_more || page.rev >= to) return found.reverse();

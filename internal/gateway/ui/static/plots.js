@@ -9,12 +9,12 @@ const RATE_WINDOW_MS = 10000;
 const TICK_MINUTES = [0.25, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 180, 360];
 const OUTAGE = { failures: 5, ms: 120000, shown: 3 };
 
-/** @typedef {Step & {from: number, to: number}} Span */
+/** @typedef {ActivityPoint & {from: number, to: number}} Span */
 
 /** @param {number} window_ms @param {number} points @param {number} everyMs */
 function useActivity(window_ms, points, everyMs) {
   const { scope } = useSession();
-  /** @param {{points: Step[]}} answer */
+  /** @param {Answer<"getActivity">} answer */
   const spans = (answer) =>
     answer.points.map((step) => ({ ...step, from: Date.parse(step.time) - step.span_ms, to: Date.parse(step.time) }));
   return useLive((get) => get("activity", { pattern: scope, window_ms, points }).then(spans, ifNoQueue([])), [scope], { everyMs });
@@ -61,7 +61,7 @@ function plot(tone, steps, values, failures = []) {
     <div class="axis" aria-hidden="true">${ticks.map((ms) => html`<small style=${{ left: `${x(ms)}%` }}>${clock(ms, every < UNITS_MS.m)}</small>`)}</div>`;
 }
 
-/** A step can be very short, so each rate also covers the steps before it. @param {Step[]} steps @param {"done" | "failed"} what @param {number} overMs */
+/** A step can be very short, so each rate also covers the steps before it. @param {ActivityPoint[]} steps @param {"done" | "failed"} what @param {number} overMs */
 const rates = (steps, what, overMs) =>
   steps.map((_, last) => {
     let [count, ms] = [0, 0];

@@ -27,7 +27,7 @@ async function loadQueues(get, session) {
   );
   for (const rule of rules) rows.set(rule.pattern, { pattern: rule.pattern, counts: rule.counts ?? { pattern: rule.pattern }, rule });
   for (const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()]; patterns.length; ) {
-    /** @type {{queues: Forecast[]}} */
+    /** @type {Answer<"getForecast">} */
     const { queues } = await get("forecast", { pattern: patterns.splice(0, FORECASTS_AT_ONCE) });
     for (const forecast of queues) {
       const [row, cause] = [rows.get(forecast.pattern), rows.get(forecast.rule ?? "")];

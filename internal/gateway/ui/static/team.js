@@ -26,12 +26,12 @@ export function usePending(me, counts) {
     hiddenEveryMs: 15000,
   });
   // The news has the count without the messages, which the board would record as read.
-  /** @type {Loaded<{unread: number}>} */
+  /** @type {Loaded<Answer<"getNews", "unread">>} */
   const news = useLive(async (get) => (readable ? get("news", { after_rev: counts?.rev }) : { unread: 0 }), [readable], { everyMs: 2000 });
   return { questions, asked: questions.data ? letterCount(questions.data) : 0, unread: news.data?.unread ?? 0 };
 }
 
-/** @returns {Loaded<{agents: Agent[], total: number}>} */
+/** @returns {Loaded<Answer<"listAgents", "agents" | "total">>} */
 export const useAgents = (wanted = true) =>
   useLive(async (get) => (wanted ? get("who", { limit: 1000 }) : { agents: [], total: 0 }), [wanted], { everyMs: 2000 });
 

@@ -16,7 +16,7 @@ export async function loadQuestion(get, key, previous) {
   const found = { isOpen: matches.length > 0, input, time, ref: input?.ref };
   if (!input?.ref || input.gone || input.withheld) return found;
   if (previous && isSame(found, previous)) return { ...previous, ...found };
-  /** @type {{versions: Version[]}} */
+  /** @type {Answer<"getHistory">} */
   const { versions } = await get(`history/${key}`, { limit: 1, before_version: Number(input.ref.split("@")[1]) + 1 });
   return { ...found, value: versions[0].value, attachments: versions[0].attachments };
 }
@@ -32,7 +32,7 @@ async function answer({ key, for: person }, shown, value, session) {
   const now = await loadQuestion(reader(session.board), key, shown);
   if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
   if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
-  /** @type {{message?: string}} */
+  /** @type {Answer<"answerItem">} */
   const { message } = await post(session, "items/answer", { key: now.ref ?? key, value }, isAuthenticated(session) ? undefined : person);
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }

@@ -18,7 +18,7 @@ export function whyNoMessages(session) {
     return "You cannot reply, because your token only reads. Sign in with one that may write, such as a worker's.";
 }
 
-/** @param {Session} session @param {{to?: string[], reply_to?: number, text: string}} letter @returns {Promise<{absent?: string[]}>} */
+/** @param {Session} session @param {{to?: string[], reply_to?: number, text: string}} letter @returns {Promise<Answer<"sendMessage">>} */
 export async function send(session, letter) {
   if (!letter.text.trim()) throw mistake("the message is empty", "write some text first");
   return post(session, "inbox", { ...letter, person: true });

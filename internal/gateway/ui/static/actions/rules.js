@@ -25,7 +25,7 @@ const question = ({ verb, past, body, fields, stillApplies }, pattern, session) 
   body: html`${body}${textField("Reason", "reason")}`,
   run: async (form) => {
     const request = { pattern: pattern ?? typed(form, "pattern"), ...fields(form), reason: typed(form, "reason") };
-    /** @type {{changed: number, rules: Rule[]}} */
+    /** @type {Answer<"setQueueRule", "changed"> & {rules: Rule[]}} */
     const { changed, rules } = await post(session, "queues", request);
     let title = changed ? `${past} ${request.pattern}.` : `The rule of ${request.pattern} was like that already.`;
     for (const rule of rules) if (rule.budgets?.some((b) => b.stops)) title += ` ${rule.pattern} has spent its budget; Limit raises it.`;

@@ -142,7 +142,7 @@ async function currentInput(key, get) {
   if (!ref || gone || withheld) return {};
   // A done item shows the input of its result. If that was edited since, the edit is the newest version.
   const edited = ref === matches[0].claim?.previous?.[0]?.input_ref;
-  /** @type {{versions: Version[]}} */
+  /** @type {Answer<"getHistory">} */
   const { versions } = await get(`history/${key}`, { limit: 1, ...(!edited && { before_version: Number(ref.split("@")[1]) + 1 }) });
   return { ...initialValue(versions[0].value), attachments: versions[0].attachments };
 }

@@ -47,7 +47,7 @@ const hitRow = (hit, query) => html`<article class="finding" key=${hit.ref}>
 function SearchAgain({ rev }) {
   const { counts, me, params } = useSession();
   const filter = { pattern: params.pattern ?? me?.keys, kind: TEXT_CHANGES, limit: 1 };
-  /** @type {Loaded<{events: BoardEvent[], cursor: string}>} */
+  /** @type {Loaded<Answer<"getEvents">>} */
   const { data, error } = useLive(
     async (get, last) =>
       last?.events.length ? last : get("events", { ...filter, ...(last ? { cursor: last.cursor } : { from_rev: rev + 1 }) }),

@@ -58,7 +58,7 @@ export const useVersions = (key, page, invalidations) =>
       const [row] = (await listKeys(get, [key], 1)).keys;
       const stamp = JSON.stringify([row, invalidations]);
       if (stamp === previous?.stamp) return previous;
-      /** @type {{versions: Entry[]}} */
+      /** @type {Answer<"getHistory", "versions">} */
       const history = row ? await get(`history/${key}`, page) : { versions: [] };
       return { ...history, stamp, count: row?.count };
     },

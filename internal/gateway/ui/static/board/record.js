@@ -12,7 +12,7 @@ import { hrefHere, recordLink, useFocusOn } from "./parts.js";
 
 /** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
 async function readMessage(get, ref) {
-  /** @type {{message?: Message}} */
+  /** @type {Answer<"resolveCitation">} */
   const { message: m } = await get(`transcript/citations/${ref.slice("msg:".length)}`, { raw: true });
   if (!m) throw mistake(`the board does not have ${ref}`, "search for its words, which a digest may have");
   const note =
@@ -24,7 +24,7 @@ async function readMessage(get, ref) {
 
 /** @param {Get} get @param {string} ref @returns {Promise<Opened>} */
 async function readFile(get, ref) {
-  /** @type {[Trace, {version: number, file?: {text?: string}}]} */
+  /** @type {[Trace, Answer<"viewFile">]} */
   const [{ record }, { version, file }] = await Promise.all([get("trace", { ref, limit: 1 }), get(`files/${ref.split(/[:@]/)[1]}`)]);
   const note = version === record.version ? "" : `The file has changed since. This is the text of version ${version}.`;
   return { ...record, ref, value: file?.text ?? "", note, home: ["Open it under Files", hrefOfRef(ref)] };

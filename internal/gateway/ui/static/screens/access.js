@@ -104,7 +104,7 @@ function Records({ me, mayRevoke }) {
   /** @type {Loaded<(AccessRecord & {position: string})[]>} */
   const loaded = useLive(
     async (get) => {
-      /** @type {{credentials: AccessRecord[]}} */
+      /** @type {Answer<"listTokens">} */
       const { credentials } = await get("/tokens");
       return credentials.map((r) => ({ ...r, position: position(r) })).sort((a, b) => (a.position < b.position ? 1 : -1));
     },

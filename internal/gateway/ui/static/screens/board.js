@@ -13,14 +13,14 @@ export function Board() {
   const pace = { on: counts?.rev, everyMs: 3000 };
   const hasKeys = !counts?.without.includes("kv");
   const hasTriggers = !counts?.without.includes("lease") && (cluster?.level ?? 0) >= 4;
-  /** @type {Loaded<{namespaces: Namespace[]}>} */
+  /** @type {Loaded<Answer<"getSchema">>} */
   const schema = useLive((get) => get("schema"), [], pace);
   // A schedule's row changes with the clock, and without a new revision.
-  /** @type {Loaded<{triggers: Trigger[]}>} */
+  /** @type {Loaded<Answer<"listTriggers", "triggers">>} */
   const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], { everyMs: pace.everyMs });
   // These change the marks of records whose own keys stay as they are.
   const invalidations = useChanges({ kind: ["invalidate", "supersede"], pattern: me?.keys });
-  /** @param {{namespaces: Namespace[]}} settings */
+  /** @param {Answer<"getSchema">} settings */
   const content = ({ namespaces }) => {
     const spaces = namespaces.filter((space) => space.mode === "append").map((space) => space.pattern);
     const topics = hasKeys

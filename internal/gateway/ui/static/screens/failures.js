@@ -26,7 +26,7 @@ function failureGroup({ id, reason, count, parked, example, time }, pattern) {
 export function Failures() {
   const { params, scope, counts } = useSession();
   const { pattern = scope } = params;
-  /** @type {Loaded<{total: number, parked: number, others: number, groups: FailureGroup[]}>} */
+  /** @type {Loaded<Answer<"getFailures", "total" | "parked" | "others" | "groups">>} */
   const failures = useLive(
     (get) => get("failures", { pattern, limit: 100 }).catch(ifNoQueue({ total: 0, parked: 0, others: 0, groups: [] })),
     [pattern],

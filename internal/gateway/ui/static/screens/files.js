@@ -9,7 +9,7 @@ const nameOf = (file) => visible(file.path.replace("/shared_memory/", ""));
 
 /** @param {{file: SharedFile}} props */
 function Content({ file }) {
-  /** @type {Loaded<{file?: {text?: string}}>} */
+  /** @type {Loaded<Answer<"viewFile">>} */
   const viewed = useLive((get) => get(`files/${file.id}`), [file.id], { on: file.version });
   return card(
     nameOf(file),
@@ -20,7 +20,7 @@ function Content({ file }) {
 
 export function Files() {
   const chosen = useSession().params.file;
-  /** @type {Loaded<{file?: {files?: SharedFile[]}}>} */
+  /** @type {Loaded<Answer<"listFiles">>} */
   const listing = useLive((get) => get("files"), [], { on: useChanges({ kind: "delivered" }) });
   return show(listing, (answer) => {
     const files = answer.file?.files ?? [];

@@ -44,12 +44,12 @@ export const whyList = (rows) =>
 
 /** @param {Get} get @param {string} key */
 async function loadState(get, key) {
-  /** @type {[{rows: Why[], landings?: Landing[]}, Matches]} */
+  /** @type {[Answer<"explainKey">, Matches]} */
   const [why, found] = await Promise.all([get(`why/${key}`), get("search", { pattern: key })]);
   let match = found.matches.at(0);
   if (!match && why.rows.some((row) => ["held", "parked", "cancelled", "done"].includes(row.what))) {
     // A key can be claimed without ever having a value.
-    /** @type {{claims: Claim[]}} */
+    /** @type {Answer<"listClaims">} */
     const { claims } = await get("claims", { pattern: key, state: ["held", "parked", "cancelled", "done"] });
     match = { key, claim: claims[0] };
   }
@@ -113,7 +113,7 @@ function summary(match, parents = []) {
 
 /** The previews say which versions are the input and the result. @param {Get} get @param {string} key @param {string} [before] */
 async function loadValues(get, key, before) {
-  /** @type {[{versions: Version[], has_more?: boolean}, Matches]} */
+  /** @type {[Answer<"getHistory">, Matches]} */
   const [history, { matches }] = await Promise.all([
     get(`history/${key}`, { limit: 5, before_version: before }).catch((error) =>
       error.status === 404 ? { versions: [] } : Promise.reject(error),
@@ -172,7 +172,7 @@ const timeline = ({ events, more, oldestKept }, key) => html`
 
 /** @param {{name: string}} props */
 function Readers({ name }) {
-  /** @type {Loaded<{readers: Reader[], forgotten?: number}>} */
+  /** @type {Loaded<Answer<"listReaders">>} */
   const loaded = useLive((get) => get("readers", { ref: name }), [name], { on: useSession().counts?.rev, everyMs: 3000 });
   return card(
     "Readers",

@@ -64,7 +64,7 @@ const line = (waiting) =>
 export function Locks() {
   const session = useSession();
   const { path, holder, after } = session.params;
-  /** @type {Loaded<{locks: PathLock[], waiting: PathLock[], next?: string}>} */
+  /** @type {Loaded<Answer<"listLocks">>} */
   const loaded = useLive((get) => get("locks", { path, holder, after, limit: PAGE }), [path, holder, after]);
   const none = path || holder || after ? "No lock matches." : "Nobody has locked a path.";
   return html`

@@ -44,7 +44,7 @@ async function loadItems(get, session) {
     find("held", HELD_SHOWN),
     knowsAttempts(session) ? find("held_up", NEEDS_SHOWN) : none,
   ]);
-  /** @type {{groups: FailureGroup[]}} */
+  /** @type {Answer<"getFailures", "groups">} */
   const { groups } = parked.total > NEEDS_SHOWN ? await get("failures", { pattern: scope }) : { groups: [] };
   return { stalled, parked: { ...parked, groups: groups.filter((group) => group.parked).slice(0, NEEDS_SHOWN) }, held, heldUp };
 }
@@ -67,7 +67,7 @@ const itemTable = ({ matches, groups = [] }, pattern) =>
 async function loadTrouble(get, session) {
   const { counts, scope } = session;
   const hasQueue = !counts?.without.includes("lease");
-  /** @type {{workers?: WorkerRow[], time?: string, retry_waits?: RetryWait[], retries_unlisted?: number}} */
+  /** @type {Partial<Answer<"listWorkers">>} */
   const answer = hasQueue ? await get("workers", { pattern: scope, window_ms: 1000, limit: 1000 }).catch(ifNoQueue({})) : {};
   const { workers = [], time = "", retry_waits: waits = [], retries_unlisted: unlisted = 0 } = answer;
   const backingOff = byReason(processesOf(workers).filter((row) => row.backing_off || row.failing_slots));
@@ -75,7 +75,7 @@ async function loadTrouble(get, session) {
   const none = { matches: [], total: 0 };
   const query = { pattern: scope, status: "looping", limit: NEEDS_SHOWN, count: true };
   const looping = hasQueue && countsRounds(session) ? await get("search", query).catch(ifNoQueue(none)) : none;
-  /** @type {{stranded?: Stranded}} */
+  /** @type {Answer<"getQueue", "stranded">} */
   const { stranded } = hasWorkers ? await get("queue", { pattern: scope || "**" }).catch(ifNoQueue({})) : {};
   return { looping, backingOff, waits, stranded: stranded ? [stranded] : [], unlisted, hasWorkers, time };
 }
@@ -94,7 +94,7 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<Trouble>} trouble @param {Loaded<{triggers: Trigger[]}>} listed @param {Rule[]} budgets @param {Session} session */
+/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<Trouble>} trouble @param {Loaded<Answer<"listTriggers", "triggers">>} listed @param {Rule[]} budgets @param {Session} session */
 function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, session) {
   const { board, cluster, counts, scope, questions, asked, asks } = session;
   const groups = Object.entries({ stalled, parked });

@@ -76,7 +76,7 @@ function Details({ phase }) {
     [id],
     { on: `${phase.version} ${phase.status}` },
   );
-  /** @type {Loaded<{rows: Why[]}>} */
+  /** @type {Loaded<Answer<"explainKey">>} */
   const why = useLive((get) => get(`why/phase:${id}`), [id]);
   return html`<div class="columns">
     ${card(id, [

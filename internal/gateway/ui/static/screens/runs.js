@@ -22,7 +22,7 @@ async function loadRuns(get, query, choose = (runs) => runs) {
   const { runs, next } = await get("runs", query).catch(ifNoQueue({ runs: [] }));
   const chosen = choose(runs);
   const pattern = chosen.filter(isUnfinished).map((run) => run.counts.pattern);
-  /** @type {{queues: Forecast[]}} */
+  /** @type {Answer<"getForecast", "queues">} */
   const { queues } = pattern.length ? await get("forecast", { pattern }) : { queues: [] };
   const rows = chosen.map((run) => ({ ...run, forecast: queues.find((f) => f.pattern === run.counts.pattern) }));
   return { rows, next, more: rows.length < runs.length };

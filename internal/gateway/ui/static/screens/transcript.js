@@ -24,7 +24,7 @@ export function Transcript() {
   /** @type {Loaded<string[]>} */
   const desks = useLive((get) => allPages(get, "transcript/desks", "desks"), [], { on });
   const desk = chosen ?? desks.data?.find((name) => name === "General") ?? desks.data?.[0] ?? "General";
-  /** @type {Loaded<{messages: Message[], truncation: string, oldest_included: number}>} */
+  /** @type {Loaded<Answer<"getConversation">>} */
   const page = useLive((get) => get("transcript", { desk, thread, before, raw: !thread, window: PAGE }), [desk, thread, before], { on });
   return html`
     <div class="filters">${show(desks, (names) => select("Desk", names, desk, (name) => location.assign(href("transcript", { desk: name }))))}</div>

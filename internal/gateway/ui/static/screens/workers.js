@@ -49,7 +49,7 @@ function processCard(workers) {
 export function Workers() {
   const { params, scope } = useSession();
   const { pattern = scope, window = "" } = params;
-  /** @type {Loaded<{from?: string, time?: string, total: number, workers: WorkerRow[]}>} */
+  /** @type {Loaded<Answer<"listWorkers", "total" | "workers"> & Partial<Answer<"listWorkers">>>} */
   const loaded = useLive(
     (get) => get("workers", { pattern, window_ms: WINDOWS_MS[window] }).catch(ifNoQueue({ total: 0, workers: [] })),
     [pattern, window],
