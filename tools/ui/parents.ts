@@ -66,6 +66,28 @@ export function parentTests() {
     await see(card(page, "Waits"), "over");
   });
 
+  test("waiting: the time left says that a queue waits for an answer or the clock", async (t) => {
+    const { call, post } = await newBoard("patient");
+    const question = (run: string) => [{ key: `claims/${run}/question`, value: "Publish?", ask: "ann" }];
+    await suspend(call, "claims/asks/report", question("asks"), { name: "approval" });
+    const page = await open(t, "patient/now");
+    await see(card(page, "Time left"), "waits for an answer");
+    await see(card(page, "Queues"), "waits for an answer");
+
+    await suspend(call, "claims/sleeps/nap", [], { name: "cool-off", sleep_ms: 7_000_000 });
+    await go(page, "patient/queues");
+    await see(page, "waits for an answer and the clock");
+
+    // No worker takes the other item of this run, and the question must not hide that.
+    await suspend(call, "claims/unserved/report", question("unserved"), { name: "approval" });
+    await post(["unserved/job"]);
+    await go(page, "patient/runs");
+    await see(page.getByRole("row", { name: "claims/asks/**" }), /^waits for an answer$/);
+    await see(page.getByRole("row", { name: "claims/sleeps/**" }), "waits for the clock");
+    await see(page.getByRole("row", { name: "claims/unserved/**" }), "no progress");
+    await audit(page, "time-left");
+  });
+
   test("waiting: cancelling a parent offers to cancel its children", async (t) => {
     const { call, status } = await newBoard("orphans");
     await suspend(call, "claims/report", parts(12), { name: "parts" });

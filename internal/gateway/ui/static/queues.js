@@ -1,7 +1,9 @@
 // The queues of a board: their counts, their rules and the time that they still need.
+import { anyMatches } from "./board/keys.js";
 import { amount, duration, number, plural, rateText, visible } from "./format.js";
 import { canSteer, useLive, useSession } from "./live.js";
 import { href } from "./route.js";
+import { h } from "./third_party/preact.js";
 import { age, badge, html, toneOf } from "./widgets.js";
 
 /** @type {Status[]} */
@@ -65,13 +67,24 @@ export const counted = ({ pattern, counts }) =>
       Boolean(counts[status]) && html` · <a href=${href("items", { pattern, status })}>${number(counts[status] ?? 0)}\u00a0${status}</a>`,
   )}</small>`;
 
-/** @type {Record<string, string>} */
-const NO_FORECAST = { empty: "nothing left", no_progress: "no progress" };
+/**
+ * The node reports no progress whenever no item has ended lately. That is no fault if no worker has anything to do,
+ * because every ready item is a question to a person and the others are delayed or blocked.
+ * @param {{counts: Queue}} props
+ */
+function WhyNothingEnds({ counts: { pattern, ready = 0, held = 0, delayed = 0 } }) {
+  const { mine = [], others = [] } = useSession().asks.data ?? {};
+  const questions = [...mine, ...others].filter(({ key }) => anyMatches([pattern], key));
+  const needsWorkers = held > 0 || ready > questions.length;
+  const awaited = [ready > 0 && "an answer", delayed > 0 && "the clock"].filter(Boolean);
+  return needsWorkers || !awaited.length ? "no progress" : `waits for ${awaited.join(" and ")}`;
+}
 
-/** @param {Forecast} [forecast] */
-export function timeLeft(forecast) {
+/** @param {{forecast?: Forecast, counts: Queue}} queue */
+export function timeLeft({ forecast, counts }) {
   if (!forecast) return "–";
-  if (forecast.unknown) return NO_FORECAST[forecast.unknown] ?? forecast.unknown;
+  if (forecast.unknown === "no_progress") return h(WhyNothingEnds, { counts });
+  if (forecast.unknown) return forecast.unknown === "empty" ? "nothing left" : forecast.unknown;
   return `${forecast.open ? "≥ " : ""}${duration(Math.max(1000, forecast.time_left_ms ?? 0))}`;
 }
 

@@ -198,7 +198,7 @@ const queues = (rows, counts) =>
           ["Queue", (q) => html`${itemsLink(q.pattern)} ${q.rule?.paused && badge("paused")}`, "name"],
           ["Progress", (q) => progress(q.counts), "text"],
           ...STATUSES.map(countColumn),
-          ["Time left", (q) => timeLeft(q.forecast), "number"],
+          ["Time left", timeLeft, "number"],
         ],
         "This board has no leased namespace.",
       ),
@@ -234,7 +234,7 @@ function timeLeftTile(rows) {
     largest &&
     tile(
       "Time left",
-      html`<span class="word">${timeLeft(largest.forecast)}</span>`,
+      html`<span class="word">${timeLeft(largest)}</span>`,
       html`<div class="nodes">${progress(largest.counts)}</div><small>${largest.pattern} · ${doneText(largest.counts)}</small>`,
     )
   );

@@ -19,7 +19,7 @@ const COLUMNS = [
   ["Progress", counted, "name"],
   [
     "Time left",
-    ({ forecast }) => html`${timeLeft(forecast)}<small class="clamp">${forecast?.time_left_ms && pace(forecast.per_second)}</small>`,
+    (row) => html`${timeLeft(row)}<small class="clamp">${row.forecast?.time_left_ms && pace(row.forecast.per_second)}</small>`,
     "number",
   ],
 ];

@@ -42,7 +42,7 @@ const runTable = (rows) =>
       ["Counted by its jobs", (run) => sumsList(run.sums), "name reach"],
       ["Began", (run) => moment(run.began_at, false) ?? "–", "number"],
       ["Ended", (run) => moment(run.ended_at, false) ?? "–", "number"],
-      ["Time left", (run) => (run.forecast ? timeLeft(run.forecast) : "nothing left"), "number"],
+      ["Time left", (run) => (run.forecast ? timeLeft(run) : "nothing left"), "number"],
     ],
     "No run matches. A run is a group of items with nested keys, such as claims/monday/a and claims/monday/b.",
   )}</div>`;
