@@ -12,7 +12,6 @@ import {
   hasCode,
   isPermanent,
   isTransient,
-  isUnsupported,
   PauseWorker,
   Permanent,
   RetryAfter,
@@ -29,6 +28,7 @@ import type { Journal } from "./journal.js";
 import { encode, encoding } from "./json.js";
 import type { Lease } from "./lease.js";
 import { withHidden } from "./listing.js";
+import { lacks } from "./older-nodes.js";
 import { removeTree } from "./remove-tree.js";
 import { outlook, pauseAfter } from "./retrying.js";
 import { type Call, PARTING } from "./session.js";
@@ -139,8 +139,8 @@ export class Attempt {
       this.#newsRev = Math.max(this.#newsRev, answer.news_rev ?? 0);
       return answer;
     } catch (error) {
-      if (!isUnsupported(error)) throw error;
-      return session.send("POST", path, { ...call, query }); // A node before 0.5.0 has only the name's position.
+      if (!lacks("newsPosition", error)) throw error;
+      return session.send("POST", path, { ...call, query });
     }
   }
 
@@ -348,13 +348,13 @@ export class Attempt {
       report?.delivered();
       return answer;
     } catch (error) {
-      if (report?.json.rising && this.journal.reporter.noteOldNode(error)) return this.#end(route, body, plain);
-      if ((body.kind || body.disk_limit) && isUnsupported(error)) {
+      if (report?.json.rising && this.journal.reporter.risingRefusal.note(error)) return this.#end(route, body, plain);
+      if ((body.kind || body.disk_limit) && lacks("failureKinds", error)) {
         const belowLevel6 = { kind: undefined, disk_limit: undefined };
         return this.#end(route, { ...body, ...belowLevel6 }, plain && { ...plain, ...belowLevel6 });
       }
       const isFromHook = hasCode(error, "forbidden") && error.details.field === "hook";
-      if (!plain || !(isUnsupported(error) || isFromHook)) throw error;
+      if (!plain || !(lacks("releaseDetails", error) || isFromHook)) throw error;
       this.lease.session.warnSeldom("plain", `${this.lease.grant.key} goes back without a reason or a pause of the worker: ${error}`);
       return this.#end(route, plain);
     }

@@ -2,7 +2,7 @@ import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
-import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
+import { failure, hasCode, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
@@ -14,6 +14,7 @@ import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
+import { lacks, needsUpgrade, rethrowFor } from "./older-nodes.js";
 import { checkOptions, refuseUnknownOptions, SCHEDULE_EXAMPLE } from "./options.js";
 import { refuseOtherWords, warnOfUnknownWords } from "./other-words.js";
 import { readHistory, readKeys, readNames } from "./pages.js";
@@ -53,11 +54,6 @@ export function connect(options: api.ConnectOptions = {}): Promise<Board> {
 
 function checkText(argument: unknown, example: string): void {
   if (typeof argument !== "string") throw new TypeError(`a string is missing: write the call like \`await board.${example}\``);
-}
-
-/** A node before 0.6.0 takes a new route or field for a mistake. */
-function rethrowIfTooNew(error: unknown, what: string): void {
-  if (isUnsupported(error)) throw failure("not_active", `${what} need feature level 6`, "upgrade every node to 0.6.0 or later");
 }
 
 /** A client of one board. Every call that does not succeed throws a RaftboardError, also after a conflict. */
@@ -321,8 +317,8 @@ export class Board {
       if (hasCode(error, "wrong_mode") && error.details.key?.startsWith(`${queue}/`)) {
         throw withHint(error, `the keys below ${queue} are no items, so give the queue another name`);
       }
-      if (!hasCode(error, "bad_request") || !isUnsupported(error)) rethrowWithOptions(error);
-      throw failure("not_active", "generated keys need nodes of 0.6.0", "upgrade them, or choose a key and use post");
+      if (lacks("generatedKeys", error)) throw needsUpgrade("generatedKeys");
+      rethrowWithOptions(error);
     }
   }
 
@@ -439,10 +435,9 @@ export class Board {
     refuseUnknownOptions("answer", options);
     encode(value); // The body would leave out an undefined value.
     this.#warnOfGetters(key, value);
-    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } }).catch((error) => {
-      rethrowIfTooNew(error, "answers");
-      throw error;
-    });
+    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } }).catch((error) =>
+      rethrowFor("answers", error),
+    );
     if (message) this.#session.warn(message);
   }
 
@@ -454,8 +449,8 @@ export class Board {
     const body = { ...same, name, every_ms: everyMs, max_depth: maxDepth, stalled_for_ms: stalledForMs };
     this.#warnOfGetters(name, same.value);
     const added = await this.#send<api.TriggerChange>("POST", "triggers", { body, signal }).catch((error) => {
-      if (!same.on) rethrowIfTooNew(error, "schedules");
-      throw error;
+      if (same.on) throw error;
+      return rethrowFor("schedules", error);
     });
     if (added.warning && !same.paused) this.#session.warn(added.warning);
     return added;
@@ -487,20 +482,16 @@ export class Board {
   async #steerSchedule(verb: "pause" | "resume", name: string, options: Abortable): Promise<api.TriggerChange> {
     checkText(name, `${verb}Schedule("nightly")`);
     refuseUnknownOptions(`${verb}Schedule`, options);
-    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options).catch((error) => {
-      rethrowIfTooNew(error, "schedules");
-      throw error;
-    });
+    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options).catch((error) => rethrowFor("schedules", error));
   }
 
   /** Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue. */
   async addNamespace(pattern: string, mode: "shared" | "append" | "leased" | "owned", options: Abortable = {}): Promise<void> {
     for (const argument of [pattern, mode]) checkText(argument, 'addNamespace("notes/**", "shared")');
     refuseUnknownOptions("addNamespace", options);
-    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal }).catch((error) => {
-      if (!hasCode(error, "bad_request") || error.details.field !== "path") throw error;
-      throw failure("not_active", "addNamespace needs nodes of 0.6.0", "upgrade them, or use `raftboard board settings`");
-    });
+    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal }).catch((error) =>
+      rethrowFor("addNamespace", error),
+    );
   }
 
   /** Returns the board's namespaces and rules, for the prompt of a model that has `tools`. */

@@ -112,9 +112,3 @@ export function isLeaseLost(error: unknown): error is RaftboardError {
 export function isTransient(error: unknown): boolean {
   return hasCode(error, "unavailable", "store_unavailable") || (error instanceof RaftboardError && error.details.status === 429);
 }
-
-/** Whether the cluster's feature level or the node's release lacks a route or a field. */
-export function isUnsupported(error: unknown): boolean {
-  if (!hasCode(error, "bad_request")) return hasCode(error, "not_active");
-  return ["path", "method"].includes(error.details.field) || error.details.message.endsWith('" is unknown');
-}

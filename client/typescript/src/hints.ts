@@ -1,6 +1,7 @@
 // A node's hints speak of routes and headers. These name the fix for a user of this package.
 import { matcher } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
+import { isUnknownField } from "./older-nodes.js";
 import type { Answer } from "./types.js";
 
 const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
@@ -17,7 +18,7 @@ export function rethrowWithOptions(error: unknown): never {
   if (!(error instanceof RaftboardError)) throw error;
   const { key, field, version, message = "", hint = "" } = error.details;
   const mutate = `to replace the value, write \`await board.mutate(${key ? `"${key}"` : "key"}, (old) => value)\``;
-  if (hasCode(error, "bad_request") && message.endsWith('" is unknown')) throw withHint(error, "leave out that option");
+  if (isUnknownField(error)) throw withHint(error, "leave out that option");
   if (hasCode(error, "conflict") && hint.includes("accept_identical")) {
     const fresh = key?.includes("/")
       ? `get a new key with \`await board.postTo("${key.replace(/\/[^/]*$/, "")}", value)\``

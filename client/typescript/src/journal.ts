@@ -1,7 +1,8 @@
 // The logs, progress and counts of attempts. The board takes output by its offset and counts as totals, so any report may be sent twice.
 import { inspect } from "node:util";
-import { isTransient, isUnsupported } from "./errors.js";
+import { isTransient } from "./errors.js";
 import { masked, secretsIn } from "./masking.js";
+import { RecentRefusal } from "./older-nodes.js";
 import { type Call, PARTING, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
@@ -11,7 +12,6 @@ const LINE_BYTES = 512;
 const REQUEST_BYTES = 512 << 10;
 const MAX_COUNT_NAMES = 16;
 const LAST_COUNTS_MS = 60_000;
-const OLD_NODE_MS = 60_000; // It may be upgraded meanwhile.
 const EXAMPLE = 'as in job.count("usd", 0.02)';
 
 export class Journal {
@@ -83,7 +83,7 @@ export class Journal {
 
   /** The board never lowers a total that is `rising`, so requests may overtake each other. */
   #totals(): Answer {
-    const rising = this.counts.size && !this.reporter.hasOldNode ? [...this.counts.keys()] : undefined;
+    const rising = this.counts.size && !this.reporter.risingRefusal.isRecent ? [...this.counts.keys()] : undefined;
     return { counts: Object.fromEntries(this.counts), rising };
   }
 
@@ -133,21 +133,9 @@ export class Journal {
 export class Reporter {
   /** The journals that have news, in the order of their turns. */
   readonly due = new Set<Journal>();
-  #oldNodeAt = -Infinity;
+  readonly risingRefusal = new RecentRefusal("risingCounts");
 
   constructor(readonly session: Session) {}
-
-  /** Whether a node before 0.6.0 has lately refused the `rising` of a report, or the counts of a step. */
-  get hasOldNode(): boolean {
-    return now() - this.#oldNodeAt < OLD_NODE_MS;
-  }
-
-  /** Returns whether the refusal is that of an older node. */
-  noteOldNode(refusal: unknown): boolean {
-    if (!isUnsupported(refusal)) return false;
-    this.#oldNodeAt = now();
-    return true;
-  }
 
   /** Returns false if an outage has kept the reports from the board. */
   async send(call: Call): Promise<boolean> {
@@ -165,7 +153,7 @@ export class Reporter {
       for (const row of results) if (row.code && row.code !== "not_found") refused(row.message); // A purged item needs no log.
     } catch (error) {
       if (isTransient(error) || call.signal?.aborted) return false;
-      if (reports.some(({ json }) => json.rising) && this.noteOldNode(error)) return this.send(call);
+      if (reports.some(({ json }) => json.rising) && this.risingRefusal.note(error)) return this.send(call);
       refused(error);
     }
     for (const report of reports) report.delivered();

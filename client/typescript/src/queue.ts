@@ -1,6 +1,7 @@
 // Tells when a queue has ended, and reads its results.
-import { failure, isUnsupported } from "./errors.js";
+import { failure } from "./errors.js";
 import { withoutValue } from "./guesses.js";
+import { lacks } from "./older-nodes.js";
 import type { Call, Session } from "./session.js";
 import { now, pause } from "./time.js";
 import type { Answer } from "./types.js";
@@ -8,8 +9,8 @@ import type { Answer } from "./types.js";
 /** Adds `left`, the number of items that can still end by themselves. `feeders` is as in GET /queue. */
 export async function countQueue(session: Session, pattern: string, feeders: number, call: Call): Promise<Answer> {
   const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders } }).catch((error) => {
-    if (!isUnsupported(error)) throw error;
-    return session.send("GET", "queue", { ...call, query: { pattern } }); // A node before 0.5.0 knows no feeders.
+    if (!lacks("feeders", error)) throw error;
+    return session.send("GET", "queue", { ...call, query: { pattern } });
   });
   if (queue.owed) session.warnSeldom("owed", `triggers have yet to post ${queue.owed} of ${pattern}: if the board is full, purge it`);
   const { ready, delayed, blocked, held } = queue.counts;

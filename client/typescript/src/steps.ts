@@ -3,18 +3,18 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import { Capture } from "./capture.js";
-import { failure, hasCode, isTransient, isUnsupported, Permanent, StopWork, unstorable } from "./errors.js";
+import { failure, hasCode, isTransient, Permanent, StopWork, unstorable } from "./errors.js";
 import { type Member, restore, spell } from "./getters.js";
 import type { Journal } from "./journal.js";
 import { encoding } from "./json.js";
 import type { Lease } from "./lease.js";
+import { lacks, needsUpgrade } from "./older-nodes.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
 const MAX_NAME_BYTES = 256;
 /** For so long, a grant or a stored step stands in for a read that shows that the lease holds. */
 const CONFIRMED_MS = 100;
-const NO_STEPS = { code: "not_active", message: "steps need feature level 5", hint: "upgrade every node to 0.5.0 or later" };
 const OWN_NAME = "give each step its own name, for example with the index of its loop";
 const PLAIN_DATA = "return the data that you need from the step as a plain object, and retry the item with --forget-steps";
 
@@ -198,7 +198,7 @@ export class Steps {
       try {
         return await this.lease.send("POST", "steps", { body: { steps, ...totals } });
       } catch (error) {
-        if (!this.journal.reporter.noteOldNode(error)) throw error;
+        if (!this.journal.reporter.risingRefusal.note(error)) throw error;
       }
     }
     if (totals) {
@@ -220,11 +220,11 @@ export class Steps {
     if (this.#toldOfRepeat) return;
     this.#toldOfRepeat = true;
     await this.lease.send("POST", "steps", { body: { repeated: name } }).catch((error) => {
-      if (!isUnsupported(error)) throw error; // Below feature level 6, the worker's warning is the only one.
+      if (!lacks("repeatedSteps", error)) throw error;
     });
   }
 }
 
 function stopWithoutSteps(error: unknown): never {
-  throw isUnsupported(error) ? new StopWork(NO_STEPS) : error;
+  throw lacks("steps", error) ? new StopWork(needsUpgrade("steps").details) : error;
 }

@@ -1,9 +1,10 @@
 // The waits and sleeps of one attempt: when they may begin, and how they end the job.
 import { setImmediate } from "node:timers/promises";
-import { failedWaits, failure, hasCode, isUnsupported, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
+import { failedWaits, failure, hasCode, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
 import { Gate } from "./gate.js";
 import type { Journal } from "./journal.js";
 import type { Lease } from "./lease.js";
+import { lacks, needsUpgrade } from "./older-nodes.js";
 import { currentStep } from "./steps.js";
 import { Turns } from "./time.js";
 import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
@@ -12,7 +13,6 @@ import { UnreadAnswers } from "./unread-answers.js";
 import { SLEEP_EXAMPLE, sleepRequest, WAIT_EXAMPLE, waitRequest } from "./wait-request.js";
 import { asResults, describeMark, inOrderOf, readRows } from "./wait-results.js";
 
-const NO_WAITS = { code: "not_active", message: "waitFor and sleep need feature level 6", hint: "upgrade every node to 0.6.0 or later" };
 const INCURABLE = ["bad_request", "bad_encoding", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace"];
 const AWAIT_IT =
   "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), and use timeoutMs instead of Promise.race";
@@ -228,9 +228,9 @@ export class Waits {
   /** A job may go on only after an error that every attempt would get. Otherwise its `catch` would take an outage for a timeout. */
   #judge(name: string, error: unknown): unknown {
     if (error instanceof Permanent) return error;
-    const isTooNew = isUnsupported(error);
+    const isTooNew = lacks("waits", error);
     if (!isTooNew && hasCode(error, ...INCURABLE)) return new Permanent(`the wait ${name} is refused: ${error.message}`, { cause: error });
-    this.end(isTooNew ? new StopWork(NO_WAITS) : error);
+    this.end(isTooNew ? new StopWork(needsUpgrade("waits").details) : error);
     return this.ending;
   }
 }

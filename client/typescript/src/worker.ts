@@ -3,12 +3,13 @@ import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
 import { matcher } from "./backlog.js";
-import { failure, hasCode, isLeaseLost, isTransient, isUnsupported } from "./errors.js";
+import { failure, hasCode, isLeaseLost, isTransient } from "./errors.js";
 import { warnOfHolder, warnOfNestedItems } from "./idle.js";
 import { Journal, Reporter } from "./journal.js";
 import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
 import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
+import { fallbackWarning, lacks, needsUpgrade } from "./older-nodes.js";
 import { countQueue } from "./queue.js";
 import { checkRetryFor, PausedSlots, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
 import { type Call, PARTING, randomName, type Session } from "./session.js";
@@ -230,9 +231,9 @@ export class Worker {
     const open = async (process: Answer) =>
       (await this.session.send("POST", "loops", { ...call, body: { nonce, label: "work", process } })).loop;
     const loop = await open({ ...where, policy }).catch((error) => {
-      if (!isUnsupported(error)) throw error;
-      if (retryForMs) throw failure("not_active", "retryForMs needs feature level 6", "upgrade every node to 0.6.0, or leave it out");
-      if (rideOutMs) this.session.warnSeldom("policy", "rideOutMs needs feature level 5, so an outage can park items: upgrade all nodes");
+      if (!lacks("workerPolicy", error)) throw error;
+      if (retryForMs) throw needsUpgrade("retryFor");
+      if (rideOutMs) this.session.warnSeldom("policy", fallbackWarning("workerPolicy"));
       return open(where);
     });
     this.#keeper.add(loop);
