@@ -1,10 +1,12 @@
-// Where to connect, whom to trust and what to show: options, then variables, then a profile or a login string.
+// Decides which nodes a client calls, which certificate authority it trusts and which credential it presents.
+// An option wins over its environment variable, and that wins over a login: a saved profile, or a string from `raftboard invite`.
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import type { Answer, ConnectOptions } from "./types.js";
 
+/** Reads the environment variable RAFTBOARD_<name>. An empty one counts as unset. */
 export const setting = (name: string) => process.env[`RAFTBOARD_${name}`] || undefined;
 export const certificates = (pem: string): string[] => pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 export const fingerprint = (pem: string) => sha256(Buffer.from(pem.replace(/-----.*?-----/g, ""), "base64")).toString("hex");
@@ -13,8 +15,10 @@ const pinsIn = (file: string) => certificates(read(file)).map(fingerprint);
 export const isLoopback = (url: URL) => /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
 
 interface Login {
+  /** Names the login in messages, as in "the profile prod". */
   origin: string;
   urls: string[];
+  /** The nodes' gRPC addresses. */
   endpoints: string[];
   /** The fingerprints of the authorities that may vouch for a server which gets the token. */
   pins: string[];
@@ -25,8 +29,9 @@ interface Login {
 
 export class Access {
   readonly urls: URL[];
+  /** Names the login that the token comes from, if it comes from one. */
   readonly origin: string | undefined;
-  /** The authority of a login string, which must be fetched from a node. */
+  /** The fingerprint of the login's authority. A login string has only this, so the certificate must be fetched from a node. */
   readonly pin: string | undefined;
   tls: { ca?: string; cert?: string; key?: string; servername?: string };
   token: string | undefined;
@@ -50,8 +55,9 @@ export class Access {
     if (login && !trusts(login, ca) && !overridesLogin) {
       throw new Error(`${ca} has another authority than ${login.origin}: leave out cacert and RAFTBOARD_CACERT, or the login`);
     }
-    const home = inherits && given.tokenFile && dirname(given.tokenFile); // `raftboard work` hands its profile's token on.
-    if (home && savedIn(home) && (ca ? pinsIn(ca) : login?.pins)?.every((pin) => !pinsIn(join(home, "ca.crt")).includes(pin))) {
+    // `raftboard work` passes its profile's token file to its jobs. That token must not go to a cluster with another authority.
+    const profileDir = inherits && given.tokenFile && dirname(given.tokenFile);
+    if (profileDir && isProfileOfOtherCluster(profileDir, ca, login)) {
       throw new Error("RAFTBOARD_TOKEN_FILE belongs to the profile of another cluster: unset it, or give token or tokenFile");
     }
     if (!urls && (login ? !login.urls.length : setting("ENDPOINTS"))) {
@@ -75,7 +81,7 @@ export class Access {
     return this.#files.token;
   }
 
-  /** Takes up files that were replaced. */
+  /** Reads the token and the certificates again, because their files may have been replaced. */
   reload(): void {
     try {
       this.#load();
@@ -110,15 +116,21 @@ function parseUrls(urls: string | readonly string[]): URL[] {
   });
 }
 
+function isProfileOfOtherCluster(folder: string, cacert?: string, login?: Login): boolean {
+  if (!savedIn(folder)) return false;
+  const trusted = cacert ? pinsIn(cacert) : login?.pins;
+  return Boolean(trusted?.every((pin) => !pinsIn(join(folder, "ca.crt")).includes(pin)));
+}
+
 const trusts = (login: Login, cacert?: string) => !cacert || pinsIn(cacert).every((pin) => login.pins.includes(pin));
 
-/** Windows PowerShell's > writes UTF-16. */
+/** Also reads UTF-16, which the operator > of Windows PowerShell writes. */
 function read(file: string): string {
   const data = readFileSync(file);
   return data.toString(data[0] === 0xff && data[1] === 0xfe ? "utf16le" : "utf8").trim();
 }
 
-/** A user without a home has none. */
+/** Returns undefined for a user without a home directory. */
 function configDir(): string | undefined {
   const [own, base] = [setting("CONFIG_DIR")?.trim(), process.env.XDG_CONFIG_HOME?.trim()];
   if (own) return resolve(own);
@@ -150,7 +162,7 @@ function currentProfile(): Login | undefined {
   return file && existsSync(file) ? readProfile(read(file)) : undefined;
 }
 
-/** Nobody has named this profile, so it gives way to settings that are meant for another cluster. */
+/** Returns the current profile, unless the other settings point to another cluster. Nobody has named it, so those settings win. */
 function currentProfileFor(urls?: URL[], cacert?: string): Login | undefined {
   const saved = urls?.some((url) => url.protocol === "http:") ? undefined : currentProfile();
   if (!saved || !trusts(saved, cacert)) return undefined;
@@ -159,6 +171,7 @@ function currentProfileFor(urls?: URL[], cacert?: string): Login | undefined {
   return (elsewhere ?? endpoints?.every((one) => !saved.endpoints.includes(one))) ? undefined : saved;
 }
 
+/** Reads the profile.json of a folder, if it has one. */
 function savedIn(folder: string): Answer | undefined {
   const file = join(folder, "profile.json");
   if (!existsSync(file)) return undefined;

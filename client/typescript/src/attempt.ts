@@ -1,4 +1,4 @@
-// Runs one job, and tells the board how it has ended.
+// One attempt at an item: it runs the user's function, the job, and tells the board how that has ended.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { mkdtempSync } from "node:fs";
 import { mkdtemp } from "node:fs/promises";
@@ -31,7 +31,7 @@ import { withHidden } from "./listing.js";
 import { lacks } from "./older-nodes.js";
 import { removeTree } from "./remove-tree.js";
 import { outlook, pauseAfter } from "./retrying.js";
-import { type Call, PARTING } from "./session.js";
+import { BEST_EFFORT, type Call } from "./session.js";
 import { Steps } from "./steps.js";
 import { now, pause } from "./time.js";
 import type { Answer, Attachment, Job, WorkOptions, WorkSummary } from "./types.js";
@@ -40,17 +40,27 @@ import { hasFiles, uploadOutputs } from "./uploads.js";
 import { Waits } from "./waits.js";
 
 const FILES_DELAY_MS = 10_000;
-const RUNNING_STEPS_MS = 60_000; // A lease that has adapted to quick items is shorter than a call of a model.
-const UNWINDING_MS = 1000; // For so long, a job that a wait has ended keeps its slot, so that its `finally` can free what the next needs.
+const RUNNING_STEPS_MS = 60_000; // The least time for a failed job's steps to finish. The lease may be shorter than a call of a model.
+/** After a wait has ended a job, the job keeps its slot this long, so that its `finally` can free what the next job needs. */
+const UNWINDING_MS = 1000;
 const HAS_OUTPUTS = "the files in job.outputDir would be lost: write them after the last wait";
 
 type Ending = keyof WorkSummary;
+/** How an attempt counts in the summary if its lease has ended for this cause. */
 const BY_CAUSE: Answer = { completed: "done", failed: "failed", time_limit: "failed", released: "givenBack", cancelled: "cancelled" };
 
-/** Each slot has its own loop, because the board takes failures that overlap in one loop for those of a batch. */
-export type Slot = { number: number; nonce: string; loop?: string; overdue?: string };
+/** A slot runs one job at a time, and a worker has as many slots as its concurrency. */
+export type Slot = {
+  number: number;
+  /** The name under which the slot has opened its loop. */
+  nonce: string;
+  /** The slot's session on the board. Slots share none, because the board takes overlapping failures in one loop for those of a batch. */
+  loop?: string;
+  /** The lease of the slot's last attempt that exceeded its time limit. */
+  overdue?: string;
+};
 
-/** A grant, with a moment before the board began to count its time. */
+/** The answer to a claim, and when the claim was sent. The lease cannot have begun before that. */
 export type Granted = { grant: Answer; askedAt: number };
 
 /** Items with files go only to workers that say that they fetch them. */
@@ -76,6 +86,7 @@ function withOutputDir(members: Omit<Job<never>, "outputDir">, make: () => strin
 export class Attempt {
   /** The item that the completion has claimed. */
   next: Granted | undefined;
+  /** The job has called a tool. */
   wasAgent = false;
   readonly waits: Waits;
   #unwinding: NodeJS.Timeout | undefined;
@@ -87,6 +98,7 @@ export class Attempt {
   #stopWaiting: ((reason: Error) => void) | undefined;
   #pastDeadline = false;
   #beganRev = 0;
+  /** The revision up to which the job's tool calls have reported the board's news. */
   #newsRev = 0;
   #inputDir: string | undefined;
   #outputDir: string | undefined;
@@ -121,7 +133,10 @@ export class Attempt {
     else if (isMistake && this.options.strict) interrupt();
   }
 
-  /** A job calls tools in the loop that holds its item, which binds its locks and messages to that. The loop then ends with the job. */
+  /**
+   * Returns the agent name for a job's tool calls. They run in the loop that holds the item, so that the job's locks and messages
+   * belong to the item. The worker closes that loop when the job ends.
+   */
   actAsAgent(): string {
     if (this.#closed) throw failure("no_lease", `the job of ${this.lease.grant.key} has ended`, "await its tool calls, or get new tools");
     this.wasAgent = true;
@@ -129,7 +144,7 @@ export class Attempt {
     return this.slot.nonce;
   }
 
-  /** The board keeps one position in the news for a name, and other jobs move that, so each job keeps its own. */
+  /** A tool's answer tells what is new on the board. The jobs of one name share the board's read position, so each tracks its own. */
   async callTool(path: string, call: Call): Promise<Answer> {
     const { session } = this.lease;
     const query = path === "tools/bb_view" ? { loop: this.slot.loop } : {}; // A view tells jobs apart only by the id of their loop.
@@ -144,7 +159,7 @@ export class Attempt {
     }
   }
 
-  /** `nextClaim` gives the claim that rides on the completion. */
+  /** `nextClaim` gives the claim for the next item, which is sent in the same request as the completion. */
   async run(fn: (job: Job<never>) => unknown, nextClaim: () => Answer): Promise<Ending> {
     const { lease } = this;
     this.#beganRev = lease.session.rev;
@@ -264,7 +279,7 @@ export class Attempt {
       },
     };
     const whole = withOutputDir(members, () => this.#makeOutputDir());
-    const onHandle = () => (this.#steps.mustRead = true);
+    const onHandle = () => (this.#steps.mustRead = true); // With the lease, other code can store steps too.
     return guidedJob(whole, session, (message) => this.#steps.complain(message), onHandle);
   }
 
@@ -278,7 +293,8 @@ export class Attempt {
     const line = `attempt ${attempt} at ${key}: ${reason}`;
     const isExcused = error instanceof RetryAfter || error instanceof StopWork;
     const isStopped = lease.loss || lease.job.signal.aborted || lease.gaveUp;
-    const warnsWithAnswer = !(isExcused || isStopped || this.#steps.running); // Only the board knows when the item is tried again.
+    // The warning for a plain failure waits for the board's answer, which says when the item is tried again.
+    const warnsWithAnswer = !(isExcused || isStopped || this.#steps.running);
     const wasCompleted = error === lease.loss && lease.cause === "completed";
     if (error instanceof NeedsOtherDisk) lease.session.warnSeldom("disk", `${key} uses no attempt: ${reason}`);
     else if (!warnsWithAnswer && !wasCompleted) lease.session.warn(line + this.#outlookIfOverdue());
@@ -310,7 +326,7 @@ export class Attempt {
     return `; it is tried again after at most ${pauseAfter(this.lease.grant.attempt) / 1000} s, unless it is now parked`;
   }
 
-  /** Names a failure that waiting does not cure. */
+  /** Tells the board of a failure that waiting does not cure. "check" means that the job's finished work was refused. */
   #kindOf(error: unknown): "crash" | "check" | undefined {
     if (this.journal.hasRefusedCount) return "crash"; // Every try would pay for something that no budget knows of.
     return this.lease.rejections.has(error) ? "check" : undefined;
@@ -328,7 +344,7 @@ export class Attempt {
     return park || isLast ? "it is parked" : outlook(session, answer, Boolean(retryForMs));
   }
 
-  /** Promise.all rejects while other steps still run. They are paid for, and only this lease can store them. */
+  /** A job can fail while some of its steps still run, as under Promise.all. They are paid for, and only this lease can store them. */
   async #awaitSteps(): Promise<void> {
     const { lease } = this;
     const deadline = now() + (this.options.ttlMs ?? Math.max(lease.grant.ttl_ms, RUNNING_STEPS_MS));
@@ -338,7 +354,10 @@ export class Attempt {
     while (this.#steps.running && mayStillStore()) await pause(50);
   }
 
-  /** The last report rides on the ending, so it costs no commit. `plain` is the body for a hook or an old node that refuses `body`. */
+  /**
+   * Completes, fails or releases the item. The last report goes in the same request, so it costs no commit of its own.
+   * `plain` is sent instead if a hook or an older node refuses `body`.
+   */
   async #end(route: string, body: Answer, plain?: Answer): Promise<Answer> {
     const report = this.journal.lastReport();
     try {
@@ -367,7 +386,7 @@ export class Attempt {
     this.lease.endedBy("released");
     const report = this.journal.lastReport()?.json;
     const body = { refund: true, report: report && { ...report, rising: undefined } }; // Any node must take it at the first try.
-    await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...PARTING, body }).finally(() => this.close());
+    await this.lease.session.send("POST", `claims/${this.lease.grant.lease}/release`, { ...BEST_EFFORT, body }).finally(() => this.close());
   }
 
   async close(): Promise<void> {

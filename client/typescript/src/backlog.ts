@@ -7,7 +7,7 @@ import type { Answer, Item } from "./types.js";
 const BATCH_ITEMS = 256;
 const BATCH_NEEDS = 4096;
 const BATCH_BYTES = 256 << 10;
-const KEPT_BYTES = 32 << 20; // Later rows are encoded again when they are sent, so that a long list is not in memory twice.
+const CACHED_BYTES = 32 << 20; // Later rows are encoded again when they are sent, so that a long list is not in memory twice.
 
 type Part = { rows: Answer[]; offset: number; bytes: number; needs: number };
 
@@ -32,7 +32,8 @@ export function itemJson({ delayMs, assignee, needs, after, ...same }: Partial<I
 /** Returns the bodies of the requests. The list's hash lets the board resume an interrupted run. */
 export function batches(list: Iterable<Item>): Answer[] {
   const items = ordered(list);
-  const dependents = new Map<string, number>(); // keep_done must spare an item until these have arrived.
+  // The board needs this count, or its setting keep_done could remove a done item before a later request posts its dependents.
+  const dependents = new Map<string, number>();
   for (const key of items.flatMap(prerequisites)) dependents.set(key, (dependents.get(key) ?? 0) + 1);
   const hash = createHash("sha256");
   const parts: Part[] = [];
@@ -49,7 +50,7 @@ export function batches(list: Iterable<Item>): Answer[] {
       part = { rows: [], offset, bytes: 0, needs: 0 };
       parts.push(part);
     }
-    part.rows.push(total <= KEPT_BYTES ? new Encoded(text) : row);
+    part.rows.push(total <= CACHED_BYTES ? new Encoded(text) : row);
     part.bytes += bytes;
     part.needs += needs;
   }
@@ -65,7 +66,7 @@ function ordered(items: Iterable<Item>): Item[] {
     listed.set(item.key, item);
   }
   const keys = [...listed.keys()];
-  // A pattern stands between the items that come after it and those that match it.
+  // This is a depth-first search. A pattern in `after` is a node too, whose prerequisites are the items that match it.
   const earlier = (name: string): string[] => {
     const item = listed.get(name);
     if (item || !name.includes("*")) return item ? prerequisites(item) : [];

@@ -1,3 +1,4 @@
+// The class Board, which has the package's public methods. It checks their arguments, and leaves most of the work to other modules.
 import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
@@ -60,8 +61,9 @@ function checkText(argument: unknown, example: string): void {
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;
-  /** The names of a job's posts by their idempotency keys, because a repeat must be the same request. */
+  /** For each postTo of a job whose outcome is unknown, its name from `nameCall` by its idempotency key. A repeat must send that name. */
   readonly #callsInDoubt = new Map<string | undefined, string>();
+  /** `raftboard work` has started this process as a job. */
   readonly #hasInheritedJob = Boolean(setting("LEASE") ?? setting("BATCH_ITEM"));
   #ownAgent: string | undefined;
 
@@ -116,7 +118,7 @@ export class Board {
     return listing(`board.history("${key}")`, readHistory<T>(this.#session, key, options.signal));
   }
 
-  /** Returns what others wrote, as fenced text for a prompt. In a job, the other jobs of your name count as others. */
+  /** Returns what others wrote, as quoted text for a prompt. In a job, the other jobs of your name count as others. */
   async view(patterns: string | readonly string[], options: api.ViewOptions = {}): Promise<string> {
     const pattern = [patterns].flat();
     for (const one of pattern) checkText(one, 'view("findings/**", { about: "deadlock" })');
@@ -223,7 +225,10 @@ export class Board {
     return this.#mutate(key, change, options, 1);
   }
 
-  /** A retry keeps its turn. If the call has gone ahead without one, the retry lines up again, or those in line would always beat it. */
+  /**
+   * A retry runs within the turn of its first try. If that try has gone ahead without a turn, the retry waits for one,
+   * because the callers that take turns would otherwise always beat it.
+   */
   #mutate<T>(key: string, change: Change<T>, options: MutateOptions<T>, attempts: number): Promise<api.Written & { value: T }> {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
       const { entry, version } = await this.#read<T>(key, options);
@@ -355,7 +360,9 @@ export class Board {
     return saveFiles(this.#session, ref, directory, options.signal);
   }
 
-  /** Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`. */
+  /**
+   * Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`.
+   */
   async postAll(items: Iterable<api.Item>, options: PostAllOptions = {}): Promise<api.Posted> {
     const list = [...items];
     if (list.some((item) => item?.key === undefined)) {
@@ -418,13 +425,13 @@ export class Board {
     return new Worker(this.#session, pattern, fn, options).run();
   }
 
-  /** Is `job.waitFor` for code that has no `job`, such as a program that `raftboard work` has started. */
+  /** This is `job.waitFor` for code that has no `job`, such as a program that `raftboard work` has started. */
   waitFor<T = unknown>(name: string, keys: api.WaitKeys, options?: api.WaitOptions): Promise<api.WaitResults<T>> {
     const key = keys === undefined ? JSON.stringify(name) : "key";
     return this.#waitsOfJob(`write \`await board.result(${key})\``).waitFor(name, keys, options);
   }
 
-  /** Is `job.sleep` for code that has no `job`. */
+  /** This is `job.sleep` for code that has no `job`. */
   sleep(name: string, ms: number): Promise<void> {
     return this.#waitsOfJob('use setTimeout of "node:timers/promises"').sleep(name, ms);
   }
@@ -548,6 +555,7 @@ export class Board {
     return this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"));
   }
 
+  /** Returns the lease of the job that makes this call, if that job's item is on this board. */
   async #leaseOfJob(signal?: AbortSignal): Promise<string | undefined> {
     const session = this.#session;
     const isInJob = currentAttempt.getStore() ?? setting("LEASE") ?? setting("BATCH_ITEM");
@@ -573,6 +581,7 @@ export class Board {
     return waits;
   }
 
+  /** Runs a post of a job so that it overlaps none of the job's waits. Outside a job, it simply runs the post. */
   async #betweenWaits<T>(post: () => Promise<T>): Promise<T> {
     try {
       return await (this.#waits()?.pass(post) ?? post());
@@ -582,12 +591,13 @@ export class Board {
     }
   }
 
+  /** The attempt whose job makes this call, if its item is on this board. */
   #attempt(): Attempt | undefined {
     const attempt = currentAttempt.getStore();
     return attempt && this.#isOn(attempt.lease.session.board, attempt.lease.session.incarnation) ? attempt : undefined;
   }
 
-  /** Names the item whose work a call is, here or under `raftboard work`, so that the board can end a circle of triggers. */
+  /** The headers that name the item whose job makes a call. With them, the board can stop triggers that fire each other for ever. */
   #origin(attempt = this.#attempt()): Record<string, string> {
     if (!attempt && !this.#isInherited()) return {};
     const { key = "", depth } = attempt?.lease.grant ?? { key: setting("KEY"), depth: Number(setting("DEPTH")) };

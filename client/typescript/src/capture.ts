@@ -1,5 +1,8 @@
-// Splits the result of a step into its JSON and the members that JSON lacks. Such a member is kept only if it follows from
-// the JSON, because private fields, members that are not enumerable and toJSON are the ways in which objects hide secrets.
+// Prepares the result of a step for storing. Model libraries return objects whose useful members, such as `text`, are getters,
+// which JSON leaves out. So the result is split into its JSON and a list of the other members, which getters.ts puts back.
+//
+// Such a member is stored only if its value follows from the JSON. Objects hide secrets in private fields, in members that are
+// not enumerable and behind toJSON, and those must not reach the board.
 import { isDeepStrictEqual } from "node:util";
 import { gettersOf, hasToJson, isObject, type Member, type Path, restoredMembers, spell } from "./getters.js";
 import { decode, Encoded, encode, isStream, MAX_DEPTH } from "./json.js";
@@ -7,7 +10,7 @@ import { hasHidden } from "./listing.js";
 import { secretsIn } from "./masking.js";
 import type { Answer } from "./types.js";
 
-const SHARED_TEXT_LENGTH = 64; // An answer shows its text through many getters, which all point to one copy.
+const SHARED_TEXT_LENGTH = 64; // A text of this length is stored once, however many getters return it.
 const MAX_GETTER_DEPTH = 2; // A getter such as a vector's `negated` makes new objects without end.
 const PUBLIC_IDS = ["_request_id", "_workspace_id"]; // The SDKs of OpenAI and Anthropic declare these, but do not enumerate them.
 const HIDDEN = "the object hides it from JSON";
@@ -25,6 +28,7 @@ export class Capture {
   readonly classes = new Map<Answer, Path>();
   readonly #members: Member[] = [];
   readonly #found: Found[] = [];
+  /** Where each object and each long text first occurs, so that a getter which returns it is stored as a reference. */
   readonly #places = new Map<unknown, Path>();
   readonly #publicCopies = new Map<unknown, unknown>();
   #secrets: string[] | undefined;
@@ -37,7 +41,10 @@ export class Capture {
     this.members = this.#members.length ? (decode(encode(this.#members)) as Member[]) : [];
   }
 
-  /** Returns plain data, and notes where each part is. It leaves what JSON cannot hold as it is, for `encode` to refuse. */
+  /**
+   * Returns plain data, and notes where each part is. It leaves what JSON cannot hold as it is, for `encode` to refuse.
+   * `depth` is the number of getters that lead to the value.
+   */
   #copy(value: unknown, path: Path, depth: number, parents: unknown[]): unknown {
     const same = this.#places.get(value);
     if (same && depth) {
@@ -61,8 +68,9 @@ export class Capture {
     return Object.fromEntries(Object.entries(json).map(([name, inner]) => [name, copy(inner, name)]));
   }
 
+  /** Records each member of an object that its JSON lacks: with its value, or with the reason why that is not stored. */
   #addMembers({ object, json, path, depth }: Found): void {
-    const earlier = restoredMembers(object);
+    const earlier = restoredMembers(object); // The object may be the value of an earlier step.
     const getters = gettersOf(object);
     const own = ArrayBuffer.isView(object) || hasHidden.has(object) ? [] : Object.getOwnPropertyNames(object);
     for (const name of [...own, ...getters]) {
@@ -72,9 +80,9 @@ export class Capture {
       const place = { at: [...path, name], getter: before ? before.getter : (isGetter && json === object) || undefined };
       try {
         if (before && "lost" in before) throw new Error(before.lost);
-        if (before) this.#keep(place, object[name], depth || 1);
+        if (before) this.#storeMember(place, object[name], depth || 1);
         else if (depth >= MAX_GETTER_DEPTH) throw new Error("too many getters lead to it");
-        else this.#keep(place, isGetter ? this.#readGetter(object, name) : this.#readHidden(object, json, name), depth + 1);
+        else this.#storeMember(place, isGetter ? this.#readGetter(object, name) : this.#readHidden(object, json, name), depth + 1);
       } catch (error) {
         this.#members.push({ ...place, lost: (error as Error).message.slice(0, 200).toWellFormed() });
       }
@@ -84,7 +92,8 @@ export class Capture {
     if (printsItself) this.#members.push({ at: [...path, "toString"], lost: "it is a method" });
   }
 
-  #keep(place: Pick<Member, "at" | "getter">, value: unknown, depth: number): void {
+  /** If the value cannot be stored, this undoes what it has recorded, and throws the reason. */
+  #storeMember(place: Pick<Member, "at" | "getter">, value: unknown, depth: number): void {
     if (value === undefined) return;
     const same = this.#places.get(value);
     if (same) return void this.#members.push({ ...place, same });
@@ -109,6 +118,7 @@ export class Capture {
     return secrets.filter((secret) => !stored.includes(secret));
   }
 
+  /** Returns a member that JSON leaves out and that is no getter, but only if its value is public anyway. */
   #readHidden(object: Answer, json: Answer, name: string): unknown {
     const value = object[name];
     if (value === undefined || PUBLIC_IDS.includes(name)) return value;
@@ -117,7 +127,7 @@ export class Capture {
     throw new Error(HIDDEN);
   }
 
-  /** The getter must give the same for a copy of its object that has nothing hidden. */
+  /** Returns a getter's value only if the getter gives the same on a copy of the object without hidden data. Then it reveals nothing. */
   #readGetter(object: Answer, name: string): unknown {
     const read = (receiver: unknown) => {
       try {

@@ -11,10 +11,10 @@ const OF_ONE_KEY = ["conflict", "not_found", "forbidden", "held", "no_lease", "n
 
 type Listed = { key: string; version: number };
 
-/** In Redis, * matches keys of any depth. */
+/** Warns if the pattern leaves out nested keys. A user of Redis expects * to match keys of any depth. */
 export async function warnOfKeysBelow(session: Session, pattern: string, signal?: AbortSignal): Promise<void> {
   if (pattern.endsWith("**")) return;
-  // The board refuses the question if no namespace has such keys.
+  // The board refuses this read if no namespace has such keys.
   const page = await session.send("GET", "keys", { query: { pattern: `${pattern}/**`, limit: 1 }, signal }).catch(() => undefined);
   for (const { key } of page?.keys ?? []) session.warn(`${pattern} leaves out nested keys, such as ${key}; ${pattern}/** matches them`);
 }

@@ -4,12 +4,13 @@ import net from "node:net";
 import tls from "node:tls";
 import type { OutgoingProxy } from "./proxy.js";
 
+// The direct connection and the proxy race, and the direct one starts earlier by one of these times.
 const HEAD_START_MS = 200;
 const LONG_HEAD_START_MS = 1000; // Enough for a handshake with the farthest node.
 
 type Way = "direct" | "proxy";
 
-/** An agent hands the options of a request on to its dialer. `dialing` aborts when the request gives up. */
+/** An http.Agent passes the options of a request on to its dialer. `dialing` aborts when the request gives up. */
 export type DialOptions = tls.ConnectionOptions & net.TcpNetConnectOpts & { dialing: AbortSignal; inBackground?: boolean };
 
 export const isTlsFailure = (error: NodeJS.ErrnoException) => /CERT|SSL|EPROTO|SIGNATURE/.test(error.code ?? "");
@@ -58,6 +59,7 @@ export class Dialer {
     }).finally(() => clearTimeout(timer));
   }
 
+  /** The short head start needs a verified certificate, which keeps a proxy that answers in the node's place from winning. */
   #headStartMs({ rejectUnauthorized }: DialOptions): number {
     if (this.lastWay === "proxy") return 0;
     const verifies = this.secure && rejectUnauthorized;
@@ -70,7 +72,7 @@ class Connection {
   error: Error | undefined;
   metWrongServer = false;
   discarded = false;
-  /** Each runs inside the one before it. */
+  /** The TCP socket, and then the TLS socket that runs inside it. */
   readonly #layers: net.Socket[] = [];
   #opening: Promise<boolean> | undefined;
 
@@ -106,7 +108,7 @@ class Connection {
 
   readonly #adopt = (socket: net.Socket) => {
     this.#layers.push(socket);
-    socket.on("error", () => {}); // Whoever uses the last layer hears of it.
+    socket.on("error", () => {}); // The user of the last layer gets the error too.
     if (this.options.inBackground) socket.unref();
     if (this.discarded) socket.destroy();
     return socket;

@@ -1,4 +1,5 @@
-// Finds the names that this disk cannot hold, or would take for other names, as internal/worker/diskname does.
+// Checks the names of attached files before they are downloaded. Windows forbids some names, and many disks treat names that differ
+// only in case or Unicode form as one, so that a file would replace another. The rules are those of internal/worker/diskname.
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,9 +9,10 @@ const NOT_ON_WINDOWS = /[<>:"|?*\\]|[. ]$|^(con|prn|aux|nul|com[\d¹²³]|lpt[\d
 const COMPARED_SPELLINGS = 8; // A disk that tells so many spellings of one name apart is not asked about every further pair.
 const DELAY_MS = 60_000; // Below feature level 6, the board cannot keep the item from this worker.
 
+/** Two names with the same folded form may be one name on some disk. */
 const fold = (name: string) => name.normalize("NFKD").toUpperCase().toLowerCase();
 
-/** Gives an item back for workers whose disks do not have this limit. */
+/** Gives an item back for workers with another disk. `limit` says what this disk cannot do: "names", "case" or "unicode". */
 export class NeedsOtherDisk extends RetryAfter {
   constructor(
     readonly limit: string,
@@ -46,11 +48,13 @@ async function list(directory: string): Promise<Map<string, string[]>> {
 
 /** The paths that are to be written below a directory. */
 export class NameSet {
+  /** The names that were added, by their parent's path and their folded form. */
   readonly #spellings = new Map<string, string[]>();
   readonly #listings = new Map<string, Map<string, string[]>>();
 
   constructor(private readonly directory: string) {}
 
+  /** Throws if the disk cannot hold the path beside the earlier ones and the existing files. */
   async add(name: string): Promise<void> {
     let parent = "";
     for (const segment of name.split("/")) {
@@ -77,7 +81,10 @@ export class NameSet {
     throw failure("exists", problem, "rename that, or use another directory");
   }
 
-  /** The entry that a name reaches. Unicode forms are ignored, because some disks change those themselves. */
+  /**
+   * Returns the name of the existing entry that `name` would open, or else `name`.
+   * Unicode forms are ignored, because some disks change those themselves.
+   */
   async #spelling(directory: string, name: string): Promise<string> {
     const cases = [...new Set([name, name.toUpperCase(), name.toLowerCase()])];
     if (cases.length === 1 || !cases.every((spelled) => existsSync(join(directory, spelled)))) return name;
@@ -87,6 +94,7 @@ export class NameSet {
     return alike.includes(name.normalize()) ? name : (alike[0] ?? name);
   }
 
+  /** Tries out in a temporary directory whether the disk treats the two names as one. */
   async #takesForOne(name: string, other: string): Promise<boolean> {
     await mkdir(this.directory, { recursive: true });
     const trial = await mkdtemp(join(this.directory, ".raftboard-"));

@@ -15,12 +15,12 @@ export interface Exchange {
   body?: string | Uint8Array;
   /** How long the node may be silent. */
   patienceMs: number;
-  /** For so long it may be silent anyway, if it answers other requests. */
+  /** How long a long poll may take. The node may be silent for this time too, as long as it answers the probes of the watchdog. */
   waitMs?: number;
   signal?: AbortSignal;
-  /** The wait for the answer keeps no process alive, and sends no other requests. */
+  /** The wait for the answer keeps no process alive, and sends no probes. */
   inBackground?: boolean;
-  /** Is set once the request may have reached the node. */
+  /** The endpoint sets this once the request may have reached the node. */
   sent?: boolean;
 }
 
@@ -29,17 +29,19 @@ export type Reply = { status: number; headers: http.IncomingHttpHeaders; body: B
 /** The server is not a node of this cluster, so it has done nothing. */
 export class WrongServer extends Error {}
 
+/** The node has not answered in time. */
 export class Silence extends Error {}
 
 const MAX_UNVERIFIED_BYTES = 1 << 20;
-const MAX_BLOCKED_SPELLS = 8; // A request needs fewer turns of the event loop, even on a new connection with TLS.
+/** How often the watchdog lets a timeout pass because the event loop was blocked. Even a new TLS connection needs fewer iterations. */
+const MAX_BLOCKED_SPELLS = 8;
 
 export class Endpoint {
-  /** As the cluster lists the node. */
+  /** The node's URL in the cluster's list of members, which may differ from `url`. */
   ownOrigin = "";
-  /** Of the list of members that it has sent last. */
+  /** The version of the list of members that this node has sent last. */
   membersVersion = "none";
-  /** Is set if a proxy applies to this node. */
+  /** This is set if a proxy applies to this node. */
   readonly dialer: Dialer | undefined;
   readonly #transport: typeof http | typeof https;
   /** Node.js copies the options of each request several times, and a URL would bring many more. */
@@ -48,7 +50,7 @@ export class Endpoint {
   #probe: Promise<unknown> | undefined;
   #showsCluster = false;
 
-  /** A learned URL has the `clusterId` that its server must show. */
+  /** A URL that was learned from the cluster, and not configured, has a `clusterId`. Its server gets the token only if it shows that ID. */
   constructor(
     readonly url: URL,
     private readonly access: Access,
@@ -132,19 +134,20 @@ export class Endpoint {
     const request = this.#transport.request(Object.assign({ method, path, headers }, this.#address, options, forDialer));
     const authorization = headers?.authorization;
     const waitsUntil = now() + (exchange.waitMs ?? 0);
-    let [received, over, excuses] = [0, false, MAX_BLOCKED_SPELLS];
+    let [received, over, blockedSpellsLeft] = [0, false, MAX_BLOCKED_SPELLS];
     const abort = (error: unknown) => {
       if (over) return;
       dialing?.abort();
       request.destroy(error instanceof Error ? error : undefined);
     };
     let watchedAt = now();
+    // The watchdog aborts a request to a silent node. During a long poll, it probes the node with another request instead.
     const watchdog = setInterval(async () => {
       const before = received;
       // While a job blocks the event loop, the request may not even leave this process, which is not the node's fault.
       const wasBlocked = now() - watchedAt > patienceMs * 1.5;
       watchedAt = now();
-      if (wasBlocked && excuses-- > 0) return;
+      if (wasBlocked && blockedSpellsLeft-- > 0) return;
       await new Promise(setImmediate); // After a busy spell of this process, timers run before the answer is read.
       if (over || received > before) return;
       if (!exchange.sent || now() > waitsUntil + patienceMs / 2) return abort(new Silence("it did not answer in time"));

@@ -1,3 +1,4 @@
+// The errors that calls throw, those that jobs throw to steer their items, and the tests that tell them apart.
 import type { Answer, WaitResults, WaitRow } from "./types.js";
 
 /** A call did not succeed. Test `code`, which also holds outcomes such as "conflict". `details` is the whole answer. */
@@ -43,7 +44,7 @@ export class WaitFailed extends Permanent {
 /** The names of the waits that have thrown these errors. */
 export const failedWaits = new WeakMap<object, string>();
 
-/** Names the wait whose failure is behind an error, so that a retry repeats it whatever other branches have stored. */
+/** Finds the failed wait among an error's causes. The board needs its name, so that a retry of the item repeats that wait. */
 export function failedWaitOf(error: unknown): string | undefined {
   const causes = new Set([error]);
   for (const cause of causes) {
@@ -57,7 +58,7 @@ export function failedWaitOf(error: unknown): string | undefined {
 
 const LASTING_REFUSALS_OF_CHILDREN = ["not_child", "changed_child", "used_child", "mixed_pattern"];
 
-/** Tells an error that every attempt would meet. */
+/** Whether every attempt would meet this error. */
 export const isPermanent = (error: unknown): boolean =>
   error instanceof Permanent || (error instanceof RaftboardError && LASTING_REFUSALS_OF_CHILDREN.includes(error.details.field));
 
@@ -92,12 +93,15 @@ export function failure(code: string, message: string, hint: string, more?: Answ
   return new RaftboardError({ ...more, code, message, hint });
 }
 
-/** A value that is too large or is not JSON would fail in the same way after each run. Any other error stays as it is. */
+/**
+ * Turns the refusal of a value that is too large or not JSON into Permanent, since each run would meet it.
+ * It returns other errors as they are.
+ */
 export function unstorable(what: string, cause: unknown): unknown {
   if (!hasCode(cause, "too_large", "bad_encoding")) return cause;
   const { message, hint, field } = cause.details;
-  const step = cause.code === "too_large" && field !== "proxy" ? "it is too large, so return less or raise max_value_bytes" : hint;
-  return new Permanent(`${what} cannot be stored: ${cause.code}: ${message}; ${step}, and then retry the item`, { cause });
+  const remedy = cause.code === "too_large" && field !== "proxy" ? "it is too large, so return less or raise max_value_bytes" : hint;
+  return new Permanent(`${what} cannot be stored: ${cause.code}: ${message}; ${remedy}, and then retry the item`, { cause });
 }
 
 export function hasCode(error: unknown, ...codes: string[]): error is RaftboardError {

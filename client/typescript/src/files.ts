@@ -47,7 +47,7 @@ export async function saveFiles(session: Session, ref: string, directory: string
   return paths;
 }
 
-/** Throws if something else is in the file's way. */
+/** Whether the path already holds this file. It throws if something else is in the file's way. */
 async function isSaved(directory: string, path: string, file: Attachment): Promise<boolean> {
   const look = (place: string) => lstat(place).catch(() => undefined);
   const inTheWay = (place: string) => failure("exists", `${place} exists with other content`, "remove it, or use another directory");
@@ -71,7 +71,7 @@ export function pathIn(directory: string, name: string): string {
 
 async function download(session: Session, ref: string, file: Attachment, path: string, signal?: AbortSignal): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
-  const opened = await open(path, "wx", file.executable ? 0o700 : 0o600); // Two names may be one on this file system.
+  const opened = await open(path, "wx", file.executable ? 0o700 : 0o600); // "wx" refuses a second name for the same file.
   const hash = createHash("sha256");
   try {
     for (let offset = 0; offset < file.size; offset += PIECE_BYTES) {

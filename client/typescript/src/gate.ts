@@ -1,4 +1,5 @@
-// Lets a wait begin only when the steps and posts of its job have finished, and holds back new ones from then on.
+// A job's wait may give the item back, which ends the lease that the job's steps and posts need. So those tasks pass through a gate.
+// A wait closes the gate, and begins only when the running tasks have finished. New tasks are held back until the gate opens again.
 
 type Held = { admit: () => void; reject: (reason: unknown) => void };
 
@@ -7,7 +8,7 @@ export class Gate {
   #held: Held[] | undefined;
   #onIdle: (() => void) | undefined;
 
-  /** No task is held back while others run, because one of those may await it. */
+  /** Runs the task. Even a closed gate lets it pass while other tasks run, because one of those may await it. */
   async pass<T>(task: () => Promise<T>): Promise<T> {
     const held = this.#running ? undefined : this.#held;
     if (held) await new Promise<void>((admit, reject) => held.push({ admit, reject }));
@@ -19,13 +20,13 @@ export class Gate {
     }
   }
 
-  /** Returns when nothing runs. */
+  /** Closes the gate, and returns when no task runs. */
   async close(): Promise<void> {
     this.#held ??= [];
     if (this.#running) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 
-  /** The tasks count as running at once, so that the next wait cannot overtake them. */
+  /** Admits the held tasks. They count as running at once, so that the next wait cannot overtake them. */
   open(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
@@ -33,7 +34,7 @@ export class Gate {
     for (const { admit } of held) admit();
   }
 
-  /** The tasks that are held back never begin. */
+  /** Rejects the tasks that are held back, so that they never begin. */
   turnAway(reason: unknown): void {
     for (const { reject } of this.#held?.splice(0) ?? []) reject(reason);
     this.#onIdle?.();

@@ -3,7 +3,10 @@ import type { Answer } from "./types.js";
 
 export type Path = string[];
 
-/** Adds one member to a value that was read from JSON. These records are stored, so later releases must read them. */
+/**
+ * Describes one member that JSON lacks. It has its `value`, or the path of the `same` value elsewhere, or the reason why it is `lost`.
+ * These records are stored on the board, so later releases must read them.
+ */
 export type Member = {
   at: Path;
   /** It is a getter that no toJSON has chosen to leave out. */
@@ -16,6 +19,7 @@ const restored = new WeakMap<object, Map<string, Member>>();
 export const isObject = (value: unknown): value is Answer => typeof value === "object" && value !== null;
 export const hasToJson = (value: Answer) => typeof value.toJSON === "function";
 export const restoredMembers = (object: object) => restored.get(object) ?? new Map<string, Member>();
+/** Writes a path as code, as in value.choices[0].text. */
 export const spell = (root: string, path: Path) => root + path.map((name) => (/^\d+$/.test(name) ? `[${name}]` : `.${name}`)).join("");
 
 /** The names of the getters that an object has from its class and the classes above. */
@@ -36,7 +40,8 @@ export function describeLostGetters(value: unknown, root: string): string | unde
   if (!isObject(value)) return undefined;
   const paths = new Map<Answer, string>([[value, root]]);
   for (const [object, path] of paths) {
-    if (hasToJson(object) || Symbol.toStringTag in object) continue; // The first chooses what is stored, and the second is refused.
+    // A toJSON chooses for itself what is stored, and `encode` refuses an object with a tag, such as a Map.
+    if (hasToJson(object) || Symbol.toStringTag in object) continue;
     const ofStep = [...(restored.get(object) ?? [])].flatMap(([name, member]) => (member.getter ? name : []));
     const names = [...gettersOf(object), ...ofStep];
     if (names.length) {
@@ -66,9 +71,9 @@ export function restore(value: unknown, members: Member[], onLost: (path: Path, 
       });
       continue;
     }
-    const kept = "same" in member ? follow(member.same) : member.value;
-    if (Object.hasOwn(owner, name)) owner[name] = kept;
-    else addHidden(owner, name, member, () => kept);
+    const stored = "same" in member ? follow(member.same) : member.value;
+    if (Object.hasOwn(owner, name)) owner[name] = stored;
+    else addHidden(owner, name, member, () => stored);
   }
   return value;
 }

@@ -1,4 +1,5 @@
-// Plain JavaScript gives undefined or "[object Object]" to a program that mistakes one of our objects. These work or say why not.
+// Helps a program that guesses wrongly at the shape of our objects, as with job.data for job.input. Plain JavaScript would silently
+// give it undefined or "[object Object]". The wrappers here make such a guess work, or warn and say what to write instead.
 import { inspect } from "node:util";
 import { ARRAY_METHODS, withHidden } from "./listing.js";
 import type { Session } from "./session.js";
@@ -43,7 +44,7 @@ const JOB_ADVICE = new Map<PropertyKey, string>([
   ["attach", "write the files into job.outputDir"],
 ]);
 
-/** `complain` parks the item of a strict worker, and otherwise warns. `onHandle` hears that the job reads the handle of its lease. */
+/** `complain` parks the item of a strict worker, and otherwise warns. `onHandle` is called when the job reads its lease or its grant. */
 export function guidedJob(job: Job<never>, session: Session, complain: (message: string) => void, onHandle: () => void): Job<never> {
   const get = (_: object, name: string | symbol) => {
     if (name === "lease" || name === "grant") onHandle();
@@ -78,7 +79,7 @@ export function withoutValue<T extends object>(session: Session, target: T, subj
   return withWarning(target, "value", () => session.warnSeldom(subject, advice));
 }
 
-/** The member stays undefined, so code that only probes for it goes on working. */
+/** Calls `warn` when the member is read. The member stays undefined, so code that only probes for it goes on working. */
 export function withWarning<T extends object>(target: T, name: PropertyKey, warn: () => void): T {
   const set = (value: unknown) => Object.defineProperty(target, name, { value, writable: true, enumerable: true });
   return withHidden(target, Object.defineProperty({}, name, { get: () => void warn(), set, configurable: true }));

@@ -1,4 +1,4 @@
-// A node's hints speak of routes and headers. These name the fix for a user of this package.
+// Rewrites the hints of refusals. A node's hints name HTTP routes and headers, and the new ones name the calls of this package.
 import { matcher } from "./backlog.js";
 import { hasCode, RaftboardError } from "./errors.js";
 import { isUnknownField } from "./older-nodes.js";
@@ -6,7 +6,7 @@ import type { Answer } from "./types.js";
 
 const MODE_OF_ROUTE: Answer = { append: "append", items: "leased", claims: "leased", queue: "leased", results: "leased", loops: "leased" };
 
-/** It has no function of its own, which would finish real items if somebody pasted it. */
+/** The example only names a function. A working one would complete real items if somebody pasted it. */
 export const exampleWorker = (pattern: string) => `board.work("${pattern}", yourFunction)`;
 
 const HASH_OF_URL = 'createHash("sha256").update(url).digest("hex").slice(0, 32)';
@@ -40,14 +40,14 @@ export function rethrowWithOptions(error: unknown): never {
   throw error;
 }
 
-/** Throws the error of `request` again. Who has guessed at the routes of locks is told of the method. */
+/** Throws the error of `request` again. If a route for locks has refused, the hint points to `board.lock`. */
 export function rethrowWithMethod(error: unknown, path: string): never {
   if (!/^(un)?lock/.test(path) || !hasCode(error, "bad_request", "held")) throw error;
   const method = "board.lock(paths, async () => …) waits for a lock, renews it and releases it";
   throw withHint(error, error.details.hint ? `${method}; with request, ${error.details.hint}` : method);
 }
 
-/** Shows the call for a pattern that was given as a key, and the spelling of a key such as Redis's "user:1". */
+/** Improves the hint of bad_key. It shows a valid spelling of a key such as Redis's "user:1", or the call that takes a pattern. */
 export function withValidKey(error: RaftboardError, method: string, path: string, body?: Answer): RaftboardError {
   const [route, ...segments] = path.split("/");
   const key = route === "items" ? (body?.key ?? body?.to) : segments.join("/");
@@ -73,7 +73,10 @@ export function withValidKey(error: RaftboardError, method: string, path: string
   return call ? withHint(error, `for a pattern, write \`${call}\``) : error;
 }
 
-/** Clears every obstacle to a request for an undeclared key: its namespace, and a queue's name in the place of a key or pattern. */
+/**
+ * Improves the hint of undeclared_namespace. It shows how to declare the namespace. If the caller gave a queue's bare name
+ * where a key or a pattern belongs, it also corrects the call, so that the next try does not fail for that.
+ */
 export function withDeclaration(error: RaftboardError, board: string, path: string, namespaces?: Answer[]): RaftboardError {
   const { key, add_namespace: suggested } = error.details;
   const route = path.split("/")[0] ?? "";
@@ -94,7 +97,7 @@ export function withDeclaration(error: RaftboardError, board: string, path: stri
   return withHint(error, `${declare}; ${namesQueue ? correction : `\`raftboard schema${flag}\` shows the namespaces`}`);
 }
 
-/** Covers the key's siblings too, unless that would overlap a namespace. */
+/** Suggests the pattern of a new namespace for the key. It covers the key's siblings too, unless that would overlap a namespace. */
 function freePattern(key: string, namespaces: Answer[]): string {
   const [head] = key.split("/");
   if (head === key) return key;

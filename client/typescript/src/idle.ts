@@ -1,7 +1,7 @@
 // Says why a worker gets no job.
 import type { Call, Session } from "./session.js";
 
-/** Names the held item whose lease lasts longest, among the first page. */
+/** Warns that the worker waits for items that others hold. It names the one with the longest lease on the first page of claims. */
 export async function warnOfHolder(session: Session, pattern: string, held: number, call: Call): Promise<void> {
   const { claims } = await session.send("GET", "claims", { ...call, query: { pattern } });
   const [last] = [...claims].sort((a, b) => b.expires_in_ms - a.expires_in_ms);

@@ -1,4 +1,5 @@
-// The waits of a program that `raftboard work` has started. That command renews the lease, and sees a suspension on the board.
+// board.waitFor and board.sleep in a program that `raftboard work` has started, which inherits its job through the environment.
+// That command renews the lease, and learns from the board that the item waits. So this process only has to exit.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { setting } from "./access.js";
@@ -21,7 +22,7 @@ function create(session: Session): Waits {
   const grant = { key: setting("KEY"), lease: setting("LEASE") };
   const lease = new Lease(session, grant, new AbortController().signal, true, () => 0);
   const thrown = new Set<unknown>();
-  // Only where Node.js is about to end the process with one of these errors does this take over.
+  // If nothing catches the error of a wait, a suspension exits with success, and a permanent error parks the item.
   const onUncaught = (error: Error) => {
     if (!thrown.has(error) || process.listenerCount("uncaughtException")) return;
     if (error instanceof Suspended) process.exit(0);
@@ -60,6 +61,7 @@ async function parkAndExit(lease: Lease, error: Permanent): Promise<never> {
   process.exit(1);
 }
 
+/** Says why the job must not wait now, if there is a reason. */
 async function obstacle(): Promise<string | undefined> {
   if (setting("BATCH_ITEM")) return "one item cannot leave its batch: run the worker without --batch";
   if (setting("STEP")) return `it is inside the step ${setting("STEP")}, which would run twice: wait before or after that step`;

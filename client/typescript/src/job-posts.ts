@@ -34,9 +34,10 @@ export function asChildIfAsking<Options extends AskOption & ChildOption>(options
   return { ...options, child: true };
 }
 
-/** The members of a post of children. The board needs the step to tell a post that later runs skip. */
+/** The members of a post of children. They name the enclosing step, because later runs of the job skip a post inside a stored step. */
 export const childMembers = (child?: boolean, lease?: string): Answer => (child && lease ? { child, step: enclosingStep(lease) } : {});
 
+/** The name is a hash of the item and its step, and the number of equal calls so far. A later attempt arrives at the same names. */
 export function nameCall(session: Session, lease: string, item: Answer): string {
   const isInherited = lease === setting("LEASE");
   const step = enclosingStep(lease) ?? "";
@@ -51,7 +52,7 @@ export function nameCall(session: Session, lease: string, item: Answer): string 
   return `${hash}-${count}`;
 }
 
-/** The processes of one job count together, with files in its directory. */
+/** Returns false if another process of this job has taken the name. They take names by creating files in the job's directory. */
 function reserve(session: Session, name: string): boolean {
   try {
     const input = setting("IN");

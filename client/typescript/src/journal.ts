@@ -1,9 +1,10 @@
-// The logs, progress and counts of attempts. The board takes output by its offset and counts as totals, so any report may be sent twice.
+// A Journal collects the log, the progress and the counts of one attempt, and a worker's Reporter sends them to the board as reports.
+// A report gives output with its offset and counts as totals, so sending one twice does no harm.
 import { inspect } from "node:util";
 import { isTransient } from "./errors.js";
 import { masked, secretsIn } from "./masking.js";
 import { RecentRefusal } from "./older-nodes.js";
-import { type Call, PARTING, type Session } from "./session.js";
+import { BEST_EFFORT, type Call, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
@@ -37,7 +38,7 @@ export class Journal {
     return Buffer.from(masked(text, [...this.#secrets, this.reporter.session.access.token ?? ""]));
   }
 
-  /** Masks before it cuts, or the start of a secret would stay. */
+  /** Returns a short text without secrets. It masks before it cuts, or the start of a secret would stay. */
   line(text: string): string {
     return new TextDecoder().decode(this.#masked(text).subarray(0, LINE_BYTES), { stream: true });
   }
@@ -102,7 +103,9 @@ export class Journal {
     this.#closed = true;
   }
 
-  /** Returns the report that rides on the ending. If an earlier one is answered later, the journal becomes due again. */
+  /**
+   * Returns the report to send with the attempt's ending. If the answer to an earlier report arrives later, the journal becomes due again.
+   */
   lastReport(): ReturnType<Journal["report"]> | undefined {
     this.close();
     return this.reporter.due.has(this) ? this.report() : undefined;
@@ -113,7 +116,7 @@ export class Journal {
     this.reporter.due.add(this);
   }
 
-  /** Returns the news, and a function to call when the board has them. */
+  /** Returns a report, and a function to call when the board has taken it. */
   report(): { json: Answer; delivered: () => void } {
     const [changes, additions, end] = [this.#changes, this.#additions, this.#printed];
     const json: Answer = { progress: this.#progress, ...this.#totals(), last: this.#closed };
@@ -131,7 +134,7 @@ export class Journal {
 
 /** Sends the journals of all a worker's attempts in one bounded request. */
 export class Reporter {
-  /** The journals that have news, in the order of their turns. */
+  /** The journals with unsent changes. The one that has waited longest comes first. */
   readonly due = new Set<Journal>();
   readonly risingRefusal = new RecentRefusal("risingCounts");
 
@@ -160,11 +163,11 @@ export class Reporter {
     return true;
   }
 
-  /** Waits longer for counts than for logs, because budgets rest on them. */
+  /** Sends what is left when the worker ends. In an outage it tries longer for counts than for logs, because queue budgets need them. */
   async flush(mayWait: () => boolean): Promise<void> {
     const deadline = now() + ([...this.due].some((journal) => journal.counts.size) ? LAST_COUNTS_MS : 0);
     while (this.due.size) {
-      if (await this.send({ ...PARTING, persists: () => now() < deadline && mayWait() })) continue;
+      if (await this.send({ ...BEST_EFFORT, persists: () => now() < deadline && mayWait() })) continue;
       return this.session.warn("the last logs and counts of some attempts have not reached the board, so its sums may lack them");
     }
   }

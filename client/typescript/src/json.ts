@@ -57,7 +57,7 @@ function adviceFor(value: unknown, parents: unknown[]): string {
   return "use plain objects and arrays";
 }
 
-/** A toJSON or a getter that throws would do so after each run, so `convert` fails as it does for any value that is not JSON. */
+/** Runs `convert`, and reports an error of the value's toJSON or getters as bad_encoding, because each run would meet it again. */
 export function encoding<T>(path: string, convert: () => T): T {
   try {
     return convert();
@@ -67,7 +67,7 @@ export function encoding<T>(path: string, convert: () => T): T {
   }
 }
 
-/** Most of an answer is in its strings, so a walk is much quicker than a search of its text. */
+/** Most of an answer is in its strings, so walking the parsed value is much quicker than searching its text. */
 function hasLargeNumber(parsed: unknown): boolean {
   for (const left = [parsed]; left.length; ) {
     const value = left.pop();

@@ -1,4 +1,8 @@
-// The program of the thread in keeper.ts. It is a text, because a bundler would lose a file of its own, and rewrite a function.
+// The program of the thread that renews a worker's leases while a job blocks the event loop. keeper.ts starts it.
+// It is a string, because a bundler would lose a file of its own, and rewrite a function.
+//
+// A pulse is the worker's regular sign of life. It lists the nodes, the credentials, and the loops (sessions) that hold the leases.
+// If no new pulse arrives within its silenceMs, the thread renews those loops until one does.
 export const KEEPER_THREAD = `
 const { parentPort } = require("node:worker_threads");
 const MAX_IN_FLIGHT = 32;

@@ -1,5 +1,8 @@
-// Keeps a worker's leases while a job blocks the event loop. The worker sends a pulse to a thread, which renews when the pulse stops.
-// The thread renews whole loops. That costs an item nothing, and also keeps a grant whose answer the worker has yet to read.
+// Keeps a worker's leases alive while a job blocks the event loop. The worker sends a regular message, the pulse, to a thread,
+// which takes over the renewals when the pulses stop.
+//
+// The thread renews loops, which are the worker's sessions on the board, and with them all their leases. So it needs no message for
+// each item, and also covers a claim whose answer the worker has yet to read.
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker as Thread } from "node:worker_threads";
 import { KEEPER_THREAD } from "./keeper-thread.js";
 import type { Session } from "./session.js";
@@ -19,7 +22,7 @@ function startThread(): NonNullable<typeof shared> {
 }
 
 export class Keeper {
-  /** The open loops, each with a moment before the thread last renewed it. */
+  /** The open loops, each with the time at which the thread sent its last successful renewal. */
   readonly #loops = new Map<string, number>();
   #ttlMs = Infinity;
   #port: MessagePort | undefined;
@@ -38,7 +41,7 @@ export class Keeper {
     this.#loops.delete(loop);
   }
 
-  /** Is called before each job, so a worker that gets no item starts no thread. */
+  /** Makes the pulse fast enough for a lease of this length. The first call starts the thread, so a worker without jobs needs none. */
   expect(ttlMs: number): void {
     if (ttlMs >= this.#ttlMs || this.#failed) return;
     this.#ttlMs = Math.min(ttlMs, SHORTEST_ADAPTED_TTL_MS);
@@ -80,7 +83,7 @@ export class Keeper {
     return port1;
   }
 
-  /** Does not wait for events, because after a block the timer of a lease's expiry runs before them. */
+  /** Reads the thread's messages synchronously. After a block, a lease's expiry timer runs before any message event would. */
   #receive(): void {
     while (this.#port) {
       const renewal = receiveMessageOnPort(this.#port)?.message;

@@ -1,4 +1,5 @@
 // Lets the callers of mutate in one process take turns on a key, so that they do not use up each other's retries.
+// One caller has the turn on a key, and the others wait in that key's line.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { isTransient } from "./errors.js";
 
@@ -20,7 +21,7 @@ export async function inTurn<T>(key: string, signal: AbortSignal | undefined, ta
   signal?.throwIfAborted();
   const outer = outerTurns.getStore()?.filter((turn) => !turn.over) ?? [];
   const existing = lines.get(key);
-  if (outer.some((turn) => turn.line === existing)) return task(); // Its caller has the turn.
+  if (outer.some((turn) => turn.line === existing)) return task(); // A nested call would otherwise wait for its own caller.
   const line = existing ?? openLine(key);
   if (existing) await waitIn(line, signal);
   const turn = { line, over: false };
@@ -28,7 +29,7 @@ export async function inTurn<T>(key: string, signal: AbortSignal | undefined, ta
   try {
     return await outerTurns.run([...outer, turn], task);
   } catch (error) {
-    answered = !isTransient(error); // In an outage, the timeouts of all who wait must not add up.
+    answered = !isTransient(error); // In an outage, all who wait go ahead at once, or their timeouts would add up.
     throw error;
   } finally {
     turn.over = true;

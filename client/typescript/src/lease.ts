@@ -1,8 +1,8 @@
 // One lease on an item or on paths, which is renewed until it ends.
 import { setMaxListeners } from "node:events";
 import { failure, hasCode, isLeaseLost, isTransient, type RaftboardError, StopWork } from "./errors.js";
-import { type Call, PARTING, type Session } from "./session.js";
-import { backoff, now, pause, Turns } from "./time.js";
+import { BEST_EFFORT, type Call, type Session } from "./session.js";
+import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer } from "./types.js";
 
 const MAX_IN_FLIGHT = 16; // A job may start thousands of steps at once.
@@ -10,30 +10,33 @@ const MAX_IN_FLIGHT = 16; // A job may start thousands of steps at once.
 export class Lease {
   /** Tells the job to stop. */
   readonly job = new AbortController();
-  /** Why the lease has ended. A loss by this client's clock is not one, since after an outage the board still takes a result. */
+  /** Why the lease has ended. Expiry by this client's clock does not set it, because after an outage the board still takes a result. */
   loss: RaftboardError | undefined;
-  /** A request has waited in vain for the cluster, or for room. */
+  /** A request has waited in vain for the cluster, or for room on a full board. */
   gaveUp = false;
-  /** The refusals of work that the job has finished. */
+  /** The errors with which the job's result, output files or steps were refused. */
   readonly rejections = new Set<unknown>();
   readonly #timers: { renewal?: NodeJS.Timeout; expiry?: NodeJS.Timeout; limit?: NodeJS.Timeout } = {};
-  readonly #turns = new Turns(MAX_IN_FLIGHT);
+  readonly #inFlight = new Semaphore(MAX_IN_FLIGHT);
   #renewing: AbortController | undefined;
   #expiresAt = 0;
   #over = false;
 
-  /** `keptAt` gives a moment before the last renewal by the thread that stands in for a blocked event loop. */
+  /**
+   * `draining` aborts when the worker begins to stop.
+   * `threadRenewedAt` tells when the thread of keeper.ts, which stands in for a blocked event loop, sent its last renewal.
+   */
   constructor(
     readonly session: Session,
     readonly grant: Answer,
     private readonly draining: AbortSignal,
     private readonly waitsForRoom: boolean,
-    private readonly keptAt: () => number,
+    private readonly threadRenewedAt: () => number,
   ) {
     setMaxListeners(0, this.job.signal);
   }
 
-  /** `askedAt` is a moment before the board began to count. */
+  /** Starts the renewals. `askedAt` is when the claim was sent, and the lease cannot have begun before that. */
   async start(askedAt: number): Promise<void> {
     const { time_limit_in_ms: limitMs = Infinity, ttl_ms: ttlMs } = this.grant;
     this.#schedule("limit", now() + limitMs, () => this.endedBy("time_limit"));
@@ -57,8 +60,8 @@ export class Lease {
 
   #expire(): void {
     const { key, ttl_ms: ttlMs } = this.grant;
-    const keptUntil = this.keptAt() + ttlMs;
-    if (now() < keptUntil) this.#schedule("expiry", keptUntil, () => this.#expire());
+    const validUntil = this.threadRenewedAt() + ttlMs;
+    if (now() < validUntil) this.#schedule("expiry", validUntil, () => this.#expire());
     else this.job.abort(failure("lease_expired", `no node renewed the lease of ${key} for ${ttlMs} ms`, "stop the work"));
   }
 
@@ -96,13 +99,13 @@ export class Lease {
   }
 
   get sending(): boolean {
-    return this.#turns.free < MAX_IN_FLIGHT;
+    return this.#inFlight.free < MAX_IN_FLIGHT;
   }
 
   lose(error: RaftboardError): void {
     this.loss ??= error;
     this.stop();
-    // A model that has ended the item with a tool may still say its last words.
+    // A model that has ended the item with a tool may still finish its answer.
     const endedByModel = !this.grant.lock && ["completed", "failed", "released"].includes(this.cause);
     if (!endedByModel) this.job.abort(error);
   }
@@ -113,23 +116,26 @@ export class Lease {
     this.#renewing?.abort();
   }
 
-  /** Outlasts an outage and a full board, because giving up would throw paid work away. A worker that drains waits only so long. */
+  /**
+   * Calls a route of this claim. It outlasts an outage and a full board, because giving up would throw paid work away.
+   * A worker that is stopping tries only for the length of the lease.
+   */
   send(method: string, route: string, call: Call): Promise<Answer> {
-    return this.#turns.take(() => this.#insist(method, `claims/${this.grant.lease}/${route}`, call, now()));
+    return this.#inFlight.take(() => this.#sendPersistently(method, `claims/${this.grant.lease}/${route}`, call, now()));
   }
 
   /** Sends a piece of the job's output, and outlasts an outage of the attachment store too. */
   async upload(call: Call): Promise<Answer> {
     if (this.loss) throw this.loss;
-    return this.#insist("POST", "uploads", call, now());
+    return this.#sendPersistently("POST", "uploads", call, now());
   }
 
-  async #insist(method: string, path: string, call: Call, began: number): Promise<Answer> {
+  async #sendPersistently(method: string, path: string, call: Call, began: number): Promise<Answer> {
     const hasTime = () => !this.draining.aborted || now() < began + this.grant.ttl_ms;
     const persists = () => !this.loss && !this.gaveUp && hasTime();
     for (let failures = 0; ; failures++) {
       try {
-        return await this.session.send(method, path, this.gaveUp ? { ...PARTING, ...call } : { persists, ...call });
+        return await this.session.send(method, path, this.gaveUp ? { ...BEST_EFFORT, ...call } : { persists, ...call });
       } catch (error) {
         if (isLeaseLost(error) && error !== this.job.signal.reason) this.lose(error);
         this.gaveUp ||= !persists();

@@ -1,4 +1,5 @@
-// A worker that handles SIGTERM takes away the signal's usual effect, so a process with other work to do lives on without its worker.
+// Warns when a process still runs after a signal has stopped its workers. A worker's handler keeps SIGTERM from ending the process,
+// so an open server or timer keeps it alive.
 const LINGER_MS = 3000;
 
 let workers = 0;

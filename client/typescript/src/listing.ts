@@ -1,4 +1,4 @@
-// Lets a caller take rows with `for await`, or all at once with `await`.
+// Lets a caller take rows with `for await`, or all at once with `await`. Other modules share its helpers for hidden members.
 import { inspect } from "node:util";
 import type { Listing } from "./types.js";
 
@@ -16,7 +16,7 @@ export function withHidden<T extends object, More extends object>(target: T, mem
   return target as T & More;
 }
 
-/** Makes these methods throw the advice, unless the target has them. */
+/** Adds hidden methods of these names, which throw the advice. A method that the target already has stays. */
 export function refusing<T extends object>(target: T, names: readonly PropertyKey[], advice: string): T {
   const refuse = () => {
     throw new TypeError(advice);
@@ -37,7 +37,7 @@ export function awaitable<T extends object, Value>(target: T, start: () => Promi
   return withHidden(target, Object.fromEntries(methods));
 }
 
-/** `call` is how the caller has asked for the rows. */
+/** `call` is the user's call as code, for the advice to a program that takes the listing for an array. */
 export function listing<T>(call: string, rows: AsyncGenerator<T>): Listing<T> {
   const advice = `the rows have yet to arrive: write \`const rows = await ${call}\`, or \`for await (const row of ${call})\``;
   withHidden(rows, { [inspect.custom]: () => `[${advice}]` });

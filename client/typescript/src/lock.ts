@@ -4,18 +4,21 @@ import { posix, sep } from "node:path";
 import { failure, hasCode, isLeaseLost, type RaftboardError } from "./errors.js";
 import { Keeper } from "./keeper.js";
 import { Lease } from "./lease.js";
-import { PARTING, randomName, type Session } from "./session.js";
+import { BEST_EFFORT, randomName, type Session } from "./session.js";
 import { backoff, now, pause } from "./time.js";
 import type { Answer, LockOptions } from "./types.js";
 
 const DEFAULT_TTL_MS = 60_000;
 const LONGEST_WAIT_MS = 600_000;
-/** The board cannot see a deadlock between two calls inside one outer lock. */
+/** A nested lock waits only this long by default, because the board cannot see a deadlock between two calls inside one outer lock. */
 const NESTED_WAIT_MS = 60_000;
 const QUIET_MS = 1000;
 const ALL_AT_ONCE = "lock all the paths in one call, as in board.lock([a, b], …)";
 
-/** Nested locks share a loop, so that the board sees a deadlock, and lets them pass those who wait for the outer lock. */
+/**
+ * A loop is the session on the board that holds a lock. Nested locks share one, so that the board can see a deadlock,
+ * and lets an inner lock pass the callers that wait for the outer lock.
+ */
 type Loop = { id?: string; users: number };
 
 /** The locks of this process that are held, or have been asked of a board. */
@@ -35,6 +38,7 @@ export class Lock {
   readonly #stop = new AbortController();
   readonly #waiters = new Set<() => void>();
   #held = false;
+  /** Says who has the paths, for warnings and the timeout's message. */
   #obstacle: string | undefined;
 
   constructor(
@@ -60,7 +64,7 @@ export class Lock {
     if (own) throw failure("held", `${this.#name} is nested in ${own.#name}, so it would wait for ever`, ALL_AT_ONCE);
     const stop = () => this.#stop.abort(signal?.reason);
     signal?.addEventListener("abort", stop);
-    const reminder = setInterval(() => this.#sayForWhom(), QUIET_MS);
+    const reminder = setInterval(() => this.#warnOfWait(), QUIET_MS);
     this.#loop.users++;
     try {
       for (let rival = this.#rival(); rival; rival = this.#rival()) await this.#awaitEndOf(rival);
@@ -83,7 +87,10 @@ export class Lock {
     return this.#board === other.#board && this.#normalized.some(touches);
   }
 
-  /** The board does not keep the locks of one loop apart. Equal calls line up here too, because a board allows only so many waits. */
+  /**
+   * Finds a lock of this process that must end before this one asks the board. The board does not make the locks of one loop
+   * exclude each other. Calls for the same paths also wait here, because a board limits the number of waiting requests.
+   */
   #rival(): Lock | undefined {
     if (this.#outer.length) return [...active].find((lock) => lock.#loop === this.#loop && this.#overlaps(lock));
     return [...active].find((lock) => lock.#name === this.#name && this.#overlaps(lock));
@@ -107,7 +114,7 @@ export class Lock {
     signal.throwIfAborted();
   }
 
-  #sayForWhom(): void {
+  #warnOfWait(): void {
     if (this.#obstacle) this.session.warnSeldom(this.#name, `waiting for ${this.#name}: ${this.#obstacle}`);
   }
 
@@ -121,7 +128,7 @@ export class Lock {
     const { signal } = this.#stop;
     this.#obstacle = undefined;
     for (let waitMs = 0; ; waitMs = Math.ceil(Math.max(Math.min(this.#deadline - now(), LONGEST_WAIT_MS), 0))) {
-      const call = { signal, persists: waitMs ? () => now() < this.#deadline : undefined }; // Who waits, waits through an outage too.
+      const call = { signal, persists: waitMs ? () => now() < this.#deadline : undefined }; // A wait also outlasts an outage.
       this.#loop.id ??= (
         await this.session.send("POST", "loops", { body: { nonce: `lock-${randomName()}`, label: "lock" }, ...call })
       ).loop;
@@ -193,7 +200,7 @@ export class Lock {
     const { id: loop } = this.#loop;
     const isLast = --this.#loop.users === 0;
     if (!loop) return;
-    const call = this.#stop.signal.aborted ? PARTING : {};
+    const call = this.#stop.signal.aborted ? BEST_EFFORT : {};
     if (isLast) await this.session.send("DELETE", `loops/${loop}`, call);
     else if (active.has(this)) {
       await this.session.send("POST", "locks/release", { ...call, body: { loop, paths: this.paths } }).catch((error) => {

@@ -40,7 +40,7 @@ function jsonStrings(text: string): string[] {
   });
 }
 
-/** Finds all secrets first, because replacing one would hide another that overlaps it. Colors could split one, so they go. */
+/** Finds all secrets first, because replacing one would hide another that overlaps it. It removes color codes, which could split one. */
 export function masked(colored: string, secrets: readonly string[]): string {
   const text = stripVTControlCharacters(colored).replaceAll("\0", "");
   const spans: [number, number][] = [];

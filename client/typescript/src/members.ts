@@ -1,4 +1,4 @@
-// Follows the cluster while its nodes are replaced.
+// The list of nodes that a client calls. It learns the URLs of new nodes from the cluster, so that it outlasts the replacement of all.
 import { setTimeout } from "node:timers/promises";
 import { type Access, isLoopback } from "./access.js";
 import { Endpoint } from "./endpoint.js";
@@ -6,7 +6,7 @@ import { NodeFiles } from "./nodefiles.js";
 import { proxyFor } from "./proxy.js";
 import { backoff, now } from "./time.js";
 
-/** A program that ends sooner opens no connection for the watch. */
+/** The watch is a long poll for changes of the members. It begins this late, so that a short program opens no connection for it. */
 const WATCH_AFTER_MS = 500;
 const WATCH_MS = 25_000;
 const CONNECT_MS = 3000;
@@ -26,11 +26,12 @@ const idle = (ms: number) => setTimeout(ms, undefined, { ref: false });
  * machine cannot reach costs a call no time.
  */
 export class Members {
-  /** The first is in use. */
+  /** Calls go to the first one. */
   readonly endpoints: Endpoint[];
   readonly #files: NodeFiles;
-  /** As the first node has told it. */
+  /** The cluster's ID, from the first node that has announced the members. */
   #clusterId = "";
+  /** The log index of the newest list, so that a node which lags cannot bring an older one back. */
   #applied = 0;
   #announced: string[] = [];
   #checks: Promise<unknown> | undefined;
@@ -89,6 +90,7 @@ export class Members {
     });
   }
 
+  /** Sends later calls to the next node. */
   moveOn(failed: Endpoint): void {
     if (this.endpoints[0] !== failed) return;
     failed.closeIdle();
@@ -96,7 +98,7 @@ export class Members {
     void this.checkSpares();
   }
 
-  /** Ends when each spare has answered or failed. */
+  /** Adds the spares that answer to `endpoints`. It returns when each has answered or failed. */
   async checkSpares(): Promise<void> {
     if (!this.#checks && now() >= this.#nextCheckAt) {
       this.#nextCheckAt = now() + RECHECK_MS;
@@ -167,7 +169,10 @@ export class Members {
   }
 }
 
-/** Leaves out the URLs that would be less safe than the configured ones, or mean something else on this machine. */
+/**
+ * Leaves out the URLs that would be less safe than the configured ones, or mean something else here, as a remote node's loopback address
+ * does.
+ */
 function usableOrigins(access: Access, texts: string[], fromAfar: boolean): string[] {
   const protocol = access.urls.some((url) => url.protocol === "https:") ? "https:" : "http:";
   const isUsable = (url: URL) => {

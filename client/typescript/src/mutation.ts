@@ -6,7 +6,7 @@ import type { Session } from "./session.js";
 
 export type Change<T> = (value: T | undefined) => T | Promise<T>;
 
-/** Unlike encode, it takes every value that the board may hold, such as 1e999. */
+/** A text that shows whether a value has changed. Unlike encode, this takes every value that the board may hold, such as 1e999. */
 const fingerprint = (value: unknown) => JSON.stringify(value, (_name, part) => (typeof part === "bigint" ? String(part) : part));
 
 export async function applyChange<T>(session: Session, key: string, change: Change<T>, old: T | undefined): Promise<T> {
@@ -43,7 +43,7 @@ function checkChangeInPlace(key: string, before: string, after: string, returned
   const characters = (text: string) => [...text].sort().join("");
   if (characters(after) === characters(before)) return; // It has at most sorted the value, as in (list) => list.sort()[0].
   const isNewText = typeof returned === "string" && !(before + after).includes(JSON.stringify(returned));
-  if (isNewText) return; // Unlike the result of an assignment or of pop, it was made on purpose.
+  if (isNewText) return; // A new string cannot be the accidental result of an assignment or of pop.
   const message = `the function for ${key} changed the value in place and returned a ${typeof returned}`;
   const hint = "return the whole value, as in (list) => { list.push(item); return list; }";
   throw failure("bad_encoding", `${message}, so nothing was written`, hint);

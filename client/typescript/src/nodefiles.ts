@@ -1,4 +1,5 @@
-// Files on this machine that know the cluster's nodes better than a client's settings do.
+// Reads and writes the local files that may list newer nodes than a client's settings: the one that `raftboard work` keeps for
+// its jobs, the saved login's profile.json, and learned-urls.json beside that.
 import { randomUUID } from "node:crypto";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -59,7 +60,7 @@ export class NodeFiles {
   }
 }
 
-/** Windows refuses while another process reads the file, and all workers of a machine learn of a node together. */
+/** Retries, because Windows refuses a rename while another process reads the file, and all local workers learn of a node at once. */
 function replace(draft: string, file: string, pausesMs = [10, 40, 150]): void {
   try {
     renameSync(draft, file);

@@ -114,12 +114,12 @@ const ADVICE: [calls: RegExp, stems: string[], advice: string][] = [
   [/./, ["text"], "leave it out, because a string is stored and read as it is"],
 ];
 
-/** The spellings of HTTP, Python and the command line differ only in case, separators and the unit. */
+/** Drops the case, separators and the unit, in which alone an option's names in HTTP, Python and the command line differ. */
 const stem = (name: string) => name.toLowerCase().replace(/[-_]|ms$/g, "");
 
 const adviceFor = (call: string, name: string) => ADVICE.find(([calls, stems]) => calls.test(call) && stems.includes(stem(name)))?.[2];
 
-/** For a call where an option such as dryRun or timeout must not be ignored. Released calls only warn. */
+/** Throws, for a call that must not ignore an option such as dryRun or timeout. Calls of earlier releases only warn, to stay compatible. */
 export function refuseUnknownOptions(call: keyof typeof OPTIONS, options: unknown): void {
   const problems: string[] = [];
   checkOptions({ warnSeldom: (_subject, message) => void problems.push(message) }, call, options, "");

@@ -1,4 +1,5 @@
-// The methods of ioredis, BullMQ, etcd3 and our Python package throw an error that shows the call to make here.
+// Users guess method names from ioredis, BullMQ, etcd3 and our Python package. Board gets a hidden method for each such name,
+// which throws an error that shows the right call.
 
 import { exampleWorker } from "./hints.js";
 import { withHidden } from "./listing.js";
@@ -16,6 +17,7 @@ const count =
     write(`await board.mutate("${key}", (n) => n ${sign} ${typeof by === "number" ? by : 1}, { default: 0 })`);
 const items = (queue: string) => (queue.includes("*") ? queue : `${queue}/*`);
 
+/** Each key lists guessed names, with spaces between them. Its function gets the first two arguments of the guessed call. */
 const ADVICE: Record<string, Advice> = {
   "incr incrby incrBy increment": count("+"),
   "decr decrby decrBy decrement": count("-"),
@@ -57,7 +59,7 @@ const ADVICE: Record<string, Advice> = {
   delete_all: (pattern) => write(`await board.deleteAll("${pattern}")`),
 };
 
-/** What follows a request of ROUTE_WORDS. */
+/** More advice, which follows the request that ROUTE_WORDS shows for these names. */
 const SEQUELS: Record<string, string> = {
   send: '; the recipient reads it with board.request("GET", "inbox")',
   writeFile: '; board.request("GET", "files" + path) reads it',
@@ -91,7 +93,7 @@ export function refuseOtherWords(prototype: object): void {
     add(`${names} ${snakeCase(names)}`, (...given) => write(code(...given)) + (SEQUELS[names.split(" ")[0] ?? ""] ?? ""));
 }
 
-/** A name that no table knows stays undefined, so that a check for a feature still works. */
+/** Warns when a program reads a member that no table knows. The member stays undefined, so that a check for a feature still works. */
 export function warnOfUnknownWords(prototype: object, warn: (board: object, subject: string, message: string) => void): void {
   const get = (base: object, name: string | symbol, board: object) => {
     const isGuess = typeof name === "string" && !(name in base) && !PROBED.test(name);

@@ -10,7 +10,7 @@ const ALWAYS_DIRECT = "localhost,127.0.0.0/8,::1,0.0.0.0,::";
 const withoutBrackets = (host: string) => host.replace(/^\[|\]$/g, "");
 const family = (address: string) => (isIP(address) === 6 ? "ipv6" : "ipv4");
 
-/** The proxy's own words are left out, because they may repeat the credentials. */
+/** The proxy has refused a tunnel. Its own words are left out, because they may repeat the credentials. */
 class Refusal extends Error {
   constructor(readonly status: number) {
     super(`it answered ${status} ${http.STATUS_CODES[status] ?? ""}`.trim());
@@ -59,14 +59,14 @@ export class OutgoingProxy {
     });
   }
 
-  /** An attempt without an error has got no answer. */
+  /** Says why both ways to the node have failed. A missing error means that this way got no answer. */
   explain(direct?: NodeJS.ErrnoException, tunnel?: NodeJS.ErrnoException): string {
     const brief = (error?: NodeJS.ErrnoException) => error?.code ?? error?.message ?? "no answer";
     const name = `the proxy ${this.#url ? `${this.#url.host} ` : ""}of ${this.variable}`;
-    return `${name} failed (${brief(tunnel)}), and so did a direct connection (${brief(direct)}): ${this.#nextStep(tunnel)}`;
+    return `${name} failed (${brief(tunnel)}), and so did a direct connection (${brief(direct)}): ${this.#remedy(tunnel)}`;
   }
 
-  #nextStep(error?: NodeJS.ErrnoException): string {
+  #remedy(error?: NodeJS.ErrnoException): string {
     const { variable, target } = this;
     const protocol = this.#url?.protocol ?? "http:";
     if (/CERT|SIGNATURE/.test(error?.code ?? "")) {

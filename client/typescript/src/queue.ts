@@ -6,7 +6,11 @@ import type { Call, Session } from "./session.js";
 import { now, pause } from "./time.js";
 import type { Answer } from "./types.js";
 
-/** Adds `left`, the number of items that can still end by themselves. `feeders` is as in GET /queue. */
+/**
+ * Returns the answer of GET /queue, and adds `left`, the number of items that can still end without a person's help.
+ * Feeders are items elsewhere for which a trigger will post into this queue. A wait passes 0 for `feeders` at first,
+ * and then `posted_before` of the last answer, so that it awaits only those that existed when it began.
+ */
 export async function countQueue(session: Session, pattern: string, feeders: number, call: Call): Promise<Answer> {
   const queue = await session.send("GET", "queue", { ...call, query: { pattern, feeders } }).catch((error) => {
     if (!lacks("feeders", error)) throw error;
@@ -17,7 +21,7 @@ export async function countQueue(session: Session, pattern: string, feeders: num
   return { ...queue, left: ready + delayed + blocked + held - queue.stuck };
 }
 
-/** A sum over some of the results looks like one over all. */
+/** Warns if some items are not done, because the caller could take a part of the results for all of them. */
 async function warnOfUnfinished(session: Session, pattern: string, call: Call): Promise<void> {
   // The read of the results reports an outage or a refusal.
   const queue = await session.send("GET", "queue", { ...call, query: { pattern } }).catch(() => undefined);

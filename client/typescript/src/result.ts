@@ -14,9 +14,9 @@ export function deadlineAfter(timeoutMs = Infinity): number {
   throw new RangeError("timeoutMs must be a number of milliseconds, 0 or more");
 }
 
-/** The revision of the post tells the item from a later one under the same key. */
+/** `rev` is the revision of the post, if it is known. With it, the board can tell the item from a later one under the same key. */
 export async function awaitResult<T>(session: Session, { key, rev }: Answer, deadline: number, call: Call): Promise<T> {
-  const toldOf = new Set(["running"]);
+  const toldOf = new Set(["running"]); // The reasons for waiting that need no further warning.
   const persists = () => now() < deadline;
   const pattern = key.replace(/\/[^/]*$/, "/*");
   let since = rev || undefined;

@@ -1,5 +1,5 @@
-// Checks a worker's retryForMs, and says what waits and until when. The board runs the retries.
-import { PARTING, type Session } from "./session.js";
+// The board runs a worker's retries. This checks the option retryForMs, and tells the user which items wait and until when.
+import { BEST_EFFORT, type Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer, WorkOptions } from "./types.js";
 
@@ -19,6 +19,7 @@ export function checkRetryFor({ retryForMs = 0, maxAttempts, rideOutMs, retryAft
   if (retryAfterMs !== undefined) throw new RangeError("under retryForMs the board chooses the pauses: leave out retryAfterMs");
 }
 
+/** Warns of each namespace whose max_attempts would park an item before retryForMs has passed. */
 export function warnOfHardLimits(session: Session, retryForMs: number, namespaces: Answer[]): void {
   for (const { pattern, max_attempts: limit = 0 } of namespaces) {
     let pausedMs = 0;
@@ -38,8 +39,9 @@ export function outlook(session: Session, { key, retry_after_ms: pauseMs = 0 }: 
   return `it is tried again ${when}; to end the wait, run ${command(session, `retry ${key} --status delayed`)}`;
 }
 
+/** In a ride-out, the board holds back the last attempts of items while all workers fail, so that an outage parks none. */
 export async function warnOfRideOut(session: Session, pattern: string): Promise<void> {
-  const { retry_waits: waits = [] } = await session.send("GET", "workers", { ...PARTING, query: { pattern } });
+  const { retry_waits: waits = [] } = await session.send("GET", "workers", { ...BEST_EFFORT, query: { pattern } });
   for (const wait of waits.filter((wait: Answer) => wait.rides_out)) {
     const what = `the ride-out holds back ${wait.pattern} (${wait.items} in all)`;
     session.warn(`${what}, and ends ${after(Math.ceil(wait.ends_in_ms / 1000) * 1000)}; to end it now, start a worker with rideOutMs: 0`);
@@ -48,11 +50,11 @@ export async function warnOfRideOut(session: Session, pattern: string): Promise<
 
 const SLOT_WARNINGS_PER_MINUTE = 3; // In an outage every slot pauses.
 
-/** Decides which pauses of a worker's slots get a warning: the first of each slot since its last success. */
+/** The board pauses a slot, which runs one job at a time, if its jobs keep failing. Only the first pause after a success gets a warning. */
 export class PausedSlots {
   readonly #paused = new Set<number>();
   #minuteEnds = now();
-  #inMinute = 0; // So many slots have begun to pause.
+  #inMinute = 0; // The number of slots that have begun to pause in this minute.
 
   notePause(session: Session, slot: number, message: string): void {
     if (this.#paused.has(slot)) return;

@@ -1,6 +1,7 @@
-// The commands and Python methods that this package lacks, each with the request that does the same.
+// The commands and Python methods for which this package has no method. If a program calls one on a Board, other-words.ts throws
+// an error that shows the equivalent call of `board.request`. The functions here only write that code, and send nothing.
 
-/** `first` is the caller's first argument if that is a text, and otherwise empty. */
+/** Writes the code to suggest. `first` is the caller's first argument if that is a text, and otherwise empty. */
 type Code = (first: string, second: unknown) => string;
 
 const text = (given: unknown, example: string) => JSON.stringify(typeof given === "string" && given ? given : example);
@@ -22,6 +23,7 @@ const sharedPath = (path: string) => `/shared_memory/${path.replace(/^\/?(shared
 const BULLMQ_STATES = ["wait", "waiting", "active", "completed", "failed", "delayed", "paused"];
 const AS_AGENT = 'headers: { "Raftboard-Agent": "my-session" }';
 
+/** Each key lists guessed names, with spaces between them. */
 export const ROUTE_WORDS: Record<string, Code> = {
   "counts count llen size stats": counts,
   getJobCounts: (name) => counts(BULLMQ_STATES.includes(name) ? "" : name),

@@ -1,4 +1,4 @@
-// Failover, and retries that apply a write once.
+// Sends a client's requests. It fails over between nodes, and retries a write under one idempotency key, so that it is applied once.
 import { randomBytes } from "node:crypto";
 import { Access, setting } from "./access.js";
 import { type Endpoint, type Exchange, type Reply, Silence, WrongServer } from "./endpoint.js";
@@ -6,7 +6,7 @@ import { failure, hasCode, RaftboardError } from "./errors.js";
 import { withDeclaration, withValidKey } from "./hints.js";
 import { decode, encode } from "./json.js";
 import { Members } from "./members.js";
-import { backoff, now, pause, Turns } from "./time.js";
+import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer, ConnectOptions, RequestOptions } from "./types.js";
 import { systemUser } from "./user-name.js";
 
@@ -22,7 +22,7 @@ export interface Call extends RequestOptions {
   /** How long the node may hold the request. */
   waitMs?: number;
   timeoutMs?: number;
-  /** Shortens the first try, and lets the call pass those that wait for their turn. A burst must not cost a lease. */
+  /** Limits the first try to this time, and exempts the call from MAX_IN_FLIGHT, so that a burst of other calls cannot cost a lease. */
   urgentMs?: number;
   /** The call outlasts its timeout for as long as this is true. */
   persists?: () => boolean;
@@ -40,8 +40,8 @@ interface Lane {
   unanswered?: boolean;
 }
 
-/** For a clean-up, which must not hold up a worker that stops. */
-export const PARTING: Call = { timeoutMs: 3000, persists: () => false };
+/** For a clean-up or an extra read, which gives up soon, so that it cannot hold up a worker that stops. */
+export const BEST_EFFORT: Call = { timeoutMs: 3000, persists: () => false };
 
 export const randomName = () => randomBytes(12).toString("hex");
 
@@ -57,12 +57,14 @@ export class Session {
   readonly #name: string | undefined;
   readonly #members: Members;
   readonly #lanes: Lane[] = [];
-  readonly #turns = new Turns(MAX_IN_FLIGHT);
+  readonly #inFlight = new Semaphore(MAX_IN_FLIGHT);
   readonly #warnedAt = new Map<string, number>();
   readonly #startingWatches = new Set<Promise<unknown>>();
   #answeredAt = 0;
-  #crowded = false;
-  #wentBack: Error | undefined;
+  /** The board holds many idempotency keys, and has asked its clients to free their lanes when they close. */
+  #mustFreeLanes = false;
+  /** The board's revision has gone back. Every later call throws this. */
+  #lostWrites: Error | undefined;
 
   constructor(options: ConnectOptions) {
     this.access = new Access(options);
@@ -111,7 +113,7 @@ export class Session {
 
   /** Returns the answer to a success, and throws any other. The path is relative to the board unless it starts with a slash. */
   async send(method: string, path: string, call: Call = {}): Promise<Answer> {
-    if (this.#wentBack) throw this.#wentBack;
+    if (this.#lostWrites) throw this.#lostWrites;
     const body = call.body === undefined || call.body instanceof Uint8Array ? call.body : Buffer.from(encode(call.body, "body"));
     if (body && body.length > MAX_BODY_BYTES) {
       throw failure("too_large", `the request has ${body.length} bytes, and the limit is ${MAX_BODY_BYTES}`, "send less at once");
@@ -124,7 +126,7 @@ export class Session {
       let lane = needsKey ? (this.#lanes.pop() ?? { name: `lane:${randomName()}:`, counter: 0 }) : undefined;
       const idempotencyKey = lane ? lane.name + (++lane.counter).toString(16).padStart(12, "0") : call.idempotencyKey;
       try {
-        // The wait for a turn counts only while the cluster answers nobody.
+        // The wait for a place in #inFlight counts against the timeout only since the cluster last answered any call.
         return await this.#tryNodes(method, path, { ...call, idempotencyKey, body }, Math.max(began, this.#answeredAt), lane);
       } catch (error) {
         // The caller may repeat this key, so it must stay the newest of its lane.
@@ -136,15 +138,19 @@ export class Session {
       }
     };
     try {
-      return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#turns.take(run));
+      return await (call.waitMs || call.urgentMs || call.persists ? run() : this.#inFlight.take(run));
     } catch (error) {
       if (hasCode(error, "bad_key")) throw withValidKey(error, method, path, call.body as Answer);
       if (!hasCode(error, "undeclared_namespace") || !error.details.key || path.startsWith("/")) throw error;
-      const schema = await this.send("GET", "schema", { ...PARTING, signal: call.signal }).catch(() => undefined);
+      const schema = await this.send("GET", "schema", { ...BEST_EFFORT, signal: call.signal }).catch(() => undefined);
       throw withDeclaration(error, this.board, path, schema?.namespaces);
     }
   }
 
+  /**
+   * Tries the nodes in turn until one gives a final answer or the time is up. Each silent try doubles the patience of the next.
+   * A write is in doubt once a try may have reached a node and got no clear answer.
+   */
   async #tryNodes(method: string, path: string, call: Call & { body?: Uint8Array }, began: number, lane?: Lane): Promise<Answer> {
     const { body, signal, timeoutMs = this.timeoutMs } = call;
     const [endpoints, onBoard, target] = [this.#members.endpoints, !path.startsWith("/"), this.#target(path, call)];
@@ -157,7 +163,7 @@ export class Session {
       const [endpoint, sentAt, seenRev, token] = [endpoints[0] as Endpoint, now(), this.rev, this.access.token];
       const leftMs = call.persists?.() ? Infinity : began + waited + timeoutMs - sentAt;
       const patienceMs = Math.max(Math.min(firstTryMs * 2 ** Math.min(silences, 4), leftMs), Math.min(firstTryMs, 500));
-      // Only an answer that arrives before this try ends can show that nothing was done.
+      // The node must give up waiting for a leader before this try ends. Only its answer can show that nothing was done.
       const headers = this.#headers(call, onBoard, waitMs + patienceMs * 0.6);
       headers["raftboard-known-members"] = endpoint.membersVersion;
       const exchange: Exchange = { method, target, headers, body, patienceMs, waitMs, signal };
@@ -167,12 +173,12 @@ export class Session {
         const answer = parse(reply, call);
         this.#members.note(endpoint, reply.headers["raftboard-members"] as string | undefined);
         if (reply.status < 500) this.#answeredAt = now();
-        if (onBoard && this.#note(reply, call) < seenRev) await this.#checkRev(seenRev);
+        if (onBoard && this.#noteHeaders(reply, call) < seenRev) await this.#checkRev(seenRev);
         if (reply.status < 300) return answer;
         cause = new RaftboardError(answer);
       } catch (error) {
         signal?.throwIfAborted();
-        if (error === this.#wentBack) throw error;
+        if (error === this.#lostWrites) throw error;
         cause = error as Error;
       }
       causes.set(endpoint, cause);
@@ -186,8 +192,8 @@ export class Session {
       if (token !== this.access.token) continue;
 
       const limited = refusal?.status === 429;
-      const passes = !refusal || limited || ["unavailable", "read_timeout", "slow_reader"].includes(refusal.code);
-      if (!passes && !(refusal.code === "store_unavailable" && tries < endpoints.length)) {
+      const isTemporary = !refusal || limited || ["unavailable", "read_timeout", "slow_reader"].includes(refusal.code);
+      if (!isTemporary && !(refusal.code === "store_unavailable" && tries < endpoints.length)) {
         // A node gives these answers without looking up the idempotency key.
         if (inDoubt && ["unauthenticated", "reset", "internal"].includes(refusal.code)) throw this.#unavailable(causes, inDoubt, call);
         if (refusal.code !== "unauthenticated" || !this.access.origin) throw cause;
@@ -244,10 +250,10 @@ export class Session {
     return headers;
   }
 
-  /** Returns the revision at which the answer shows the board to be now, or Infinity if it does not show that. */
-  #note({ headers }: Reply, call: Call): number {
+  /** Returns the board's present revision, or Infinity if the answer may rightly show an older one, as a replayed answer does. */
+  #noteHeaders({ headers }: Reply, call: Call): number {
     this.incarnation ??= headers["raftboard-incarnation"] as string | undefined;
-    this.#crowded ||= "raftboard-forget-lane" in headers;
+    this.#mustFreeLanes ||= "raftboard-forget-lane" in headers;
     const rev = Number(headers["raftboard-rev"]);
     if (!rev || headers["raftboard-incarnation"] !== this.incarnation) return Infinity;
     this.rev = Math.max(this.rev, rev);
@@ -260,12 +266,12 @@ export class Session {
     const board = await this.send("GET", `/v1/boards/${this.board}`, { urgentMs: FIRST_TRY_MS }).catch(() => undefined);
     if (!board || board.incarnation !== this.incarnation || board.rev >= seenRev) return;
     const message = `the board went back from rev ${seenRev} to rev ${board.rev}, so the cluster has lost acknowledged writes`;
-    this.#wentBack = failure("reset", message, "stop your workers, and follow docs/lost-writes.md");
-    throw this.#wentBack;
+    this.#lostWrites = failure("reset", message, "stop your workers, and follow docs/lost-writes.md");
+    throw this.#lostWrites;
   }
 
   async close(): Promise<void> {
-    const names = this.#lanes.splice(0).flatMap((lane) => (this.#crowded && !lane.unanswered ? lane.name : []));
+    const names = this.#lanes.splice(0).flatMap((lane) => (this.#mustFreeLanes && !lane.unanswered ? lane.name : []));
     while (names.length) await this.send("POST", "lanes/forget", { body: { lanes: names.splice(0, 256) }, idempotencyKey: "" });
     this.#members.close();
   }

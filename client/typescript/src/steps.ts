@@ -1,4 +1,4 @@
-// The steps of one attempt: which names are in use, and how their results are looked up and stored.
+// The steps of one attempt. A step is a named part of a job whose result the board stores, so that a later attempt can skip it.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
@@ -13,7 +13,7 @@ import { now } from "./time.js";
 import type { Answer } from "./types.js";
 
 const MAX_NAME_BYTES = 256;
-/** For so long, a grant or a stored step stands in for a read that shows that the lease holds. */
+/** A claim or a stored step shows that the lease holds. For this long afterwards, a new step need not check that with a read. */
 const CONFIRMED_MS = 100;
 const OWN_NAME = "give each step its own name, for example with the index of its loop";
 const PLAIN_DATA = "return the data that you need from the step as a plain object, and retry the item with --forget-steps";
@@ -27,13 +27,13 @@ interface Use {
   running: number;
   returned?: boolean;
   storing?: Promise<unknown>;
-  /** Is set once two calls have overlapped. No later attempt could tell which result is whose, so the name is not stored. */
+  /** This is set once two calls have overlapped. No later attempt could tell which result is whose, so the name is not stored. */
   forgetting?: Promise<unknown>;
 }
 
-type Kept = { value: unknown; members: Member[] | "too_large" };
+type StepResult = { value: unknown; members: Member[] | "too_large" };
 
-/** Members that JSON lacks are a step of their own, so that the value keeps its shape and its size for all other readers. */
+/** The members that JSON lacks, such as getters, are stored as a second step, so that other readers get the plain value. */
 function nameOfMembers(name: string): string {
   const readable = `__members__/${name}`;
   return Buffer.byteLength(readable) <= MAX_NAME_BYTES ? readable : `__members__/${createHash("sha256").update(name).digest("hex")}`;
@@ -41,7 +41,10 @@ function nameOfMembers(name: string): string {
 
 export class Steps {
   running = 0;
-  /** The job has seen the handle of its lease, has called a tool, or has returned. So others may store steps, or the lease may be over. */
+  /**
+   * Each step must be looked up on the board before it runs. This is set once the job has read its lease, called a tool or returned,
+   * because other code may then store steps, or the lease may be over.
+   */
   mustRead = false;
   #confirmedAt = now();
   readonly #uses = new Map<string, Use>();
@@ -102,7 +105,7 @@ export class Steps {
 
   /** Parks the item if the worker is strict, and otherwise warns once. */
   complain(message: string): void {
-    if (this.park) throw this.#parking(new Permanent(message));
+    if (this.park) throw this.#parkIfStrict(new Permanent(message));
     this.warnOnce(message);
   }
 
@@ -118,7 +121,8 @@ export class Steps {
     return error;
   }
 
-  #parking(error: unknown): unknown {
+  /** Lets a strict worker park the item for a permanent error, and returns the error. */
+  #parkIfStrict(error: unknown): unknown {
     if (this.park && error instanceof Permanent) {
       this.close();
       this.park(error);
@@ -138,7 +142,8 @@ export class Steps {
     if (this.#closed) throw failure("no_lease", `the job has failed, so the step ${name} does not begin`, "stop the work");
   }
 
-  async #obtain(name: string, use: Use, fn: () => unknown): Promise<Kept> {
+  /** Returns the step's stored result, or runs the step and stores what it returns. */
+  async #obtain(name: string, use: Use, fn: () => unknown): Promise<StepResult> {
     // Even without a read, the function must not run before `step` has returned.
     const found = await (this.#isKnownNew(use) ? undefined : this.#lookUp(name));
     this.#checkOpen(name);
@@ -156,7 +161,7 @@ export class Steps {
       use.storing = storing.catch(() => {});
       return await storing;
     } catch (error) {
-      throw this.#parking(this.lease.rejected(unstorable(`the result of the step "${name}"`, error)));
+      throw this.#parkIfStrict(this.lease.rejected(unstorable(`the result of the step "${name}"`, error)));
     }
   }
 
@@ -166,8 +171,8 @@ export class Steps {
     return isNew && this.lease.isLive && now() - this.#confirmedAt < CONFIRMED_MS;
   }
 
-  /** This also shows that the lease still holds. */
-  async #lookUp(name: string): Promise<Kept | undefined> {
+  /** Reads a step's stored result. The read also shows that the lease still holds. */
+  async #lookUp(name: string): Promise<StepResult | undefined> {
     const values = new Map<string, unknown>();
     let after: string | undefined;
     do {
@@ -176,10 +181,12 @@ export class Steps {
       for (const step of page.steps) values.set(step.name, step.value);
       after = page.next;
     } while (after);
-    return values.has(name) ? { value: values.get(name), members: (values.get(nameOfMembers(name)) ?? []) as Kept["members"] } : undefined;
+    return values.has(name)
+      ? { value: values.get(name), members: (values.get(nameOfMembers(name)) ?? []) as StepResult["members"] }
+      : undefined;
   }
 
-  async #store(name: string, capture: Capture, members: Kept["members"] = capture.members): Promise<Kept> {
+  async #store(name: string, capture: Capture, members: StepResult["members"] = capture.members): Promise<StepResult> {
     const steps: Answer[] = [{ name, value: capture.encoded }];
     if (members.length) steps.push({ name: nameOfMembers(name), value: members });
     try {
@@ -192,7 +199,7 @@ export class Steps {
     }
   }
 
-  /** The commit carries the totals, so that no crash keeps a result and loses its cost. An older node gets them first. */
+  /** The commit carries the job's counts, so that no crash keeps a result and loses its cost. An older node gets them just before. */
   async #commit(steps: Answer[], totals?: Answer): Promise<Answer> {
     if (totals?.rising) {
       try {

@@ -1,3 +1,4 @@
+// A monotonic clock, pauses, and a limit on concurrent tasks.
 import { setTimeout } from "node:timers/promises";
 
 export const now = () => performance.now();
@@ -9,7 +10,7 @@ export const backoff = (failures: number) => Math.min(50 * 2 ** failures, 1000) 
 export const pause = (ms: number, signal?: AbortSignal) => setTimeout(ms, true, { signal }).catch(() => false);
 
 /** Lets a number of tasks run at once, and the others in the order of their arrival. */
-export class Turns {
+export class Semaphore {
   readonly #line: (() => void)[] = [];
 
   constructor(public free: number) {}

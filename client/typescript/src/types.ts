@@ -9,7 +9,9 @@ import type * as http from "./openapi.js";
 // biome-ignore lint/suspicious/noExplicitAny: the members depend on the route.
 export type Answer = Record<string, any>;
 
-/** What a value becomes when it is stored and read again. A Date becomes a string, a getter keeps its value, and no method can be called. */
+/**
+ * What a value becomes when it is stored and read again. A Date becomes a string, a getter keeps its value, and no method can be called.
+ */
 export type Stored<T> = T extends undefined ? null : AsJson<T>;
 type AsJson<T> = T extends Json
   ? T
@@ -247,12 +249,17 @@ export interface Job<Input = unknown> {
   log(...parts: unknown[]): void;
   /** Says how far the job is. A number or an object is shown as text, and several arguments as by `log`. */
   progress(state: string | number | object, ...more: unknown[]): void;
-  /** Adds to a count such as "tokens" or "usd". Call it inside the step that has paid, so that it counts once. An undefined amount adds nothing. */
+  /**
+   * Adds to a count such as "tokens" or "usd". Call it inside the step that has paid, so that it counts once.
+   * An undefined amount adds nothing.
+   */
   count(name: string, amount: number | undefined): void;
 }
 
 export interface WorkOptions {
-  /** Parks an item whose job repeats a step's name, does not await a step, or relies on what JSON cannot keep. Otherwise the worker warns. */
+  /**
+   * Parks an item whose job repeats a step's name, does not await a step, or relies on what JSON cannot keep. Otherwise the worker warns.
+   */
   strict?: boolean;
   concurrency?: number;
   /** How long a lease lives after each renewal. The default is the namespace's. */
@@ -281,7 +288,9 @@ export interface WorkOptions {
   handleSignals?: boolean;
 }
 
-/** The attempts of one call of `work`, by how they ended. `failed` includes those that parked their item. `waiting` is absent if it is 0. */
+/**
+ * The attempts of one call of `work`, by how they ended. `failed` includes those that parked their item. `waiting` is absent if it is 0.
+ */
 export type WorkSummary = Record<"done" | "failed" | "givenBack" | "cancelled" | "lost", number> & { waiting?: number };
 
 export interface ChildOption {

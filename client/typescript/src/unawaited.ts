@@ -3,10 +3,10 @@
 /** `justBegun` means that the job has neither waited for anything since the call, nor handed the step to a Promise.race. */
 type Pending = { name: string; justBegun: boolean };
 
-/** Each error has what happens instead of the end of the process. */
+/** The errors whose unhandled rejection must not end the process, each with the function to call instead. */
 const excused = new WeakMap<object, (() => void) | undefined>();
 
-/** Knows whether anybody waits for it, because `await` calls the `then` of a subclass. Its rejection never counts as unhandled. */
+/** A promise that knows whether it is awaited, because `await` calls the `then` of a subclass. Its rejection never counts as unhandled. */
 export class WatchedPromise<T> extends Promise<T> {
   isAwaited = false;
 
@@ -45,7 +45,8 @@ export class PendingSteps {
       },
     );
     queueMicrotask(() => process.nextTick(() => (call.justBegun = false))); // This runs after all promises that are ready.
-    // A race against a deadline that has already passed also ends at once. Unlike `await`, it calls this method.
+    // A job that races the step against a passed deadline also returns at once, which is no mistake.
+    // Promise.race calls the step's `then`, and `await` does not.
     const value: typeof step.then = (onValue, onError) => {
       call.justBegun = false;
       return Promise.prototype.then.call(step, onValue, onError) as Promise<never>;
@@ -67,7 +68,10 @@ export class PendingSteps {
   }
 }
 
-/** The step must reject, so that its caller's `finally` runs. But nobody can attach a handler to a promise that forEach has dropped. */
+/**
+ * Keeps an unhandled rejection with this error from ending the process. A late step must reject, so that its caller's `finally` runs.
+ * But in list.forEach(async …), that rejects a promise to which nobody can attach a handler.
+ */
 export function excuse(error: unknown, instead?: () => void): void {
   if (typeof error !== "object" || !error) return;
   excused.set(error, instead);

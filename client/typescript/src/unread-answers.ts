@@ -1,4 +1,5 @@
-// Notices a person's "no" that a job has never looked at, as in `if (await job.waitFor("approval", key))`.
+// Notices a person's "no" that a job has never looked at. `if (await job.waitFor("approval", key))` makes that mistake,
+// because the results are an object, which is always true.
 import { inspect } from "node:util";
 import type { WaitResults } from "./types.js";
 

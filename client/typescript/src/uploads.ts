@@ -9,7 +9,7 @@ import type { Call } from "./session.js";
 import type { Answer, Attachment } from "./types.js";
 
 const MAX_FILES = 1000;
-const STARTS = 3;
+const STARTS = 3; // How often a file's upload may begin, if the node has forgotten the earlier pieces.
 
 type LocalFile = { name: string; path: string; stats: Stats };
 type SendPiece = (call: Call) => Promise<Answer>;

@@ -17,7 +17,7 @@ function milliseconds(value: unknown, example: string): number {
   if (typeof value !== "number" || !Number.isSafeInteger(Math.ceil(value))) {
     throw new Permanent(`${show(value)} is no number of milliseconds: write the call like \`${example}\``);
   }
-  return Math.max(Math.ceil(value), 0); // The time until a fixed moment is negative in the attempt that follows the wait.
+  return Math.max(Math.ceil(value), 0); // A job may pass `deadline - Date.now()`, which is negative in the attempt after the wait.
 }
 
 export function sleepRequest(ms: unknown): Answer {

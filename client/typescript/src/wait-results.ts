@@ -1,4 +1,4 @@
-// Reads what a wait has come to. The results are a plain object, so that a job or a step can return them as they are.
+// Reads the outcome of a job's wait for other items. The results are a plain object, so that a job or a step can return them as they are.
 import { matcher } from "./backlog.js";
 import { Permanent } from "./errors.js";
 import { isObject } from "./getters.js";
@@ -12,7 +12,7 @@ const NO_COLLECTION = "the results of a wait are an object by key: write results
 /** Promises and JSON look for these on any object. */
 const PROBED = ["then", "toJSON"];
 
-/** Without `first`, it also reads the first page. */
+/** Reads the rows of all items of a wait. `first` is the first page, if the caller already has it. */
 export async function readRows(lease: Lease, name: string, first?: Answer): Promise<WaitRow[]> {
   const read = (after?: string) => lease.send("GET", "wait", { query: { name, after }, signal: lease.job.signal });
   const rows: WaitRow[] = [];
@@ -22,7 +22,7 @@ export async function readRows(lease: Lease, name: string, first?: Answer): Prom
   }
 }
 
-/** The board sorts by key, which stays the order within a pattern. */
+/** Puts the rows in the order of the keys and patterns that the job gave. The items of one pattern stay sorted by key. */
 export function inOrderOf(keys: string[], rows: WaitRow[]): WaitRow[] {
   const places = new Map(keys.map((key, place) => [key, place]));
   const patterns = keys.flatMap((key, place) => (key.includes("*") ? { place, regexp: matcher(key) } : []));
@@ -32,12 +32,13 @@ export function inOrderOf(keys: string[], rows: WaitRow[]): WaitRow[] {
   return rows.toSorted((a, b) => Number(places.get(a.key)) - Number(places.get(b.key)));
 }
 
+/** A mark says that a result, or something that it cites, was found to be wrong. */
 export function describeMark(key: string, mark: Marks): string {
   const doubt = mark.rests_on_invalidated?.length ? "rests on a record that is invalidated" : "may rest on a record that is invalidated";
   return `the result of ${key} ${mark.invalidated ? "is invalidated" : doubt}: see \`raftboard trace ${key}\``;
 }
 
-/** `complain` hears of a job that takes the results for an array, a Map, or the one result that they hold. */
+/** Builds what waitFor returns. It calls `complain` if the job takes the results for an array, a Map, or the one result that they hold. */
 export function asResults(rows: WaitRow[], complain: (message: string) => void): WaitResults {
   const done = rows.filter((row) => row.status === "done");
   const results = Object.fromEntries(done.map((row) => [row.key, row.result ?? null]));

@@ -1,4 +1,5 @@
-// The waits and sleeps of one attempt: when they may begin, and how they end the job.
+// The waits and sleeps of one attempt. If a wait is not over yet, the board suspends the item, and the wait throws Suspended to end
+// the job. The job later runs again from the top, and the same wait then returns at once.
 import { setImmediate } from "node:timers/promises";
 import { failedWaits, failure, hasCode, Permanent, StopWork, Suspended, WaitFailed } from "./errors.js";
 import { Gate } from "./gate.js";
@@ -6,18 +7,19 @@ import type { Journal } from "./journal.js";
 import type { Lease } from "./lease.js";
 import { lacks, needsUpgrade } from "./older-nodes.js";
 import { currentStep } from "./steps.js";
-import { Turns } from "./time.js";
+import { Semaphore } from "./time.js";
 import type { Answer, WaitOptions, WaitResults, WaitRow } from "./types.js";
 import { excuse, WatchedPromise } from "./unawaited.js";
 import { UnreadAnswers } from "./unread-answers.js";
 import { SLEEP_EXAMPLE, sleepRequest, WAIT_EXAMPLE, waitRequest } from "./wait-request.js";
 import { asResults, describeMark, inOrderOf, readRows } from "./wait-results.js";
 
+/** Every attempt would meet these refusals. */
 const INCURABLE = ["bad_request", "bad_encoding", "bad_key", "too_large", "wrong_state", "wrong_mode", "undeclared_namespace"];
 const AWAIT_IT =
   "await it, replace list.forEach(async …) by await Promise.all(list.map(async …)), and use timeoutMs instead of Promise.race";
 const QUIET_MS = 60_000;
-/** Further waits of a job that has ended never settle, which is the only way to stop a loop that catches every error. */
+/** After this many waits of a job that has ended, further ones never settle. Nothing else stops a loop that catches every error. */
 const MAX_LATE_CALLS = 100;
 
 /** Whatever runs the job: a worker of this package, or `raftboard work`. */
@@ -29,7 +31,7 @@ export interface WaitHost {
   warn(message: string): void;
   /** Like `warn`, but a strict worker parks the item. */
   complain(message: string): void;
-  /** Hears of each error before the job does. */
+  /** Gets each error of a wait before the job does. */
   onThrow(error: unknown): void;
   /** Ends the job with an error that it has not thrown itself. */
   interrupt(error: unknown): void;
@@ -43,7 +45,7 @@ export class Waits {
   readonly #gate = new Gate();
   readonly #promises = new Map<string, WatchedPromise<unknown>>();
   readonly #pending = new Set<Wait>();
-  readonly #turns = new Turns(1);
+  readonly #oneAtATime = new Semaphore(1);
   readonly #unread = new UnreadAnswers();
   #asking: Promise<unknown> | undefined;
   #closed = false;
@@ -73,7 +75,7 @@ export class Waits {
     this.#gate.turnAway(this.ending);
   }
 
-  /** Throws the ending, after a pause, because a job that retries for ever must not starve the worker. */
+  /** Throws `ending`. It first yields to the event loop, because a job that retries for ever must not starve the worker. */
   async refuse(): Promise<never> {
     throw await setImmediate(this.ending);
   }
@@ -100,7 +102,7 @@ export class Waits {
   /** Lets no wait begin, and returns once it is known whether one that is on its way has suspended the item. */
   async close(): Promise<void> {
     this.#closed = true;
-    if (this.#turns.free < 1) this.#gate.turnAway(this.#tooLate());
+    if (this.#oneAtATime.free < 1) this.#gate.turnAway(this.#tooLate());
     await this.#asking;
   }
 
@@ -132,6 +134,7 @@ export class Waits {
     return promise;
   }
 
+  /** Returns the error for a wait that the job has called wrongly. */
   #misuse({ name, isSleep }: Wait): Permanent | undefined {
     if (typeof name !== "string" || !name) {
       return new Permanent(`a wait takes its name first, as in \`${isSleep ? SLEEP_EXAMPLE : WAIT_EXAMPLE}\``);
@@ -155,14 +158,14 @@ export class Waits {
     try {
       this.#checkOpen();
       if (wait.refusal) throw wait.refusal;
-      const made = request(); // Without promises, the wait takes its turn before the job's next call.
+      const made = request(); // Awaiting only a promise keeps the waits in the order of the job's calls.
       body = { name: wait.name, ...(made instanceof Promise ? await made : made) };
     } catch (error) {
       if (error instanceof Permanent) wait.refusal = error;
       throw await setImmediate(error); // A job that retries for ever must not starve the worker.
     }
     return new Promise((resolve, reject) => {
-      void this.#turns.take(async () => {
+      void this.#oneAtATime.take(async () => {
         await this.#wait(wait, body).then(resolve, async (error) => {
           reject(error);
           await setImmediate(); // If the error ends the job, the steps that were held back must not begin.
@@ -177,7 +180,7 @@ export class Waits {
     this.#checkOpen();
     if (wait.refusal) throw wait.refusal;
     const asking = this.#ask(body).catch((error) => {
-      throw this.#judge(wait.name, error);
+      throw this.#errorForJob(wait.name, error);
     });
     this.#asking = asking.catch(() => {});
     return asking;
@@ -210,7 +213,10 @@ export class Waits {
     return body.keys && this.#results(body, await readRows(lease, body.name, answer));
   }
 
-  /** A wait carries only counts, and the worker may be killed before its next regular report. That one also warns of a refusal. */
+  /**
+   * Sends the log now, because the wait's request carries only counts, and the worker may be killed before its next regular report.
+   * It ignores a refusal, of which that report will warn.
+   */
   async #sendLog(): Promise<void> {
     const { lease, journal } = this.host;
     if (!journal?.reporter.due.has(journal)) return;
@@ -225,8 +231,11 @@ export class Waits {
     return results;
   }
 
-  /** A job may go on only after an error that every attempt would get. Otherwise its `catch` would take an outage for a timeout. */
-  #judge(name: string, error: unknown): unknown {
+  /**
+   * Returns the error that a failed wait throws. The job may go on only after an error that every attempt would get.
+   * Any other error ends the job, or its `catch` would take an outage for a timeout.
+   */
+  #errorForJob(name: string, error: unknown): unknown {
     if (error instanceof Permanent) return error;
     const isTooNew = lacks("waits", error);
     if (!isTooNew && hasCode(error, ...INCURABLE)) return new Permanent(`the wait ${name} is refused: ${error.message}`, { cause: error });

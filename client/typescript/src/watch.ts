@@ -30,6 +30,7 @@ export function watch<T>(session: Session, patterns: string | readonly string[],
 }
 
 class Feed {
+  /** The patterns that the requests name, which may add the keys below those that the caller gave. */
   #asked: string[];
 
   constructor(
@@ -40,7 +41,10 @@ class Feed {
     this.#asked = patterns.flatMap(withKeysBelow);
   }
 
-  /** It does not wait, because a long poll that broke off would lose the starting point. */
+  /**
+   * Reads the first page, which fixes where the watch begins.
+   * It does not wait, because a long poll that broke off would lose the starting point.
+   */
   async open(): Promise<Answer> {
     const start = { after_rev: this.options.afterRev, cursor: this.options.cursor };
     const page = await this.#read(start, 0).catch((error) => {

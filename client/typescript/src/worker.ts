@@ -1,4 +1,5 @@
-// The slots of a worker: how they claim, wait and stop.
+// The worker behind board.work. It has as many slots as its concurrency, and each slot claims an item, runs the job, and claims again.
+// A slot holds its leases in a loop, which is a session on the board. To drain is to claim no more, and let running jobs finish.
 import { setMaxListeners } from "node:events";
 import { hostname } from "node:os";
 import { Attempt, CLAIM_HEADERS, type Granted, type Slot } from "./attempt.js";
@@ -12,13 +13,13 @@ import { noteWorkerEnd, noteWorkerStart } from "./linger.js";
 import { fallbackWarning, lacks, needsUpgrade } from "./older-nodes.js";
 import { countQueue } from "./queue.js";
 import { checkRetryFor, PausedSlots, warnOfHardLimits, warnOfRideOut } from "./retrying.js";
-import { type Call, PARTING, randomName, type Session } from "./session.js";
-import { backoff, now, pause, Turns } from "./time.js";
+import { BEST_EFFORT, type Call, randomName, type Session } from "./session.js";
+import { backoff, now, pause, Semaphore } from "./time.js";
 import type { Answer, Job, WorkOptions, WorkSummary } from "./types.js";
 
 const WAIT_MS = 600_000;
 const PRESENCE_MS = 10_000; // A third of the time for which a loop may be silent.
-const PASSED_OVER_MS = 2000; // The reason may go away sooner than the board expects.
+const PASSED_OVER_MS = 2000; // The longest pause after a claim without an item. The reason may go away sooner than the board expects.
 const QUIET_IDLE_MS = 10_000;
 const REMINDER_MS = 60_000;
 const DEFAULT_ATTEMPTS = 3;
@@ -32,7 +33,7 @@ export class Worker {
   readonly #drain = new AbortController();
   readonly #draining = this.#drain.signal;
   readonly #untilDrained: Call = { signal: this.#draining, persists: () => true };
-  readonly #waiting = new Turns(1); // A board allows only so many waits, so one idle slot waits for all.
+  readonly #waiting = new Semaphore(1); // A board allows only so many waits, so one idle slot waits for all.
   readonly #toldOf = new Set<string>(); // The reasons for waiting that were logged since the last success.
   readonly #pausedSlots = new PausedSlots();
   readonly #reporter: Reporter;
@@ -46,7 +47,8 @@ export class Worker {
   #firstSignal: NodeJS.Signals | undefined;
   #deadline: NodeJS.Timeout | undefined;
   #pastDeadline = false;
-  #standing: { loop?: string; at: number; draining: boolean } = { at: now(), draining: false };
+  /** The loop that shows the board that the worker as a whole is alive, with the time and the state of its last renewal. */
+  #presence: { loop?: string; at: number; draining: boolean } = { at: now(), draining: false };
 
   constructor(
     private readonly session: Session,
@@ -80,18 +82,18 @@ export class Worker {
     const repeat = async (task: (call: Call) => Promise<unknown>) => {
       while (await pause(1000, over.signal)) await task.call(this, call).catch(onError);
     };
-    const chores = [this.#noticeEndings, this.#stayPresent, this.#stopIfEmpty, () => this.#reporter.send(call)].map(repeat);
+    const backgroundTasks = [this.#noticeEndings, this.#stayPresent, this.#stopIfEmpty, () => this.#reporter.send(call)].map(repeat);
     try {
       this.#claim = { next: this.pattern, ttl_ms: ttlMs, time_limit_ms: timeLimitMs, max_attempts: await this.#attemptLimit() };
       this.#jobOptions = { ...this.options, maxAttempts: this.#claim.max_attempts };
-      this.#standing.loop = await this.#openLoop(this.#id, this.#untilDrained);
+      this.#presence.loop = await this.#openLoop(this.#id, this.#untilDrained);
       await Promise.all(Array.from({ length: concurrency }, (_, number) => this.#serve({ number, nonce: "" })));
     } catch (error) {
       this.#stop(error);
     }
     over.abort();
-    await Promise.all(chores);
-    await Promise.all([this.#reporter.flush(() => !this.#pastDeadline), this.#closeLoop(this.#standing)]);
+    await Promise.all(backgroundTasks);
+    await Promise.all([this.#reporter.flush(() => !this.#pastDeadline), this.#closeLoop(this.#presence)]);
     this.#keeper.close();
     clearTimeout(this.#deadline);
     signal?.removeEventListener("abort", drain);
@@ -145,8 +147,8 @@ export class Worker {
         failures = 0;
       } catch (error) {
         const loopEnded = hasCode(error, "loop_ended", "not_found") && error.details.loop;
-        const passes = isTransient(error) || hasCode(error, "limit_leases", ...(this.options.untilEmpty ? [] : ["limit_board_bytes"]));
-        if (passes) this.session.warnSeldom("claim", `the worker could not claim: ${error}`);
+        const isTemporary = isTransient(error) || hasCode(error, "limit_leases", ...(this.options.untilEmpty ? [] : ["limit_board_bytes"]));
+        if (isTemporary) this.session.warnSeldom("claim", `the worker could not claim: ${error}`);
         else if (!loopEnded && !isLeaseLost(error)) this.#stop(error);
         await this.#closeLoop(slot);
         await pause(backoff(failures++), this.#draining);
@@ -179,6 +181,7 @@ export class Worker {
 
   async #acquire(slot: Slot): Promise<Granted | undefined> {
     let asked = await this.#ask(slot, 0);
+    // A slot that has an item, or that the board passes over for its failures, must not be the one that waits for all.
     const settled = () => asked.grant.lease || ["left_to_other_slots", "slot_paused"].includes(asked.grant.field);
     const rest = () => pause(Math.min(asked.grant.retry_after_ms ?? 100, PASSED_OVER_MS), this.#draining);
     if (!settled()) {
@@ -188,13 +191,13 @@ export class Worker {
         for (asked = await this.#ask(slot, WAIT_MS); !settled(); asked = await this.#ask(slot, WAIT_MS)) await rest();
       });
     }
-    if (!asked.grant.lease) await rest(); // It rests without the turn, which a healthier slot needs.
+    if (!asked.grant.lease) await rest(); // It pauses outside #waiting, so that a healthier slot can wait meanwhile.
     return asked.grant.lease ? asked : undefined;
   }
 
   async #ask(slot: Slot, waitMs: number): Promise<Granted> {
     this.#draining.throwIfAborted();
-    // Only a wait is broken off. Another request could take effect after the loop was cleaned up.
+    // Draining aborts only a long poll. Any other aborted claim could still take effect after the loop was cleaned up.
     const call = waitMs ? this.#untilDrained : { persists: () => !this.#draining.aborted };
     if (!slot.loop) slot.nonce = `job-${randomName()}`;
     slot.loop ??= await this.#openLoop(slot.nonce, { persists: () => !this.#draining.aborted }, slot.number);
@@ -240,33 +243,33 @@ export class Worker {
     return loop;
   }
 
-  /** Closing ends a loop's waits and leases, but only a release refunds a grant whose job has not started. */
+  /** Closing a loop ends its waits and leases. This first releases its items, so that a job that has not started uses no attempt. */
   async #closeLoop(owner: Partial<Slot>): Promise<void> {
     const { loop } = owner;
     if (!loop) return;
     owner.loop = undefined;
     this.#keeper.remove(loop);
     try {
-      for (const { lease } of (await this.session.send("GET", `loops/${loop}`, PARTING)).claims) {
+      for (const { lease } of (await this.session.send("GET", `loops/${loop}`, BEST_EFFORT)).claims) {
         if (lease && lease === owner.overdue) return; // The board is about to fail this attempt, which must count.
-        if (lease) await this.session.send("POST", `claims/${lease}/release`, { ...PARTING, body: { refund: true } });
+        if (lease) await this.session.send("POST", `claims/${lease}/release`, { ...BEST_EFFORT, body: { refund: true } });
       }
-      await this.session.send("DELETE", `loops/${loop}`, PARTING);
+      await this.session.send("DELETE", `loops/${loop}`, BEST_EFFORT);
     } catch (error) {
       if (isTransient(error)) this.session.warnSeldom("parting", `the worker could not sign off, so what it holds will expire: ${error}`);
     }
   }
 
-  /** The loop of a slot falls silent during a long job, or ends with it, so one more stands for the whole worker. */
+  /** The loop of a slot falls silent during a long job, or ends with it, so the worker renews one more loop for itself. */
   async #stayPresent(call: Call): Promise<void> {
     const draining = this.#draining.aborted;
-    if (now() - this.#standing.at < PRESENCE_MS && (draining === this.#standing.draining || !this.#running.size)) return;
-    const before = this.#standing.loop;
-    this.#standing = { at: now(), draining, loop: await this.#openLoop(this.#id, call) };
-    if (before && before !== this.#standing.loop) this.#keeper.remove(before);
+    if (now() - this.#presence.at < PRESENCE_MS && (draining === this.#presence.draining || !this.#running.size)) return;
+    const before = this.#presence.loop;
+    this.#presence = { at: now(), draining, loop: await this.#openLoop(this.#id, call) };
+    if (before && before !== this.#presence.loop) this.#keeper.remove(before);
   }
 
-  /** Hears of a cancel between renewals, in one read for all jobs. */
+  /** Notices a cancel between renewals, in one read for all jobs. */
   async #noticeEndings(call: Call): Promise<void> {
     const held = new Map([...this.#running].map(({ lease }) => [lease.grant.lease, lease]));
     for (const handles = [...held.keys()]; handles.length; ) {
@@ -284,14 +287,14 @@ export class Worker {
   async #noteNearMiss(): Promise<void> {
     if (this.#hadJob() || this.#lookedForNested) return;
     this.#lookedForNested = true;
-    // The board refuses the question if no namespace has such keys, or the token may not read them.
-    await warnOfNestedItems(this.session, this.pattern, PARTING).catch(() => {});
+    // The board refuses this read if no namespace has such keys, or the token may not read them.
+    await warnOfNestedItems(this.session, this.pattern, BEST_EFFORT).catch(() => {});
   }
 
   async #explainWait(held: number): Promise<void> {
     if (!held || this.#running.size || now() < this.#explainIdleAt) return;
     this.#explainIdleAt = now() + REMINDER_MS;
-    await warnOfHolder(this.session, this.pattern, held, PARTING).catch((error) => {
+    await warnOfHolder(this.session, this.pattern, held, BEST_EFFORT).catch((error) => {
       this.session.warn(`the worker waits for items that others hold, and cannot list them: ${error}`);
     });
   }
@@ -301,7 +304,9 @@ export class Worker {
     this.#counting = true;
     const call = { ...this.#untilDrained, headers: CLAIM_HEADERS };
     const queue = await countQueue(this.session, this.pattern, 0, call).finally(() => (this.#counting = false));
-    if (queue.left > (queue.for_others ?? 0) + (queue.stranded?.items ?? 0) || queue.open) return this.#explainWait(queue.counts.held);
+    // An item is stranded if no running worker has a disk that can hold its files.
+    const outOfReach = (queue.for_others ?? 0) + (queue.stranded?.items ?? 0);
+    if (queue.left > outOfReach || queue.open) return this.#explainWait(queue.counts.held);
     await this.#noteNearMiss();
     const matchesNothing = !this.#hadJob() && !Object.values(queue.counts).some((count) => typeof count === "number" && count > 0);
     if (matchesNothing)
