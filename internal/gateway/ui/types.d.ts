@@ -12,6 +12,7 @@ declare global {
   // Keys and other records.
 
   type Attachment = http.Attachment;
+  /** Says that a record, or something that it cites, was found to be wrong. */
   type Mark = http.Mark;
   type Version = http.KeyVersion;
   type Entry = http.KeyVersion;
@@ -68,6 +69,7 @@ declare global {
   type WorkerRow = http.Worker;
   type Process = http.Process;
   type ProcessRow = http.ProcessRow;
+  /** An attempt that has ended, as its item remembers it. */
   type Attempt = http.Previous;
   type AttemptRow = http.Attempt;
   type Logs = Answer<"getLogs">;
@@ -78,6 +80,7 @@ declare global {
 
   type Agent = http.Agent;
   type Message = http.Message;
+  /** A message as an inbox lists it. */
   type Letter = http.Letter;
   type PathLock = http.PathLock;
   type Letters = Answer<"readInbox", "messages" | "more" | "read_through">;
@@ -106,9 +109,9 @@ declare global {
   };
   /** A namespace or the pattern of a rule. */
   type QueueRow = { pattern: string; counts: Queue; rule?: Rule; forecast?: Forecast };
-  /** A version, a message or a file. `home` leads to the screen that it belongs to. */
+  /** The record that is open on the screen Board: a version, a message or a file. `home` leads to the screen that it belongs to. */
   type Opened = Omit<Entry, "key" | "version" | "bytes" | "t_ms"> & { ref: string; note?: string; home: [label: string, href?: string] };
-  /** The items that jobs have assigned to the user and to other people, oldest first. */
+  /** The items that jobs have assigned to the user and to other people, oldest first. They are not read again before `restsUntil`. */
   type Asks = { mine: AwaitedRow[]; others: AwaitedRow[]; restsUntil: number };
   /** What such an item asks. */
   type Asking = { isOpen: boolean; input?: Preview; ref?: string; time?: string; value?: unknown; attachments?: Attachment[] };
@@ -119,16 +122,16 @@ declare global {
   type Get = <T>(path: string, params?: Params) => Promise<T>;
   type Loaded<T> = { data?: T; error?: import("./static/api.js").Problem };
   type Column<T> = [heading: string, cell: (row: T) => unknown, className?: string];
-  /** What the user is asked to confirm. */
-  type Question = {
+  /** What the dialog shows before an action, or afterwards as its outcome. `verb` labels the button that confirms. */
+  type DialogContent = {
     title: string;
     body: unknown;
     verb: string;
-    /** Does it, and returns the message to show or what the dialog shows next. */
-    run?: (form: FormData) => Promise<string | Question>;
-    /** Stands for a follow-up question if the user has closed the dialog meanwhile. */
+    /** Performs the action, and returns the message to show or what the dialog shows next. */
+    run?: (form: FormData) => Promise<string | DialogContent>;
+    /** The message to show in place of this content, if the user has closed the dialog before the content was ready. */
     brief?: string;
-    /** The user can answer a conflict by changing what they typed. */
+    /** The form stays usable after a conflict, because the user can resolve that by changing what they typed. */
     correctable?: boolean;
     danger?: boolean;
   };
@@ -146,7 +149,7 @@ declare global {
     asked: number;
     unread: number;
     asks: Loaded<Asks>;
-    ask: (question: Question) => void;
+    showDialog: (content: DialogContent) => void;
     /** Shows a short message about what an action did. */
     tell: (message: string) => void;
   };

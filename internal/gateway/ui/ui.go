@@ -16,7 +16,8 @@ import (
 var files embed.FS
 
 // policy allows only the node's own files and API. Trusted types make the browser refuse to parse any
-// string as HTML, so even a mistake in the page cannot turn an agent's text into markup. A form saves an attachment.
+// string as HTML, so even a mistake in the page cannot turn an agent's text into markup.
+// Forms may post to the node, because the page downloads an attachment by submitting one.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 

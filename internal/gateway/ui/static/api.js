@@ -1,6 +1,6 @@
 // Calls to the node. The token stays in this tab's storage and travels only in a header or a body, never in a URL.
 
-const READ_TIMEOUT_MS = 8000; // without a byte; longer than a node waits for a majority
+const READ_TIMEOUT_MS = 8000; // A read fails if no byte arrives for this long. That is longer than a node waits for a majority.
 const STREAM_SILENCE_MS = 45000;
 
 /** A refusal by the node. The status is 0 if the node did not answer. */
@@ -43,8 +43,10 @@ export function urlOf(board, path) {
 export function parse(text) {
   const { rawJSON } = /** @type {{rawJSON?: (text: string) => unknown}} */ (JSON);
   /** @type {(key: string, value: unknown, context?: {source?: string}) => unknown} */
-  const keepDigits = (_, value, context) =>
-    typeof value === "number" && rawJSON && context?.source && context.source !== String(value) ? rawJSON(context.source) : value;
+  const keepDigits = (_, value, context) => {
+    if (typeof value !== "number" || !rawJSON) return value;
+    return context?.source && context.source !== String(value) ? rawJSON(context.source) : value;
+  };
   return JSON.parse(text, keepDigits);
 }
 
@@ -61,19 +63,21 @@ let proxied = false;
 /** Whether the answers come through a proxy, which names itself in a header that a node does not send. */
 export const behindProxy = () => proxied;
 
-/** Reads a body, and calls `moved` for each part of it. @param {Response} response @param {() => void} moved */
-async function textOf(response, moved) {
+/** Reads a body, and calls `onProgress` for each part of it. @param {Response} response @param {() => void} onProgress */
+async function textOf(response, onProgress) {
   const chunks = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   for (let text = ""; ; ) {
-    moved();
+    onProgress();
     const chunk = await chunks?.read();
     if (!chunk || chunk.done) return text;
     text += chunk.value;
   }
 }
 
-/** @param {string} url @param {RequestInit} init @param {(response: Response) => Promise<unknown>} [read] Takes an answer that is not JSON. */
-async function call(url, init, moved = () => {}, read = undefined) {
+/**
+ * @param {string} url @param {RequestInit} init @param {(response: Response) => Promise<unknown>} [read] Takes an answer that is not JSON.
+ */
+async function call(url, init, onProgress = () => {}, read = undefined) {
   let detail = "the node did not answer";
   try {
     const response = await send(url, init);
@@ -85,7 +89,7 @@ async function call(url, init, moved = () => {}, read = undefined) {
       detail += `, and a proxy answered ${response.status}`;
     }
     if (response.ok && read) return await read(response);
-    const body = parse(await textOf(response, moved)); // fails on a proxy's error page
+    const body = parse(await textOf(response, onProgress)); // fails on a proxy's error page
     if (!response.ok) throw new Problem(response.status, body);
     return body;
   } catch (error) {
@@ -100,13 +104,13 @@ export const reader =
   async (path, params = {}) => {
     const silence = new AbortController();
     let timer = 0;
-    const moved = () => {
+    const onProgress = () => {
       clearTimeout(timer);
       timer = setTimeout(() => silence.abort(), READ_TIMEOUT_MS);
     };
-    moved();
+    onProgress();
     const signal = AbortSignal.any([...signals, silence.signal]);
-    return call(urlOf(board, path) + queryString(params), { signal }, moved).finally(() => clearTimeout(timer));
+    return call(urlOf(board, path) + queryString(params), { signal }, onProgress).finally(() => clearTimeout(timer));
   };
 
 /**
@@ -140,7 +144,7 @@ export const sendPiece = ({ board }, params, body, signal) =>
 const fileURL = ({ board }, ref, name) => urlOf(board, "download") + queryString({ ref, name });
 
 /**
- * Reads the start of an attachment. An answer that meets a damage breaks off, and the request for the rest names it.
+ * Reads the start of an attachment. If the file is damaged, the node breaks the answer off, and explains when it is asked for the rest.
  * @param {Session} session @param {string} ref @param {string} name @param {number} length
  */
 export async function readStart(session, ref, name, length) {
@@ -169,10 +173,13 @@ export async function readStart(session, ref, name, length) {
   return new Blob(parts).slice(0, length);
 }
 
-/** Only with a form does the browser itself stream a file to disk and send a token. @param {Session} session @param {string} ref @param {Attachment} file */
+/**
+ * Downloads by submitting a form, because only then does the browser both send a token and stream the file to disk.
+ * @param {Session} session @param {string} ref @param {Attachment} file
+ */
 export async function saveFile(session, ref, { name }) {
   const action = fileURL(session, ref, name);
-  // A refusal of the form would replace the page.
+  // A refusal of the form would replace the page, so a request for one byte checks first.
   await call(action, { headers: { Range: "bytes=0-0" } }, undefined, async ({ body }) => body?.cancel());
   const form = Object.assign(document.createElement("form"), { method: "post", action });
   form.append(Object.assign(document.createElement("input"), { type: "hidden", name: "access_token", value: token() ?? "" }));
@@ -199,6 +206,6 @@ export async function watch(url, signal, changed) {
     if (done) return;
     const messages = (rest + value).split("\n\n");
     rest = messages.pop() ?? "";
-    if (messages.some((message) => message.startsWith("id:"))) changed(); // bookmarks and comments begin otherwise
+    if (messages.some((message) => message.startsWith("id:"))) changed(); // only a real event begins with its id
   }
 }

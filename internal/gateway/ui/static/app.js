@@ -31,10 +31,13 @@ import { useEffect, useLayoutEffect, useRef, useState } from "./third_party/hook
 import { h, render } from "./third_party/preact.js";
 import { empty, focusHeading, html, problem, select } from "./widgets.js";
 
-/** @typedef {{title: string, view: () => import("./third_party/preact.js").ComponentChildren, feature?: string, wholeBoard?: boolean}} Screen */
+/**
+ * `wholeBoard` means that a token which is limited to some keys cannot use the screen.
+ * @typedef {{title: string, view: () => import("./third_party/preact.js").ComponentChildren, feature?: string, wholeBoard?: boolean}} Screen
+ */
 
 /**
- * The menu leaves out a screen that needs a feature which the board or the token lacks. A URL names only the screen.
+ * The groups of the menu. It leaves out a screen that needs a feature which the board or the token lacks. URLs do not name the group.
  * @type {{title: string, icon: string, screens: Screen[]}[]}
  */
 const GROUPS = [
@@ -109,10 +112,12 @@ function Menu({ current }) {
   /** @param {string} feature */
   const lacks = (feature) => counts?.without.includes(feature) || (scope && feature !== "lease");
   /** @param {Screen} screen */
+  const isOutOfReach = ({ feature, wholeBoard }) => (feature && lacks(feature)) || (wholeBoard && scope);
+  /** @param {Screen} screen */
   const link = (screen) =>
     html`<a href=${href(nameOf(screen))} aria-current=${nameOf(screen) === current && "page"}>${screen.title}${pending[screen.title]}</a>`;
   return html`<nav aria-label="Screens">${GROUPS.map(({ title, icon, screens }) => {
-    const offered = screens.filter(({ feature, wholeBoard }) => !(feature && lacks(feature)) && !(wholeBoard && scope));
+    const offered = screens.filter((screen) => !isOutOfReach(screen));
     const first = offered.find((screen) => pending[screen.title]) ?? offered.at(0);
     const open = screens.map(nameOf).includes(current);
     return (
@@ -157,7 +162,7 @@ function outage(error, last) {
 function Dashboard({ onRefused }) {
   const navigations = useWindowEvent("hashchange");
   const { board, screen, params } = currentRoute();
-  const [question, ask] = useState(/** @type {Question | undefined} */ (undefined));
+  const [dialog, showDialog] = useState(/** @type {DialogContent | undefined} */ (undefined));
   const [message, setMessage] = useState("");
   /** @type {Loaded<Me>} */
   const { data: me, error: meError } = useLive((get) => get("/whoami"), [], { on: "once" });
@@ -183,7 +188,7 @@ function Dashboard({ onRefused }) {
   }, [heading, board, unanswered]);
   // A dialog belongs to its screen, and a link such as "Next page" vanishes when it is followed.
   useLayoutEffect(() => {
-    ask(undefined);
+    showDialog(undefined);
     if (navigations && document.activeElement === document.body) focusHeading();
   }, [navigations]);
   useEffect(() => {
@@ -206,7 +211,7 @@ function Dashboard({ onRefused }) {
     asked,
     unread,
     asks,
-    ask,
+    showDialog,
     tell: setMessage,
   };
   // A screen starts afresh on a replaced board, except the one that may be showing a new token.
@@ -215,8 +220,12 @@ function Dashboard({ onRefused }) {
   const trouble = error ?? meError ?? (screen === "cluster" ? cluster.error : undefined);
   /** @param {string} [outcome] */
   const closeDialog = (outcome) => {
-    ask((open) => (open === question ? undefined : open));
+    showDialog((open) => (open === dialog ? undefined : open));
     if (outcome) setMessage(outcome);
+  };
+  const screenBody = () => {
+    if (!view) return empty("There is no such screen. Choose one from the menu.");
+    return ready ? h(view, { key }) : !trouble && html`<p class="empty" aria-busy="true">Loading…</p>`;
   };
   return html`<${SessionContext.Provider} value=${session}>
     ${h(Sidebar, { screen })}
@@ -227,11 +236,10 @@ function Dashboard({ onRefused }) {
       </header>
       ${trouble && outage(trouble, counts)}
       ${counts?.closed && html`<p class="notice warn">This board is closed. You can read it, but not change it.</p>`}
-      ${!view && empty("There is no such screen. Choose one from the menu.")}
-      ${view && ready ? h(view, { key }) : !trouble && view && html`<p class="empty" aria-busy="true">Loading…</p>`}
+      ${screenBody()}
       <p class="toast" role="status">${visible(message)}</p>
     </main>
-    ${question && h(Dialog, { key: question.title, question, onClose: closeDialog })}
+    ${dialog && h(Dialog, { key: dialog.title, content: dialog, onClose: closeDialog })}
   <//>`;
 }
 

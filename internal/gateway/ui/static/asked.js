@@ -1,4 +1,5 @@
-// The items that a job has assigned to a person, and for which it waits.
+// The questions of jobs, called asks here: items that a job has assigned to a person, and for which it waits.
+// The questions that agents send as messages are in questions.js.
 import { answerActions, loadQuestion, questionText } from "./actions/answer.js";
 import { fileList } from "./attachments.js";
 import { plural } from "./format.js";
@@ -19,7 +20,11 @@ function matcher(pattern) {
   return new RegExp(`^${literal.replace(/\*+/g, (stars) => (stars === "*" ? "[^/]*" : ".*"))}$`);
 }
 
-/** A person may run workers under their own name, so a worker counts only for its pattern. @param {Get} get @param {AwaitedRow[]} rows @param {Me} [me] */
+/**
+ * Leaves out the items that a running worker of the assignee's name will take. A person may run workers under their own name,
+ * so only the items of such a worker's pattern are left out.
+ * @param {Get} get @param {AwaitedRow[]} rows @param {Me} [me]
+ */
 async function withoutThoseOfWorkers(get, rows, me) {
   /** @type {Answer<"listWorkers", "workers">[]} */
   const answers = await Promise.all(
@@ -86,6 +91,6 @@ export function firstAsks({ mine, others }) {
   return [askList(mine.slice(0, SHOWN_ON_NOW)), links.some(Boolean) && html`<footer>${links}</footer>`];
 }
 
-/** The first questions that an item is, or waits for. @param {string} key @param {Asks} [asks] */
+/** Returns the item itself if it is a question, and the first questions that its job waits for. @param {string} key @param {Asks} [asks] */
 export const asksOf = (key, asks) =>
   [...(asks?.mine ?? []), ...(asks?.others ?? [])].filter((row) => row.key === key || row.parent === key).slice(0, SHOWN_ON_NOW);

@@ -27,7 +27,10 @@ function Picture({ picture, name }) {
   return html`<canvas ref=${canvas} width=${width} height=${height} role="img" aria-label=${visiblePath(name)} />`;
 }
 
-/** Windows saves text as UTF-16 with a mark, or in its own code page. A cut may split a character. @param {Uint8Array} start @param {boolean} cut */
+/**
+ * Windows saves text as UTF-16 with a byte order mark, or in its own code page. If the text is `cut`, it may end within a character.
+ * @param {Uint8Array} start @param {boolean} cut
+ */
 function decode(start, cut) {
   const encoding = { "255,254": "utf-16le", "254,255": "utf-16be" }[start.slice(0, 2).join()];
   try {
@@ -98,7 +101,7 @@ function Files({ version, files }) {
 /** @param {string} version KEY@VERSION @param {Attachment[]} [files] */
 export const fileList = (version, files) => (files?.length ? h(Files, { key: version, version, files }) : undefined);
 
-/** For a version of which the screen has only the start. @param {{version: string}} props */
+/** Loads and lists the files of a version, for a screen that has only a preview of its value. @param {{version: string}} props */
 export function FilesOf({ version }) {
   const known = knowsAttempts(useSession());
   /** @type {Loaded<Answer<"listAttachments", "rows">>} */

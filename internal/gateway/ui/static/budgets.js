@@ -1,4 +1,4 @@
-// The budgets that need a person.
+// The queues whose budget, a limit on money or tokens, needs a person's attention.
 import { limitAction } from "./actions/rules.js";
 import { plural } from "./format.js";
 import { ruleBadges } from "./queues.js";

@@ -12,7 +12,7 @@ import { age, badge, html, refLink } from "./widgets.js";
 /** @param {Claim} [claim] */
 const isHeldUp = (claim) => claim?.landing?.stage === "held_up";
 
-/** What the last attempt does, or what became of its changes. @param {Claim} [claim] */
+/** What the last attempt does, or what became of its changes in Git. @param {Claim} [claim] */
 export const jobNotes = (claim) => [
   landingNote(claim?.landing),
   !waitsToLand(claim) && [lastWords(claim?.running), silence(claim?.running)],
@@ -31,7 +31,10 @@ export const leaseLeft = ({ claim, stalled }) =>
   claim?.status === "held" &&
   html`<span class="lease">valid for ${duration(claim.expires_in_ms ?? 0)}</span> ${stalled && html`<span class="badge warn">not renewed</span>`}`;
 
-/** A parked item's own reason repeats its attempts, so this prefers the worker's words. @param {Claim} [claim] */
+/**
+ * Says why an item failed or stopped. A parked item's own reason repeats the number of attempts, so this prefers the worker's error.
+ * @param {Claim} [claim]
+ */
 export function reasonOf(claim) {
   if (claim?.status === "cancelled") return visible(claim.reason);
   if (suspendedAt(claim?.previous?.[0])) return claim?.status === "parked" ? lastLine(claim.reason) : "";
@@ -59,7 +62,7 @@ function waitsFor({ unmet_needs, blocked_by, after }) {
   return `Runs after ${first}${more.length ? ` and ${more.length} more` : ""}`;
 }
 
-/** The summary, author and time are those of the newest version, and the preview may be of another. @param {Match} match */
+/** Describes the newest version of a key. If the search has matched an older version, it links to that instead. @param {Match} match */
 function written({ key, version, value, summary, author, time }) {
   if (value?.ref && value.ref !== `${key}@${version}`) {
     return html`<a href=${href("board", { ref: value.ref })}>Version ${value.ref.split("@")[1]}</a> of ${version} matches.`;

@@ -5,7 +5,7 @@ import { visible, visibleJSON } from "./format.js";
 import { h } from "./third_party/preact.js";
 import { age, badge, html, refLink, table, valueBlock } from "./widgets.js";
 
-/** @param {Conflict} conflict @param {Session} session @returns {Promise<Question>} */
+/** @param {Conflict} conflict @param {Session} session @returns {Promise<DialogContent>} */
 async function decision(conflict, session) {
   /** @type {Phase} */
   const phase = await reader(session.board)(`phases/${conflict.phase}`);
@@ -40,7 +40,7 @@ export const conflictTable = (conflicts) =>
     ],
     [
       "Action",
-      (c) => h(Action, { label: "Settle", subject: c.phase, roles: ["supervisor"], question: (session) => decision(c, session) }),
+      (c) => h(Action, { label: "Settle", subject: c.phase, roles: ["supervisor"], dialog: (session) => decision(c, session) }),
       "action",
     ],
   ]);

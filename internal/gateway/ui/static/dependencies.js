@@ -61,7 +61,10 @@ function layOut(boxes) {
   return { places, width: x - GAP.x / 2, height: rows * (BOX_HEIGHT + GAP.y) - GAP.y + 4 };
 }
 
-/** An arrow within a column, or back to an earlier one, arrives from the right. @param {Placed} from @param {Placed} to @param {string} kind */
+/**
+ * An arrow within a column, or back to an earlier one, arrives from the right.
+ * @param {Placed} from @param {Placed} to @param {string} kind
+ */
 function arrow(from, to, kind) {
   const forwards = to.x > from.x;
   const [x1, y1, x2, y2] = [from.x + from.width, from.y + BOX_HEIGHT / 2, forwards ? to.x : to.x + to.width, to.y + BOX_HEIGHT / 2];

@@ -5,9 +5,9 @@ import { refreshAll, useSession } from "./live.js";
 import { useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
 import { html, problem, submitting } from "./widgets.js";
 
-/** @param {{question: Question, onClose: (message?: string) => void}} props */
-export function Dialog({ question: first, onClose }) {
-  const [{ title, body, verb, run, correctable, danger }, setQuestion] = useState(first);
+/** @param {{content: DialogContent, onClose: (message?: string) => void}} props */
+export function Dialog({ content: first, onClose }) {
+  const [{ title, body, verb, run, correctable, danger }, setContent] = useState(first);
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   const [{ busy, error }, setState] = useState(/** @type {Loaded<never> & {busy?: boolean}} */ ({}));
   useLayoutEffect(() => dialog.current?.showModal(), []);
@@ -20,7 +20,7 @@ export function Dialog({ question: first, onClose }) {
         dialog.current?.close();
         onClose(outcome);
       } else if (dialog.current) {
-        setQuestion(outcome);
+        setContent(outcome);
         setState({});
       } else onClose(outcome.brief); // the user did not wait
     } catch (caught) {
@@ -55,17 +55,17 @@ export const hasRole = ({ me }, roles) => roles.some((role) => me?.roles.include
 
 /**
  * A button that asks for confirmation. Without one of the roles it explains that instead. The node checks them too.
- * @param {{label: string, subject?: string, roles: string[], quiet?: boolean, question: (session: Session) => Question | Promise<Question>}} props
+ * @param {{label: string, subject?: string, roles: string[], quiet?: boolean, dialog: (session: Session) => DialogContent | Promise<DialogContent>}} props
  */
-export function Action({ label, subject = "", roles, quiet, question }) {
+export function Action({ label, subject = "", roles, quiet, dialog }) {
   const session = useSession();
   const allowed = hasRole(session, roles);
   const refusal = allowed ? undefined : `This needs a token with the role ${roles.join(" or ")}.`;
   const open = async () => {
     try {
-      session.ask(allowed ? await question(session) : { title: label, verb: label, body: html`<p>${refusal}</p>` });
+      session.showDialog(allowed ? await dialog(session) : { title: label, verb: label, body: html`<p>${refusal}</p>` });
     } catch (error) {
-      session.ask({ title: label, verb: label, body: problem(asProblem(error)) });
+      session.showDialog({ title: label, verb: label, body: problem(asProblem(error)) });
     }
   };
   return html`<button type="button" class=${quiet ? "quiet" : undefined} aria-label=${`${label} ${subject}`.trim()} title=${refusal}

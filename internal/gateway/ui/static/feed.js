@@ -35,7 +35,10 @@ export const KINDS = {
   loops: ["loop_open", "loop_close", "loop_end"],
 };
 
-/** @typedef {{events: BoardEvent[], head: number, more: boolean, oldestKept?: number}} Tail */
+/**
+ * The newest events up to revision `head`. `more` means that there are older ones.
+ * @typedef {{events: BoardEvent[], head: number, more: boolean, oldestKept?: number}} Tail
+ */
 
 /**
  * Reads the revisions from `from` to `to`, or returns nothing if they hold too many events and can be split.
@@ -63,6 +66,7 @@ export async function readTail(get, filter, head, previous) {
   let oldestKept = previous?.oldestKept;
   let to = head;
   const found = [];
+  // The window grows while it holds few events, and shrinks when it holds too many.
   for (let width = PAGE; to > floor && found.length < PAGE; ) {
     width = Math.min(width, to - floor);
     try {
@@ -80,7 +84,8 @@ export async function readTail(get, filter, head, previous) {
   if (joins) found.push(...previous.events);
   const last = found[PAGE - 1]?.rev ?? 0;
   const events = found.filter((event) => event.rev >= last);
-  return { events, head, oldestKept, more: to > floor || events.length < found.length || (joins && previous.more) };
+  const leavesSomeOut = to > floor || events.length < found.length;
+  return { events, head, oldestKept, more: leavesSomeOut || (joins && previous.more) };
 }
 
 /** @param {BoardEvent} e */

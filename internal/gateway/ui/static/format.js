@@ -4,7 +4,7 @@ export const number = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).
 
 const precise = new Intl.NumberFormat("en", { maximumFractionDigits: 2, maximumSignificantDigits: 3, roundingPriority: "morePrecision" });
 
-/** A job's count may be a fraction of a cent. It is raw JSON if JavaScript would spell it otherwise. @param {Sums[string]} value */
+/** A job's count may be a fraction of a cent. It may also be raw JSON, from `parse` in api.js. @param {Sums[string]} value */
 export const amount = (value) => precise.format(Number(JSON.stringify(value)));
 
 /** @param {number} n @param {string} noun */
@@ -63,7 +63,7 @@ export const shortRef = (ref) => ref.replace(/^kv:/, "");
 
 const INVISIBLE = /(?![\n\t]|\r\n)[\p{Cc}\p{Bidi_Control}\u200b\u2060-\u2064\ufeff\u{e0000}-\u{e007f}]/gu;
 
-// No script stacks this many marks on a letter. A browser draws them over the lines above and below.
+// No script stacks this many combining marks on a letter. A browser draws them over the lines above and below.
 const STACKED = /(?<=\p{M}{2})\p{M}{7,}/gu;
 
 /** @param {string} character */
@@ -78,7 +78,7 @@ export const visiblePath = (path) => visible(path).replace(/[\t\n\r\u2028\u2029]
 /** @param {string} text */
 const escaped = (text) => text.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
-/** Spells them out with JSON's own escapes, so that the text still parses to the same value. @param {unknown} value */
+/** Like `visible`, but with JSON's own escapes, so that the text still parses to the same value. @param {unknown} value */
 export const visibleJSON = (value) => JSON.stringify(value, null, 2).replace(INVISIBLE, escaped).replace(STACKED, escaped);
 
 /** @param {unknown} value */

@@ -1,10 +1,10 @@
-// What became of the files that an attempt changed under work --git.
+// What became of the files that an attempt changed under `raftboard work --git`. To land is to put those changes on the shared branch.
 import { number, plural, visible } from "./format.js";
 import { age, badge, card, html } from "./widgets.js";
 
 const FILES_IN_A_ROW = 3;
 
-/** A job prints nothing while it waits, so it does not count as quiet. @param {Claim} [claim] */
+/** A job prints nothing while it waits to land, so it does not count as quiet. @param {Claim} [claim] */
 export const waitsToLand = (claim) => ["waiting", "held_up"].includes(claim?.landing?.stage ?? "");
 
 /** @param {Landing} landing */

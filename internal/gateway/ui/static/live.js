@@ -1,4 +1,5 @@
-// Hooks that keep a screen up to date. A hidden tab only loads what its title shows.
+// The session that all screens share, what the cluster's feature level allows, and the hooks that keep a screen up to date.
+// A hidden tab only loads what its title shows.
 import { asProblem, queryString, reader, urlOf, watch } from "./api.js";
 import { currentRoute } from "./route.js";
 import { useContext, useEffect, useLayoutEffect, useRef, useState } from "./third_party/hooks.js";
@@ -13,10 +14,22 @@ export const canSteer = ({ cluster }) => !cluster || cluster.level >= 3;
 /** Whether the cluster keeps logs and attachments, and delivers messages to items. @param {Session} session */
 export const knowsAttempts = ({ cluster }) => !cluster || cluster.level >= 4;
 
+/** @param {Session} session */
+export const knowsTriggers = ({ cluster }) => (cluster?.level ?? 0) >= 4;
+
+/** Whether a trigger can report a stalled queue. @param {Session} session */
+export const knowsStalls = ({ cluster }) => (cluster?.level ?? 0) >= 5;
+
+/** Whether the cluster counts how often a reviewer has sent an item back. @param {Session} session */
+export const countsRounds = ({ cluster }) => (cluster?.level ?? 0) >= 6;
+
 /** Whether jobs can wait on this board. @param {Pick<Session, "cluster" | "counts">} session */
 export const knowsWaits = ({ cluster, counts }) => (cluster?.level ?? 0) >= 6 && counts?.without.includes("lease") === false;
 
-/** Only a node's certificate signs in without a stored credential, and it has a reserved name. @param {Pick<Session, "me">} session */
+/**
+ * A signed-in user has a stored credential. The exception is a node's certificate, which has the reserved name "operator".
+ * @param {Pick<Session, "me">} session
+ */
 export const isAuthenticated = ({ me }) => Boolean(me?.credential) || me?.principal === "operator";
 
 /** @param {number} ms */
@@ -35,13 +48,13 @@ export function useWindowEvent(type) {
 
 export const refreshAll = () => dispatchEvent(new Event("refresh"));
 
-/** @param {(signal: AbortSignal) => Promise<unknown>} step @param {unknown[]} inputs */
-function useRepeat(step, inputs, evenIfHidden = false) {
+/** @param {(signal: AbortSignal) => Promise<unknown>} task @param {unknown[]} inputs */
+function useRepeat(task, inputs, evenIfHidden = false) {
   const visibility = useWindowEvent("visibilitychange");
   useEffect(() => {
     const stop = new AbortController();
     (async () => {
-      while (!stop.signal.aborted && (evenIfHidden || !document.hidden)) await step(stop.signal);
+      while (!stop.signal.aborted && (evenIfHidden || !document.hidden)) await task(stop.signal);
     })();
     return () => stop.abort();
   }, [visibility, ...inputs]);
@@ -50,6 +63,7 @@ function useRepeat(step, inputs, evenIfHidden = false) {
 /**
  * Loads data again and again, less often if that takes long. After an error it keeps the last data.
  * With `on`, it loads only when that value has changed. Reads of values need this, because the board records each one.
+ * A constant such as "once" loads only at first, and after `refreshAll`.
  * @template T
  * @param {(get: Get, previous?: T) => Promise<T>} load
  * @param {unknown[]} inputs What is loaded. A change discards the data.
@@ -76,9 +90,11 @@ export function useLive(load, inputs, { on, everyMs = 1000, hiddenEveryMs } = {}
       setState({ ...next, id });
       if (document.hidden && hiddenEveryMs) await sleep(hiddenEveryMs);
       else await sleep(next.error ? 2000 : Math.max(everyMs, Math.min(5000, 10 * (performance.now() - began))));
-      // A bad request stays bad, and a search that found its node too busy must not keep it so.
-      const answered = !next.error || next.error.status === 400 || (on === "once" && next.error.status === 429);
-      while (answered && on !== undefined && on === latest.current.on && !signal.aborted) await sleep(200);
+      // Two errors count as an answer: a bad request would fail again, and repeating a search would keep a busy node busy.
+      const isTooBusy = on === "once" && next.error?.status === 429;
+      const answered = !next.error || next.error.status === 400 || isTooBusy;
+      const waitsForChange = answered && on !== undefined;
+      while (waitsForChange && on === latest.current.on && !signal.aborted) await sleep(200);
     },
     [id, useWindowEvent("refresh")],
     Boolean(hiddenEveryMs),
@@ -101,7 +117,10 @@ export function useChanges(filter) {
   return count;
 }
 
-/** Reads all pages of a listing. @template T @param {Get} get @param {string} path @param {string} member @param {Params} [params] @returns {Promise<T[]>} */
+/**
+ * Reads all pages of a listing.
+ * @template T @param {Get} get @param {string} path @param {string} member @param {Params} [params] @returns {Promise<T[]>}
+ */
 export async function allPages(get, path, member, params) {
   const rows = [];
   let after;

@@ -9,16 +9,19 @@ import { h } from "./third_party/preact.js";
 import { suspendedAt } from "./waits.js";
 import { badge, card, empty, html, refLink, refLinks, show, valueBlock } from "./widgets.js";
 
-// Both are above what one answer can hold, so the page shows at least all that the board has.
+// The page keeps this much of a log. Both limits are above what one answer can hold, so it shows at least all that the board has.
 const KEPT_CHARACTERS = 128 * 1024;
 const KEPT_PIECES = 1000;
 
-/** @typedef {Logs & {forgotten: number}} Followed `forgotten` counts the pieces that the page has let go. */
+/** @typedef {Logs & {forgotten: number}} Followed `forgotten` counts the pieces that the page has dropped from the start. */
 
 /** @param {Logs} logs */
 const shownAttempt = ({ attempts, generation }) => attempts.find((a) => a.generation === generation);
 
-/** A postponed or refunded attempt leaves its number to the next, and a retry counts from 1 again. @param {AttemptRow} a @param {Logs} logs */
+/**
+ * A postponed or refunded attempt leaves its number to the next, and a retry counts from 1 again.
+ * @param {AttemptRow} a @param {Logs} logs
+ */
 function nameOf(a, { attempts }) {
   const shared = attempts.some((other) => other !== a && other.attempt === a.attempt);
   return a.attempt ? `Attempt ${a.attempt}${shared ? ` (generation ${a.generation})` : ""}` : `Generation ${a.generation}`;
@@ -35,7 +38,10 @@ function extended(previous, news) {
   return { ...news, pieces: news.pieces.length ? all.slice(lastToGo + 1) : previous.pieces, forgotten: previous.forgotten + lastToGo + 1 };
 }
 
-/** Without a generation it follows the newest attempt. @param {Get} get @param {Params} query @param {Followed} [previous] @returns {Promise<Followed>} */
+/**
+ * Adds the new output to the log. If the query names no generation, it follows the newest attempt.
+ * @param {Get} get @param {Params} query @param {Followed} [previous] @returns {Promise<Followed>}
+ */
 async function follow(get, query, previous) {
   if (previous) {
     /** @type {Logs} */
@@ -105,7 +111,7 @@ function attemptEntry(a, log, claim) {
   </article>`;
 }
 
-/** Gives the two cards, once an item has had an attempt. @param {Claim} [claim] */
+/** Returns the cards for the log and for the list of attempts, once an item has had an attempt. @param {Claim} [claim] */
 export function useAttempts(claim) {
   const session = useSession();
   const query = { key: claim?.key, generation: session.params.generation };
@@ -114,8 +120,9 @@ export function useAttempts(claim) {
     everyMs: claim?.status === "held" ? 500 : 2000,
   });
   const log = loaded.data?.attempts.length ? loaded.data : undefined;
+  const cardOfLog = () => log && knowsAttempts(session) && logCard(log, session);
   return {
-    log: claim && show(loaded, () => log && knowsAttempts(session) && logCard(log, session)),
+    log: claim && show(loaded, cardOfLog),
     attempts:
       claim &&
       log &&

@@ -7,32 +7,39 @@ import { html, show, tile } from "./widgets.js";
 
 const RATE_WINDOW_MS = 10000;
 const TICK_MINUTES = [0.25, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 180, 360];
+/** An outage has at least this many failures, and lasts longer than this. Only the last few are listed. */
 const OUTAGE = { failures: 5, ms: 120000, shown: 3 };
 
-/** @typedef {ActivityPoint & {from: number, to: number}} Span */
+/** The counts of one interval of time. @typedef {ActivityPoint & {from: number, to: number}} Span */
 
 /** @param {number} window_ms @param {number} points @param {number} everyMs */
 function useActivity(window_ms, points, everyMs) {
   const { scope } = useSession();
   /** @param {Answer<"getActivity">} answer */
-  const spans = (answer) =>
-    answer.points.map((step) => ({ ...step, from: Date.parse(step.time) - step.span_ms, to: Date.parse(step.time) }));
-  return useLive((get) => get("activity", { pattern: scope, window_ms, points }).then(spans, ifNoQueue([])), [scope], { everyMs });
+  const asSpans = (answer) =>
+    answer.points.map((span) => ({ ...span, from: Date.parse(span.time) - span.span_ms, to: Date.parse(span.time) }));
+  return useLive((get) => get("activity", { pattern: scope, window_ms, points }).then(asSpans, ifNoQueue([])), [scope], { everyMs });
 }
 
-/** Ends the day with the finer steps, and leaves out the time before the first work. @param {Span[]} day @param {Span[]} recent */
+/** @param {Span} span */
+const hasWork = ({ waiting, held, posted, done }) => [waiting, held, posted, done].some(Boolean);
+
+/**
+ * Replaces the end of the day's coarse spans by the finer recent ones, and leaves out the time before the first work.
+ * @param {Span[]} day @param {Span[]} recent
+ */
 function joined(day, recent) {
-  const seam = recent.findIndex((fine) => day.some((step) => step.to === fine.from));
+  const seam = recent.findIndex((fine) => day.some((span) => span.to === fine.from));
   const apart = day[0]?.from < recent[0]?.from ? day : recent;
-  const steps = seam < 0 ? apart : [...day.filter((step) => step.to <= recent[seam].from), ...recent.slice(seam)];
-  return steps.slice(Math.max(0, steps.findIndex((step) => step.waiting || step.held || step.posted || step.done) - 1));
+  const spans = seam < 0 ? apart : [...day.filter((span) => span.to <= recent[seam].from), ...recent.slice(seam)];
+  return spans.slice(Math.max(0, spans.findIndex(hasWork) - 1));
 }
 
-/** The times in which attempts kept failing and none succeeded. A block of bad items looks the same as an outage. @param {Span[]} steps */
-function outagesOf(steps) {
+/** The times in which attempts kept failing and none succeeded. A block of bad items looks the same as an outage. @param {Span[]} spans */
+function outagesOf(spans) {
   const all = [];
   let open;
-  for (const { from, to, done, failed, parked, waiting, held } of steps) {
+  for (const { from, to, done, failed, parked, waiting, held } of spans) {
     if (failed && !done) {
       open ??= all[all.push({ from, to, failed: 0, parked: 0 }) - 1];
       Object.assign(open, { to, failed: open.failed + failed, parked: open.parked + parked });
@@ -42,30 +49,33 @@ function outagesOf(steps) {
   return all.filter(({ from, to, failed }) => failed >= OUTAGE.failures && to - from > OUTAGE.ms);
 }
 
-/** @param {string} tone @param {Span[]} steps @param {number[]} values @param {number[]} failures A second line on the same scale. */
-function plot(tone, steps, values, failures = []) {
-  if (steps.length < 2) return html`<div class="plot" />`;
-  const [from, to] = [steps[0].to, steps[steps.length - 1].to];
+/** @param {string} tone @param {Span[]} spans @param {number[]} values @param {number[]} failures A second line on the same scale. */
+function plot(tone, spans, values, failures = []) {
+  if (spans.length < 2) return html`<div class="plot" />`;
+  const [from, to] = [spans[0].to, spans[spans.length - 1].to];
   const top = Math.max(...values, ...failures) || 1;
   const x = (/** @type {number} */ ms) => (100 * (ms - from)) / (to - from);
-  const line = (/** @type {number[]} */ series) => series.map((value, i) => `${x(steps[i].to)},${59 - (55 * value) / top}`).join(" ");
+  const line = (/** @type {number[]} */ series) => series.map((value, i) => `${x(spans[i].to)},${59 - (55 * value) / top}`).join(" ");
   const every = UNITS_MS.m * (TICK_MINUTES.find((minutes) => 5 * minutes * UNITS_MS.m >= to - from) ?? 360);
   const last = to - ((to - new Date(to).getTimezoneOffset() * UNITS_MS.m) % every);
   const ticks = [0, 1, 2, 3, 4].map((n) => last - n * every).filter((ms) => x(ms) > 4 && x(ms) < 96);
   return html`<svg class="plot ${tone}" viewBox="0 0 100 60" preserveAspectRatio="none" aria-hidden="true">
       ${ticks.map((ms) => html`<path d="M${x(ms)} 0v60" />`)}
-      ${outagesOf(steps).map((o) => html`<rect class="bad" x=${x(o.from)} width=${x(o.to) - x(o.from)} height="60" />`)}
+      ${outagesOf(spans).map((o) => html`<rect class="bad" x=${x(o.from)} width=${x(o.to) - x(o.from)} height="60" />`)}
       <polygon points="0,60 ${line(values)} 100,60" />
       ${failures.some(Boolean) && html`<polyline class="bad" points=${line(failures)} />`}<polyline points=${line(values)} />
     </svg>
     <div class="axis" aria-hidden="true">${ticks.map((ms) => html`<small style=${{ left: `${x(ms)}%` }}>${clock(ms, every < UNITS_MS.m)}</small>`)}</div>`;
 }
 
-/** A step can be very short, so each rate also covers the steps before it. @param {ActivityPoint[]} steps @param {"done" | "failed"} what @param {number} overMs */
-const rates = (steps, what, overMs) =>
-  steps.map((_, last) => {
+/**
+ * A span can be very short, so each rate also covers the spans before it.
+ * @param {ActivityPoint[]} spans @param {"done" | "failed"} what @param {number} overMs
+ */
+const rates = (spans, what, overMs) =>
+  spans.map((_, last) => {
     let [count, ms] = [0, 0];
-    for (let i = last; i >= 0 && ms < overMs; i--) [count, ms] = [count + (steps[i][what] ?? 0), ms + steps[i].span_ms];
+    for (let i = last; i >= 0 && ms < overMs; i--) [count, ms] = [count + (spans[i][what] ?? 0), ms + spans[i].span_ms];
     return ms ? (1000 * count) / ms : 0;
   });
 
@@ -73,22 +83,22 @@ export function Plots() {
   const { zoom } = useSession().params;
   const [day, recent] = [useActivity(UNITS_MS.d, 720, 15000), useActivity(10 * UNITS_MS.m, 120, 2000)];
   return show({ data: day.data && recent.data, error: recent.error ?? day.error }, (fine) => {
-    const steps = joined((!zoom && day.data) || [], fine);
-    const span = (steps.at(-1)?.to ?? 0) - (steps[0]?.to ?? 0);
-    const waiting = steps.map((step) => step.waiting);
-    const total = steps.reduce((sum, step) => sum + step.done, 0);
-    const overMs = Math.max(RATE_WINDOW_MS, Math.min(span / 30, 2 * UNITS_MS.m), span / 150);
-    const [done, failed] = [rates(steps, "done", overMs), rates(steps, "failed", overMs)];
+    const spans = joined((!zoom && day.data) || [], fine);
+    const shownMs = (spans.at(-1)?.to ?? 0) - (spans[0]?.to ?? 0);
+    const waiting = spans.map((span) => span.waiting);
+    const total = spans.reduce((sum, span) => sum + span.done, 0);
+    const overMs = Math.max(RATE_WINDOW_MS, Math.min(shownMs / 30, 2 * UNITS_MS.m), shownMs / 150);
+    const [done, failed] = [rates(spans, "done", overMs), rates(spans, "failed", overMs)];
     const [rate, unit] = pace(done.at(-1) ?? 0).split(" / ");
     const toggle = html` · <a href=${hrefWith({ zoom: zoom ? "" : "10m" })}>${zoom ? "Show the day" : "Show 10 minutes"}</a>`;
-    const outages = outagesOf(steps).slice(-OUTAGE.shown);
+    const outages = outagesOf(spans).slice(-OUTAGE.shown);
     return [
       tile("Queue depth", html`${number(fine.at(-1)?.waiting ?? 0)} <small>waiting</small>`, [
-        plot("busy", steps, waiting),
-        html`<small>Last ${duration(span)} · peak ${number(Math.max(0, ...waiting))}${(zoom || span > 10 * UNITS_MS.m) && toggle}</small>`,
+        plot("busy", spans, waiting),
+        html`<small>Last ${duration(shownMs)} · peak ${number(Math.max(0, ...waiting))}${(zoom || shownMs > 10 * UNITS_MS.m) && toggle}</small>`,
       ]),
       tile("Throughput", html`${rate} <small>done / ${unit}</small>`, [
-        plot("good", steps, done, failed),
+        plot("good", spans, done, failed),
         html`<small>${number(total)} done · peak ${pace(Math.max(0, ...done))}${failed.some(Boolean) && " · red: failed"}</small>`,
       ]),
       outages.map(

@@ -3,7 +3,10 @@ import { parse } from "./api.js";
 import { bytes, visible } from "./format.js";
 import { html, markBadge } from "./widgets.js";
 
-/** Splits the lines of a command's output, which raftboard work joins with bars. A cut may have taken its first words. @param {string} error */
+/**
+ * Splits the lines of a command's output, which raftboard work joins with bars. A shortened error begins with "…".
+ * @param {string} error
+ */
 export const unfolded = (error) => (/^(the command |…)/.test(error) ? error.replaceAll(" | ", "\n") : error);
 
 /** The line of an error that says most: the last one, apart from the frames of a stack. @param {string} error */
@@ -42,7 +45,10 @@ export function previewOf(preview) {
 /** @param {Matches} found */
 const signature = ({ matches }) => matches.map(({ key, version, claim }) => [key, version, claim?.generation, claim?.status]).join();
 
-/** An invalidation changes the marks of rows that stay the same. @param {Get} get @param {number} rev @param {string[]} [keys] */
+/**
+ * An invalidation changes the warnings on rows that otherwise stay the same.
+ * @param {Get} get @param {number} rev @param {string[]} [keys]
+ */
 const mayBeInvalidatedAfter = (get, rev, keys) =>
   get("events", { pattern: keys, kind: "invalidate", from_rev: rev + 1, limit: 1 }).then(
     ({ events }) => events.length > 0,
@@ -51,7 +57,7 @@ const mayBeInvalidatedAfter = (get, rev, keys) =>
 
 /**
  * Searches with previews. The board records a read of each result and value shown, and that is itself a change,
- * so this asks for them again only when the rows or their marks are different.
+ * so this asks for them again only when the rows or their warnings may be different.
  * @param {Get} get @param {Params} query @param {Matches} [previous] @param {string[]} [keys] Those of the token. @returns {Promise<Matches>}
  */
 export async function searchWithPreviews(get, query, previous, keys) {

@@ -1,4 +1,5 @@
-// The processes behind the workers' names.
+// The worker processes, of which several may share one name. A process has slots, which each run one job at a time.
+// It backs off when its jobs keep failing: the board then makes it pause between items.
 import { place } from "./attempts.js";
 import { duration, plural, visible } from "./format.js";
 import { gist, lastLine } from "./previews.js";
@@ -21,7 +22,7 @@ export function processState({ draining, rests_ms, failing_slots, failing_groups
 }
 
 /** How a worker that backs off goes on. @param {NamedProcess[]} group */
-function slowing([{ backing_off, failing_slots, failing_groups, retry_for_ms, probe_in_ms, rides_out_ms }, ...others]) {
+function backOffText([{ backing_off, failing_slots, failing_groups, retry_for_ms, probe_in_ms, rides_out_ms }, ...others]) {
   if (!backing_off && !failing_slots) return undefined;
   const alone = others.length === 0;
   const worker = alone ? "It" : "Each";
@@ -43,7 +44,7 @@ function trouble(group) {
   return html`<span class="clamp">${failures > 0 && `${plural(failures, "failure")} in a row${last_error ? ": " : ""}`}<bdi>${lastLine(last_error)}</bdi></span>
     ${last_error_key && group.length === 1 && html`<small class="clamp">The last was ${refLink(last_error_key)}.</small>`}
     <small class="below">${rests_ms && `A job asked it to rest, and it claims again in ${duration(rests_ms)}. `}
-      ${draining && "It finishes its jobs and claims no more. "}${slowing(group)}</small>`;
+      ${draining && "It finishes its jobs and claims no more. "}${backOffText(group)}</small>`;
 }
 
 /** @param {NamedProcess[]} group */
@@ -55,7 +56,7 @@ function who(group) {
     : html`${place(process)}${slots && html` <b>${slots.length > 1 ? "slots" : "slot"} ${slots.join(", ")}</b>`}<small class="clamp">${name}${process.pattern && ` takes ${process.pattern}`}</small>`;
 }
 
-/** An outage hits every worker in the same way. @param {NamedProcess[]} rows */
+/** Groups processes by their last error, because an outage hits every worker in the same way. @param {NamedProcess[]} rows */
 export const byReason = (rows) => [...Map.groupBy(rows, (row) => gist(row.last_error)).values()];
 
 /** Each group gets one row. @param {NamedProcess[][]} groups */

@@ -1,5 +1,6 @@
-// Open questions to a person, each with a reply box. The list changes while the user types.
-import { dismissQuestion, send, whyNoMessages } from "./actions/messages.js";
+// The open questions that agents have sent to a person, each with a reply box. The list may change while the user types,
+// so drafts are kept outside it.
+import { dismissDialog, send, whyNoMessages } from "./actions/messages.js";
 import { asProblem } from "./api.js";
 import { refreshAll, useSession } from "./live.js";
 import { href } from "./route.js";
@@ -54,7 +55,7 @@ function ReplyForm({ question, closed, onDone }) {
   };
   /** @param {{target: HTMLTextAreaElement}} event */
   const onInput = ({ target }) => keep(target.value);
-  const dismiss = closed ? onDone : () => session.ask(dismissQuestion(session, question, onDone));
+  const dismiss = closed ? onDone : () => session.showDialog(dismissDialog(session, question, onDone));
   const dismissal = closed ? "Remove" : "Dismiss";
   const thread = href("transcript", { desk: question.desk, thread: message });
   // Nothing here is ever disabled, because that would take the focus away.
@@ -68,7 +69,7 @@ function ReplyForm({ question, closed, onDone }) {
   </form>`;
 }
 
-/** The keyboard goes on at the next question, unless the user is somewhere else already. @param {number} message */
+/** Moves the focus to the next question, unless the user is somewhere else already. @param {number} message */
 function focusAfter(message) {
   const article = document.querySelector(`[data-question="${message}"]`);
   if (!article?.contains(document.activeElement)) return;

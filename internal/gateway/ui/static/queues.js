@@ -4,20 +4,26 @@ import { amount, duration, number, plural, rateText, visible } from "./format.js
 import { canSteer, useLive, useSession } from "./live.js";
 import { href } from "./route.js";
 import { h } from "./third_party/preact.js";
-import { age, badge, html, toneOf } from "./widgets.js";
+import { age, flagBadges, html, toneOf } from "./widgets.js";
 
 /** @type {Status[]} */
 export const STATUSES = ["ready", "held", "delayed", "blocked", "parked", "cancelled", "done"];
 const FORECASTS_AT_ONCE = 32;
 
-/** A token's scope need not hold a queue. @template T @param {T} nothing @returns {(error: import("./api.js").Problem) => T | Promise<T>} */
+/**
+ * Returns an error handler that gives `nothing` if the pattern matches no queue, as the keys of a limited token may not.
+ * @template T @param {T} nothing @returns {(error: import("./api.js").Problem) => T | Promise<T>}
+ */
 export const ifNoQueue = (nothing) => (error) => (error.body.code === "wrong_mode" ? nothing : Promise.reject(error));
 
 /** @param {Get} get @param {string} pattern @returns {Promise<Queue[]>} */
 const countsOfScope = (get, pattern) =>
   get("queue", { pattern }).then((/** @type {{counts: Queue}} */ { counts }) => [{ ...counts, pattern }], ifNoQueue([]));
 
-/** Lists the namespaces, and then the other patterns that have a rule. @param {Get} get @param {Session} session @returns {Promise<QueueRow[]>} */
+/**
+ * Lists the namespaces, and then the other patterns that have a rule.
+ * @param {Get} get @param {Session} session @returns {Promise<QueueRow[]>}
+ */
 async function loadQueues(get, session) {
   const { counts, scope } = session;
   if (!counts || counts.without.includes("lease")) return [];
@@ -113,7 +119,7 @@ export const ruleBadges = ({
   fair,
   budgets = [],
 }) => html`<span class="badges">
-  ${paused && badge("paused")}${open && badge("open")}${fair && limitBadge("fair turns", false)}
+  ${flagBadges({ paused, open })}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
   ${budgets.map(budgetBadges)}

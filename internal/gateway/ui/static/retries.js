@@ -1,4 +1,5 @@
-// The failed items that are retried for a time, or that wait out a ride-out.
+// The failed items that wait for another try. Under a worker's --retry-for, the board retries them with growing pauses for a time.
+// In a ride-out, it holds back their last attempts while all jobs fail, so that an outage does not park them.
 import { groupRequeue } from "./actions/buttons.js";
 import { clock, duration, exactDuration, plural } from "./format.js";
 import { lastLine } from "./previews.js";

@@ -1,9 +1,6 @@
-// The items that a reviewer keeps sending back.
+// The items that a reviewer keeps sending back. Each time that it does so is a round.
 import { plural } from "./format.js";
 import { age, badge, html, refLink, table } from "./widgets.js";
-
-/** @param {Session} session */
-export const countsRounds = ({ cluster }) => (cluster?.level ?? 0) >= 6;
 
 /** @param {Rounds} rounds @param {string} board */
 const details = ({ count, reviewer, since }, board) =>

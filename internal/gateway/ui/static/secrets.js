@@ -2,10 +2,10 @@
 import { mistake } from "./actions/fields.js";
 
 const VERSION = 1;
-const TEXT_OFFSET = 33; // the version and the pin come first
+const TEXT_OFFSET = 33; // one byte for the version and the fingerprint of the cluster's authority come first
 const SUM_BYTES = 4;
 
-// A secret that has lost its beginning. No name is this long and has letters of both cases.
+// Matches a secret that was pasted without its prefix. No name is this long and has letters of both cases.
 const FRAGMENT = /(?=[\w-]*[A-Z])(?=[\w-]*[a-z])[\w-]{40,}/g;
 
 /** Removes what mail, chat and editors add. @param {string} pasted */

@@ -2,9 +2,9 @@
 import { number, plural, visible, visiblePath } from "./format.js";
 import { canSteer, useLive } from "./live.js";
 import { href } from "./route.js";
-import { age, badge, html, itemsLink, valueBlock, warnings } from "./widgets.js";
+import { age, flagBadges, html, itemsLink, valueBlock, warnings } from "./widgets.js";
 
-/** The node counts the messages behind a page up to this number. */
+/** The node counts the messages that follow a page only up to this number. */
 const MOST_COUNTED = 1000;
 const LISTED = 3;
 const QUESTIONS_ON_NOW = 5;
@@ -20,12 +20,14 @@ export const countText = (count) => (count >= MOST_COUNTED ? `${number(MOST_COUN
 
 /** Loads what the menu and the title count. @param {Me} [me] @param {Counts} [counts] */
 export function usePending(me, counts) {
-  const readable = Boolean(me && !me.keys && counts && !counts.without.includes("transcript"));
+  const readsWholeBoard = me && !me.keys;
+  const hasTranscript = counts && !counts.without.includes("transcript");
+  const readable = Boolean(readsWholeBoard && hasTranscript);
   /** @type {Loaded<Letters>} */
   const questions = useLive(async (get) => (readable ? get("questions", { limit: QUESTIONS_ON_NOW }) : NO_LETTERS), [readable], {
     hiddenEveryMs: 15000,
   });
-  // The news has the count without the messages, which the board would record as read.
+  // GET /news gives the count without the messages, which the board would record as read.
   /** @type {Loaded<Answer<"getNews", "unread">>} */
   const news = useLive(async (get) => (readable ? get("news", { after_rev: counts?.rev }) : { unread: 0 }), [readable], { everyMs: 2000 });
   return { questions, asked: questions.data ? letterCount(questions.data) : 0, unread: news.data?.unread ?? 0 };
@@ -69,7 +71,7 @@ export const letterParts = (letter, badges, text = letter.text) => html`
   <header>
     <b>${visible(letter.from)}</b><small>#${letter.message} · ${age(letter.at)}</small>
     ${letter.from_item && html`<small>while on ${itemsLink(letter.from_item)}</small>`}
-    ${badges}${letter.person && badge("person")}${letter.superseded_by && badge("superseded")}${letter.archived_by && badge("archived")}
+    ${badges}${flagBadges({ person: letter.person, superseded: letter.superseded_by, archived: letter.archived_by })}
     ${letter.reply_to && html`<a href=${href("transcript", { desk: letter.desk, thread: letter.reply_to })}>in reply to #${letter.reply_to}</a>`}
   </header>
   ${warnings(letter)}${valueBlock(text)}`;

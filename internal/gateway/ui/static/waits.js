@@ -1,4 +1,5 @@
-// What a job waits for while it holds no slot, and the way from a parent to its children.
+// The cards for an item whose job has given it back to wait for other items, a person or the clock.
+// They also list the item's children, which are the items that its job has posted.
 import { cancelChildrenAction } from "./actions/children.js";
 import { duration, moment, number, visible } from "./format.js";
 import { knowsWaits, useLive, useSession } from "./live.js";
@@ -10,7 +11,10 @@ import { badge, card, html, itemsLink, pager, show, table, tabs } from "./widget
 const WAITS_SHOWN = 10;
 const ITEMS_SHOWN = 20;
 
-/** The board counts such an item as blocked or delayed. @param {Claim} [claim] */
+/**
+ * Returns "waiting" or "sleeping" for an item whose job waits. The board counts such an item as blocked or delayed.
+ * @param {Claim} [claim]
+ */
 export function waitStatus(claim) {
   if (!claim?.wait || !["blocked", "delayed"].includes(claim.status)) return undefined;
   return claim.sleeping ? "sleeping" : "waiting";
@@ -107,7 +111,10 @@ function Relatives({ claim, wait, hasChildren }) {
   );
 }
 
-/** The present wait is on every page. @param {Get} get @param {Claim} claim @param {string} [after] */
+/**
+ * Loads a page of an item's waits, and adds its present wait if that is on another page.
+ * @param {Get} get @param {Claim} claim @param {string} [after]
+ */
 async function loadWaits(get, { key, wait: name }, after) {
   /** @type {(params: Params) => Promise<Waits>} */
   const read = (params) => get(`waits/${key}`, { ...NO_VALUES, limit: 1, ...params });

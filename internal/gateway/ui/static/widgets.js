@@ -10,6 +10,7 @@ export const html = htm.bind(h);
 
 export const focusHeading = () => document.querySelector("h1")?.focus();
 
+/** The style sheet's color for each status and kind of event. */
 const TONES = Object.entries({
   good: "done complete completed phase_complete healthy leader valid landed usable",
   busy: "held working open claim reclaim in_progress phase_lock lock unread checking",
@@ -24,6 +25,9 @@ export const toneOf = (word) => TONES.find(([, words]) => words.split(" ").inclu
 
 /** @param {string} word */
 export const badge = (word) => html`<span class="badge ${toneOf(word)}">${word.replaceAll("_", " ")}</span>`;
+
+/** A badge for each word whose value is set. @param {Record<string, unknown>} flags */
+export const flagBadges = (flags) => Object.entries(flags).map(([word, isSet]) => isSet && badge(word));
 
 /** @param {string} [ref] */
 export const refLink = (ref) => ref && html`<a class="key" href=${hrefOfRef(ref)}>${visible(ref)}</a>`;
@@ -77,7 +81,7 @@ export function table(rows, keyOf, columns, ifNone) {
 export const problem = (error) =>
   html`<p class="notice bad" role="alert"><b>${visible(error.message)}</b><span>${visible(error.body.hint)}</span></p>`;
 
-/** During an outage the page's banner speaks for all parts. @param {{error: import("./api.js").Problem}} props */
+/** Shows nothing during an outage, because the page's banner already reports that. @param {{error: import("./api.js").Problem}} props */
 const LoadError = ({ error }) => !useSession().offline && problem(error);
 
 /** @template T @param {Loaded<T>} loaded @param {(data: T) => unknown} render */

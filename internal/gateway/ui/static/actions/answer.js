@@ -8,7 +8,10 @@ import { h } from "../third_party/preact.js";
 import { facts, html, valueBlock, warnings } from "../widgets.js";
 import { WRITERS } from "./roles.js";
 
-/** Reads the whole input only when it has changed, because the board records that. @param {Get} get @param {string} key @param {Asking} [previous] @returns {Promise<Asking>} */
+/**
+ * Reads the whole input only when it has changed, because the board records each read of a value.
+ * @param {Get} get @param {string} key @param {Asking} [previous] @returns {Promise<Asking>}
+ */
 export async function loadQuestion(get, key, previous) {
   /** @type {Matches} */
   const { matches } = await get("search", { pattern: key, status: "ready", previews: true });
@@ -37,11 +40,14 @@ async function answer({ key, for: person }, shown, value, session) {
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }
 
-/** Without a choice, the user types the answer. @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice] */
+/**
+ * Without a choice, the user types the answer.
+ * @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice]
+ */
 function answerAction(row, asking, label, choice) {
   const inWords = choice === undefined;
-  /** @type {(session: Session) => Question} */
-  const question = (session) => ({
+  /** @type {(session: Session) => DialogContent} */
+  const dialog = (session) => ({
     title: inWords ? "Answer in words" : `Answer ${label}?`,
     verb: inWords ? "Send the answer" : `Answer ${label}`,
     body: html`${questionText(asking)}
@@ -49,7 +55,7 @@ function answerAction(row, asking, label, choice) {
       ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
     run: (form) => answer(row, asking, choice ?? form.get("answer"), session),
   });
-  return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, question });
+  return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, dialog });
 }
 
 /** @param {AwaitedRow} row @param {Asking} asking */

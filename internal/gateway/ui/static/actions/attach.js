@@ -1,4 +1,4 @@
-// The files of an item in a form, and their upload in pieces that proxies take and that can be repeated.
+// The form field for an item's files, and their upload. A file goes in pieces, which are small enough for a proxy and can be sent again.
 import { asProblem, sendPiece } from "../api.js";
 import { bytes, number, visiblePath } from "../format.js";
 import { knowsAttempts, sleep } from "../live.js";
@@ -10,18 +10,18 @@ import { checkbox, mistake } from "./fields.js";
 const MAX_FILES = 1000;
 const LEAST_PIECE = 64 << 10;
 const LARGEST_PIECE = 4 << 20;
-const PIECE_MS = 2000;
+const PIECE_MS = 2000; // the size of the pieces adapts, so that each takes about this long
 const PIECE_TIMEOUT_MS = 60000;
-const TRIES = 20;
-const STARTS = 3;
+const TRIES = 20; // for one piece
+const STARTS = 3; // for one file, if the node has forgotten its earlier pieces
 
-/** @param {Session} session @param {File} file @param {AbortSignal} closed @param {(stored: number) => void} moved */
-async function upload(session, file, closed, moved) {
+/** @param {Session} session @param {File} file @param {AbortSignal} closed @param {(stored: number) => void} onProgress */
+async function upload(session, file, closed, onProgress) {
   let [stored, resume, failures, starts] = [0, "", 0, 1];
   let length = file.size > LEAST_PIECE ? 0 : LEAST_PIECE; // an empty piece only checks the limits
   for (;;) {
     if (closed.aborted) throw mistake("the dialog was closed during the upload", "leave it open until the upload ends");
-    moved(stored);
+    onProgress(stored);
     const piece = await file
       .slice(stored, stored + length)
       .arrayBuffer()
@@ -38,8 +38,9 @@ async function upload(session, file, closed, moved) {
       length = Math.max(LEAST_PIECE, Math.min(LARGEST_PIECE, fitting));
     } catch (error) {
       const { status, body } = asProblem(error);
+      const isTemporary = status === 0 || status === 429 || body.code === "unavailable";
       if (body.field === "resume" && starts++ < STARTS) [stored, resume] = [0, ""];
-      else if ((status === 0 || status === 429 || body.code === "unavailable") && ++failures < TRIES) await sleep(100 * failures);
+      else if (isTemporary && ++failures < TRIES) await sleep(100 * failures);
       else throw error;
       length = Math.min(length, LEAST_PIECE);
     }
@@ -80,11 +81,11 @@ export function filePicker(session, label, current = []) {
     try {
       for (const file of missing) {
         /** @param {number} stored */
-        const moved = (stored) =>
+        const onProgress = (stored) =>
           show(
             html`<label>Uploading ${visiblePath(file.name)}: ${bytes(done + stored)} of ${bytes(total)}<progress max=${total} value=${done + stored} /></label>`,
           );
-        uploaded.set(file, await upload(session, file, closed.signal, moved));
+        uploaded.set(file, await upload(session, file, closed.signal, onProgress));
         done += file.size;
       }
     } finally {

@@ -3,27 +3,29 @@ import { Action, hasRole } from "../dialog.js";
 import { canSteer, useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { html } from "../widgets.js";
-import { requeueFor, requeueQuestion } from "./requeue.js";
+import { requeueDialog, requeueFor } from "./requeue.js";
 import { LEADS, WRITERS } from "./roles.js";
-import { cancelQuestion, editQuestion, RETRY_EFFECTS, retryQuestion } from "./steer.js";
+import { cancelDialog, editDialog, RETRY_EFFECTS, retryDialog } from "./steer.js";
 
-/** @typedef {{verb: string, roles: string[], quiet?: boolean, question: (target: Target, session: Session) => Promise<Question>}} Offer */
+/**
+ * @typedef {{verb: string, roles: string[], quiet?: boolean, dialog: (target: Target, session: Session) => Promise<DialogContent>}} Offer
+ */
 
 /** The action that puts an item back into the queue. @param {string} status @param {Session} session @returns {Offer | undefined} */
 function requeueOffer(status, session) {
   const plain = requeueFor(status);
-  // A supervisor may unpark anybody's item, but retry only its own.
+  // A supervisor may unpark anybody's item, but retry only its own. So it gets the plain action of requeue.js in place of Retry.
   const onlyPlain = plain && hasRole(session, plain.roles) && !hasRole(session, LEADS);
   if (canSteer(session) && Object.hasOwn(RETRY_EFFECTS, status) && !onlyPlain)
-    return { verb: "Retry", roles: WRITERS, question: retryQuestion };
-  return plain && { verb: plain.verb, roles: plain.roles, question: (target, session) => requeueQuestion(plain, target, session) };
+    return { verb: "Retry", roles: WRITERS, dialog: retryDialog };
+  return plain && { verb: plain.verb, roles: plain.roles, dialog: (target, session) => requeueDialog(plain, target, session) };
 }
 
 /** The status "" stands for a list of all keys. @param {string} status @param {Session} session @returns {Offer[]} */
 function changeOffers(status, session) {
   if (!canSteer(session)) return [];
-  const edit = { verb: "Edit", roles: WRITERS, quiet: true, question: editQuestion };
-  const cancel = { verb: "Cancel", roles: WRITERS, quiet: true, question: cancelQuestion };
+  const edit = { verb: "Edit", roles: WRITERS, quiet: true, dialog: editDialog };
+  const cancel = { verb: "Cancel", roles: WRITERS, quiet: true, dialog: cancelDialog };
   if (status === "held" || status === "stalled") return [cancel];
   return status === "done" || status === "cancelled" ? [edit] : [edit, cancel];
 }
@@ -33,8 +35,8 @@ function Buttons({ target, onlyRequeue, label = (verb) => verb, subject }) {
   const session = useSession();
   const status = target.match?.claim?.status ?? target.filter?.status ?? "";
   const offers = [requeueOffer(status, session) ?? [], onlyRequeue ? [] : changeOffers(status, session)].flat();
-  return html`<span class="actions">${offers.map(({ verb, roles, quiet, question }) =>
-    h(Action, { key: verb, label: label(verb), subject, roles, quiet: quiet && !target.filter, question: (now) => question(target, now) }),
+  return html`<span class="actions">${offers.map(({ verb, roles, quiet, dialog }) =>
+    h(Action, { key: verb, label: label(verb), subject, roles, quiet: quiet && !target.filter, dialog: (now) => dialog(target, now) }),
   )}</span>`;
 }
 

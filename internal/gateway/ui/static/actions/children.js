@@ -1,4 +1,4 @@
-// The children that a cancelled parent leaves behind.
+// Cancelling an item does not cancel its children, the items that its job has posted. These dialogs offer to do that.
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { number, plural } from "../format.js";
@@ -21,7 +21,10 @@ function leftList(counts) {
     ${left > keys.length && html`<span>and ${number(left - keys.length)} more</span>`}</p>`;
 }
 
-/** The status keeps a parent that was retried or posted meanwhile from being cancelled. @param {Parents} parents @param {Session} session */
+/**
+ * The request selects only cancelled parents, so it spares one that was retried or posted meanwhile.
+ * @param {Parents} parents @param {Session} session
+ */
 async function cancelChildren({ key, pattern }, session) {
   /** @type {Steered} */
   const counts = await post(session, "items/cancel", { key, pattern, status: "cancelled", children: true });
@@ -31,7 +34,10 @@ async function cancelChildren({ key, pattern }, session) {
   return { title, verb: VERB, body, brief: `${title} ${leftText(counts)}.` };
 }
 
-/** Adds the offer to the outcome of a cancel. @param {Question} outcome @param {Steered} counts @param {Parents} parents @param {Session} session @returns {Question} */
+/**
+ * Adds the offer to cancel the children to the outcome of a cancel.
+ * @param {DialogContent} outcome @param {Steered} counts @param {Parents} parents @param {Session} session @returns {DialogContent}
+ */
 export const withChildrenLeft = ({ title, body, brief }, counts, parents, session) => ({
   title,
   verb: VERB,
@@ -47,7 +53,7 @@ export const cancelChildrenAction = (key) =>
   h(Action, {
     label: "Cancel children",
     roles: WRITERS,
-    question: (session) => ({
+    dialog: (session) => ({
       title: `Cancel the unfinished children of ${key}?`,
       verb: VERB,
       danger: true,

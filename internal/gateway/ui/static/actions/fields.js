@@ -25,7 +25,10 @@ export function parseDuration(text) {
   return Math.round(parts.reduce((a, b) => a + b, 0));
 }
 
-/** What the fields hold when the form opens. @typedef {Partial<Record<"value" | "format" | "priority" | "delay" | "for" | "needs" | "after", string>>} Initial */
+/**
+ * What the fields hold when the form opens.
+ * @typedef {Partial<Record<"value" | "format" | "priority" | "delay" | "for" | "needs" | "after", string>>} Initial
+ */
 
 /** A string is edited as text, unless a text area would hide or change some of it. @param {unknown} value @returns {Initial} */
 export const initialValue = (value) =>
@@ -35,7 +38,10 @@ export const initialValue = (value) =>
 
 const PRIORITIES = Array.from({ length: 10 }, (_, n) => [String(n), { 0: "0 (first)", 5: "5 (default)", 9: "9 (last)" }[n] ?? n]);
 
-/** @param {Initial} initial @param {{blank?: string, steering: boolean}} options `blank` says what an empty field means. */
+/**
+ * @param {Initial} initial
+ * @param {{blank?: string, steering: boolean}} options `blank` says what an empty field means. `steering` adds the fields of feature level 3.
+ */
 export const itemFields = (initial, { blank, steering }) => html`
   <label>Value<textarea name="value" rows="4" placeholder=${blank} defaultValue=${initial.value} spellcheck=${false} /></label>
   <fieldset><legend>The value is</legend>${["Text", "JSON"].map(

@@ -6,8 +6,8 @@ import { facts, html } from "../widgets.js";
 import { mistake, typed } from "./fields.js";
 import { LEADS, WRITERS } from "./roles.js";
 
-/** @param {Opened} record @param {Session} session @returns {Question} */
-const question = ({ ref, author }, session) => ({
+/** @param {Opened} record @param {Session} session @returns {DialogContent} */
+const dialog = ({ ref, author }, session) => ({
   title: `Invalidate ${ref}?`,
   verb: "Invalidate",
   danger: true,
@@ -25,10 +25,12 @@ const question = ({ ref, author }, session) => ({
 /** @param {Opened} record @param {Session} session */
 export function invalidateAction(record, session) {
   const roles = record.author === session.me?.principal ? WRITERS : [...LEADS, "supervisor"];
-  const possible = !record.invalidated && !record.ref.startsWith("file:") && !session.scope && !session.counts?.closed;
+  const canBeInvalidated = !record.invalidated && !record.ref.startsWith("file:");
+  const writesToWholeBoard = !session.scope && !session.counts?.closed;
   return (
-    possible &&
+    canBeInvalidated &&
+    writesToWholeBoard &&
     hasRole(session, roles) &&
-    h(Action, { label: "Invalidate", subject: record.ref, roles, question: (now) => question(record, now) })
+    h(Action, { label: "Invalidate", subject: record.ref, roles, dialog: (now) => dialog(record, now) })
   );
 }

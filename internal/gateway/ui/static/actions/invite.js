@@ -1,4 +1,5 @@
-// Invitations. A string lives only in the dialog that shows it, so it is gone when that closes.
+// The dialogs that invite a person or worker with a login string, or a node with a join string.
+// Such a string is a secret. The page keeps it only in the dialog that shows it, so it is gone when that closes.
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { UNITS_MS, visible } from "../format.js";
@@ -19,25 +20,32 @@ const ROLES = {
 };
 
 const { m, h: hour, d } = UNITS_MS;
-/** The choices for the expiry, in milliseconds. @typedef {Record<string, number>} Lives */
-/** @type {Lives} */
-const LOGIN_LIVES = { "1 hour": hour, "12 hours": 12 * hour, "7 days": 7 * d, "30 days": 30 * d, "1 year": 365 * d, Never: 0 };
-/** @type {Lives} */
-const JOIN_LIVES = { "10 minutes": 10 * m, "1 hour": hour, "1 day": d, "7 days": 7 * d };
+/** The choices for the expiry, in milliseconds. @typedef {Record<string, number>} Lifetimes */
+/** @type {Lifetimes} */
+const LOGIN_LIFETIMES = { "1 hour": hour, "12 hours": 12 * hour, "7 days": 7 * d, "30 days": 30 * d, "1 year": 365 * d, Never: 0 };
+/** @type {Lifetimes} */
+const JOIN_LIFETIMES = { "10 minutes": 10 * m, "1 hour": hour, "1 day": d, "7 days": 7 * d };
 
-/** @param {Lives} lives @param {string} usual */
-const expiryField = (lives, usual) =>
-  html`<label>Expires after<select name="life">${Object.keys(lives).map(
+/** @param {Lifetimes} lifetimes @param {string} usual */
+const expiryField = (lifetimes, usual) =>
+  html`<label>Expires after<select name="life">${Object.keys(lifetimes).map(
     (life) => html`<option defaultSelected=${life === usual}>${life}</option>`,
   )}</select></label>`;
 
 const addressField = () => html`<details><summary>If the nodes are behind NAT or mapped ports</summary>
   ${textField("Their gRPC addresses, as the other machine reaches them", "addresses", "host:8970, host:8970")}</details>`;
 
-/** A field that holds only commas gives an empty list, which the node refuses. It must not mean "all". @param {FormData} form @param {string} name */
+/**
+ * A field that holds only commas gives an empty list, which the node refuses. It must not mean "all".
+ * @param {FormData} form @param {string} name
+ */
 const listIn = (form, name) => (typed(form, name) ? list(typed(form, name)) : undefined);
 
-/** @param {Invitation} invitation @param {{title: string, command: string, use: string, life: string, more?: unknown}} words @returns {Question} */
+/**
+ * @param {Invitation} invitation
+ * @param {{title: string, command: string, use: string, life: string, more?: unknown}} words
+ * @returns {DialogContent}
+ */
 const shownOnce = ({ id, string, endpoints }, { title, command, use, life, more }) => ({
   title,
   verb: "",
@@ -59,8 +67,8 @@ function boardNotes({ cluster }, boards) {
   ];
 }
 
-/** @param {Session} session @param {Proposal} proposed @returns {Question} */
-const loginQuestion = (session, proposed) => ({
+/** @param {Session} session @param {Proposal} proposed @returns {DialogContent} */
+const loginDialog = (session, proposed) => ({
   title: "Invite a person or worker",
   verb: "Invite",
   correctable: true,
@@ -73,7 +81,7 @@ const loginQuestion = (session, proposed) => ({
     <div class="fields">
       ${textField("Boards", "boards", "all", proposed.board)}
       ${textField("Key patterns", "keys", "all, or facts/*")}
-      ${expiryField(LOGIN_LIVES, "30 days")}
+      ${expiryField(LOGIN_LIFETIMES, "30 days")}
     </div>
     ${addressField()}`,
   run: async (form) => {
@@ -81,7 +89,7 @@ const loginQuestion = (session, proposed) => ({
     const [boards, keys, addresses] = ["boards", "keys", "addresses"].map((name) => listIn(form, name));
     const roles = form.getAll("role");
     if (!roles.length) throw mistake("No role is chosen.", "Choose at least one.");
-    const ttl_ms = LOGIN_LIVES[life];
+    const ttl_ms = LOGIN_LIFETIMES[life];
     return shownOnce(await post(session, "/invitations", { principal, roles, boards, keys, ttl_ms, addresses }), {
       title: `The login string for ${principal}`,
       command: "raftboard login",
@@ -92,18 +100,18 @@ const loginQuestion = (session, proposed) => ({
   },
 });
 
-/** @param {Session} session @returns {Question} */
-const joinQuestion = (session) => ({
+/** @param {Session} session @returns {DialogContent} */
+const joinDialog = (session) => ({
   title: "Invite a node",
   verb: "Invite",
   correctable: true,
   body: html`<p>A join string admits any number of nodes until it expires or you revoke it. A node gets all data and the key of the
     cluster's authority, so whoever holds the string can take over the cluster.</p>
-    ${expiryField(JOIN_LIVES, "1 hour")}
+    ${expiryField(JOIN_LIFETIMES, "1 hour")}
     ${addressField()}`,
   run: async (form) => {
     const life = typed(form, "life");
-    const ttl_ms = JOIN_LIVES[life];
+    const ttl_ms = JOIN_LIFETIMES[life];
     return shownOnce(await post(session, "/invitations", { node: true, ttl_ms, addresses: listIn(form, "addresses") }), {
       title: "The join string",
       command: "raftboard serve --join",
@@ -115,6 +123,6 @@ const joinQuestion = (session) => ({
 
 /** @param {Proposal} proposed */
 export const inviteAction = (proposed = {}) =>
-  h(Action, { label: "Invite a person or worker", roles: ["operator"], question: (session) => loginQuestion(session, proposed) });
+  h(Action, { label: "Invite a person or worker", roles: ["operator"], dialog: (session) => loginDialog(session, proposed) });
 
-export const inviteNodeAction = () => h(Action, { label: "Invite a node", roles: ["operator"], question: joinQuestion });
+export const inviteNodeAction = () => h(Action, { label: "Invite a node", roles: ["operator"], dialog: joinDialog });

@@ -28,8 +28,8 @@ export async function send(session, letter) {
 const messageField = (label, focused, text = "") =>
   html`<label>${label}<textarea class="prose" name="text" rows="4" required autofocus=${focused} defaultValue=${text} /></label>`;
 
-/** @param {Session} session @param {string} name @returns {Question} */
-const messageQuestion = (session, name) => ({
+/** @param {Session} session @param {string} name @returns {DialogContent} */
+const messageDialog = (session, name) => ({
   title: name ? `Send a message to ${name}` : "Send a message",
   verb: "Send",
   correctable: true,
@@ -47,8 +47,8 @@ const messageQuestion = (session, name) => ({
   },
 });
 
-/** @param {Session} session @param {Letter} letter @returns {Question} */
-const replyQuestion = (session, letter) => ({
+/** @param {Session} session @param {Letter} letter @returns {DialogContent} */
+const replyDialog = (session, letter) => ({
   title: `Reply to ${letter.from}`,
   verb: "Reply",
   correctable: true,
@@ -59,8 +59,8 @@ const replyQuestion = (session, letter) => ({
   },
 });
 
-/** @param {Session} session @param {Letter} letter @param {() => void} done @returns {Question} */
-export const dismissQuestion = (session, letter, done) => ({
+/** @param {Session} session @param {Letter} letter @param {() => void} done @returns {DialogContent} */
+export const dismissDialog = (session, letter, done) => ({
   title: `Dismiss question #${letter.message} of ${letter.from}?`,
   verb: "Dismiss",
   correctable: true,
@@ -80,12 +80,14 @@ function MessageAction(props) {
 
 /** Without a name, the user types the recipients. */
 export const messageAction = (name = "") =>
-  h(MessageAction, { label: name ? "Message" : "Send a message", subject: name, question: (session) => messageQuestion(session, name) });
+  h(MessageAction, { label: name ? "Message" : "Send a message", subject: name, dialog: (session) => messageDialog(session, name) });
 
 /** @param {{claim: Claim}} props */
 function ItemMessageAction({ claim }) {
   const session = useSession();
-  return knowsAttempts(session) && !session.scope && !["done", "cancelled"].includes(claim.status) && messageAction(claim.key);
+  const canWriteToItems = knowsAttempts(session) && !session.scope;
+  const hasEnded = ["done", "cancelled"].includes(claim.status);
+  return canWriteToItems && !hasEnded && messageAction(claim.key);
 }
 
 /** @param {Claim} claim */
@@ -93,4 +95,4 @@ export const itemMessageAction = (claim) => h(ItemMessageAction, { claim });
 
 /** @param {Letter} letter */
 export const replyAction = (letter) =>
-  h(MessageAction, { label: "Reply", subject: `to #${letter.message}`, question: (session) => replyQuestion(session, letter) });
+  h(MessageAction, { label: "Reply", subject: `to #${letter.message}`, dialog: (session) => replyDialog(session, letter) });

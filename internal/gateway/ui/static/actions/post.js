@@ -8,8 +8,8 @@ import { filePicker } from "./attach.js";
 import { changesIn, itemFields, typed, valueIn } from "./fields.js";
 import { WRITERS } from "./roles.js";
 
-/** @param {Session} session @returns {Question} */
-function question(session) {
+/** @param {Session} session @returns {DialogContent} */
+function dialog(session) {
   const initial = { priority: "5" };
   const queue = session.params.pattern ?? session.scope ?? session.counts?.queues[0]?.pattern ?? "";
   const files = filePicker(session, "Files");
@@ -29,4 +29,4 @@ function question(session) {
   };
 }
 
-export const postAction = () => h(Action, { label: "Post an item", roles: WRITERS, question });
+export const postAction = () => h(Action, { label: "Post an item", roles: WRITERS, dialog });

@@ -1,4 +1,5 @@
-// Releasing held items, and the ways back into the queue that need no feature level 3.
+// The actions that put items back into the queue at any feature level: release, unpark, end a delay, and reopen.
+// From level 3 on, Retry in steer.js replaces the last three for most users.
 import { post } from "../api.js";
 import { html } from "../widgets.js";
 import { LEADS } from "./roles.js";
@@ -44,8 +45,8 @@ const REQUEUES = [
 /** @param {string} status */
 export const requeueFor = (status) => REQUEUES.find((action) => action.statuses.includes(status));
 
-/** @param {typeof REQUEUES[0]} action @param {Target} target @param {Session} session @returns {Promise<Question>} */
-export async function requeueQuestion(action, target, session) {
+/** @param {typeof REQUEUES[0]} action @param {Target} target @param {Session} session @returns {Promise<DialogContent>} */
+export async function requeueDialog(action, target, session) {
   const path = `items/${action.route}`;
   const request = { ...selectionOf(target), stalled: target.filter?.status === "stalled" || undefined };
   const expect = target.filter && (await post(session, path, { ...request, dry_run: true })).count;

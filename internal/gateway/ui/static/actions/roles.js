@@ -1,4 +1,4 @@
-// Who gets which button. The node has the last word.
+// The roles that enable a button. They only guide the user, because the node checks every request itself.
 
 /** They may change every item and the rules of queues. */
 export const LEADS = ["operator", "orchestrator"];

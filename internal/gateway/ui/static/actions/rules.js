@@ -1,4 +1,4 @@
-// The dialogs that change the rule of a queue.
+// The dialogs that change the rule of a queue, which can pause it, limit it, or keep it open for more items.
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { rateText } from "../format.js";
@@ -17,8 +17,13 @@ import { LEADS } from "./roles.js";
  * @property {(other: Rule) => unknown} [stillApplies] Whether another rule may keep the change from having its effect.
  */
 
-/** @param {Change} change @param {string | undefined} pattern The form has it otherwise. @param {Session} session @returns {Question} */
-const question = ({ verb, past, body, fields, stillApplies }, pattern, session) => ({
+/**
+ * @param {Change} change
+ * @param {string | undefined} pattern Without it, the form has a field for it.
+ * @param {Session} session
+ * @returns {DialogContent}
+ */
+const dialog = ({ verb, past, body, fields, stillApplies }, pattern, session) => ({
   title: pattern ? `${verb} ${pattern}?` : verb,
   verb,
   correctable: true,
@@ -42,9 +47,16 @@ const question = ({ verb, past, body, fields, stillApplies }, pattern, session) 
 
 /** @param {Change} change @param {string} [pattern] @param {boolean} [quiet] */
 const button = (change, pattern, quiet) =>
-  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, question: (session) => question(change, pattern, session) });
+  h(Action, { label: change.verb, subject: pattern, roles: LEADS, quiet, dialog: (session) => dialog(change, pattern, session) });
 
-/** @param {string} verb @param {string} past @param {string} effect @param {object} fields @param {Change["stillApplies"]} [stillApplies] @returns {Change} */
+/**
+ * @param {string} verb
+ * @param {string} past
+ * @param {string} effect
+ * @param {object} fields
+ * @param {Change["stillApplies"]} [stillApplies]
+ * @returns {Change}
+ */
 const toggle = (verb, past, effect, fields, stillApplies) => ({
   verb,
   past,
@@ -85,7 +97,11 @@ function estimatesText(rule) {
   return [...new Set(texts)].join(", ");
 }
 
-/** Of two amounts alike the later counts, so this removes only those that a field no longer has. @param {string} before @param {string} now */
+/**
+ * Returns the text that changes a list of amounts such as "usd=50, tokens=9000/m". It sets each earlier amount to none, and then
+ * adds the new ones. The node takes the last mention of an amount, so this removes only those that the user has deleted.
+ * @param {string} before @param {string} now
+ */
 function changedAmounts(before, now) {
   return now === before ? undefined : [before.replaceAll(/=[^/,]+/g, "=none"), now].filter(Boolean).join();
 }

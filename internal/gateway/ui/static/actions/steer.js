@@ -8,6 +8,7 @@ import { changesIn, checkbox, initialValue, itemFields, mistake, textField, type
 import { nameOf, selectionOf, targetFacts } from "./target.js";
 
 /**
+ * Describes one of the three actions. `body` draws its form, and `fields` reads that into the request.
  * @typedef {object} Steering
  * @property {"cancel" | "retry" | "edit"} route
  * @property {string} verb
@@ -35,7 +36,10 @@ function outdatedItems({ outdated = 0, outdated_keys: keys = [] }) {
   return outdated ? [`${plural(outdated, "dependent")} that used the old result${names}.`] : [];
 }
 
-/** The outcome stays in the dialog if some items were left alone. @param {Steering} steering @param {Target} target @param {Steered} counts @param {Session} session */
+/**
+ * The outcome stays in the dialog if some items were left alone.
+ * @param {Steering} steering @param {Target} target @param {Steered} counts @param {Session} session
+ */
 function outcome(steering, target, counts, session) {
   const dependents = counts.dependents ? ` and ${plural(counts.dependents, "dependent")}` : "";
   const leases = steering.route === "cancel" && counts.held ? `, which ended ${plural(counts.held, "lease")}` : "";
@@ -51,17 +55,20 @@ function outcome(steering, target, counts, session) {
   return rest.length ? report : title;
 }
 
-/** @param {Steering} steering @param {Target} target @param {Session} session @returns {Promise<Question>} */
-async function ask(steering, target, session) {
+/**
+ * Counts the items with a dry run, and returns the dialog that confirms the action.
+ * @param {Steering} steering @param {Target} target @param {Session} session @returns {Promise<DialogContent>}
+ */
+async function steeringDialog(steering, target, session) {
   const { route, verb } = steering;
-  // An edit by key alone takes every status, and a filter without one takes the route's default.
+  // Of the actions on one item, only a retry names the status: an edit by key takes any. A filter without one gets the route's default.
   const status = target.filter?.status || (route === "retry" ? target.match?.claim?.status : undefined);
   /** @type {(fields?: object) => Promise<Steered>} */
   const send = (fields) => post(session, `items/${route}`, { ...selectionOf(target), status, ...fields });
   const count = () => send({ ...steering.trial, dry_run: true });
 
-  /** @param {Steered} shown @param {string[]} news @returns {Question} */
-  const question = (shown, news) => ({
+  /** @param {Steered} shown @param {string[]} news @returns {DialogContent} */
+  const dialog = (shown, news) => ({
     title: `${verb} ${nameOf(target, shown.changed)}?`,
     verb: `${route === "edit" ? "Change" : verb} ${shown.changed === 1 ? "the item" : plural(shown.changed, "item")}`,
     danger: route === "cancel",
@@ -75,14 +82,14 @@ async function ask(steering, target, session) {
       // but no third, or nobody could act on a list that keeps growing.
       const now = target.filter && !news.length ? await count() : shown;
       if (now.changed <= shown.changed) return outcome(steering, target, await send(fields), session);
-      return question(now, [
+      return dialog(now, [
         `The filter now matches ${plural(now.changed, "item")}, not ${number(shown.changed)}. Confirm again to include all that match.`,
       ]);
     },
   });
 
   const first = await count();
-  if (first.changed) return question(first, []);
+  if (first.changed) return dialog(first, []);
   return {
     title: `There is nothing to ${route}`,
     verb,
@@ -91,8 +98,8 @@ async function ask(steering, target, session) {
 }
 
 /** @param {Target} target @param {Session} session */
-export const cancelQuestion = (target, session) =>
-  ask(
+export const cancelDialog = (target, session) =>
+  steeringDialog(
     {
       route: "cancel",
       verb: "Cancel",
@@ -117,8 +124,8 @@ export const RETRY_EFFECTS = {
 };
 
 /** @param {Target} target @param {Session} session */
-export const retryQuestion = (target, session) =>
-  ask(
+export const retryDialog = (target, session) =>
+  steeringDialog(
     {
       route: "retry",
       verb: "Retry",
@@ -156,7 +163,7 @@ const currentFields = async ({ key, claim }, session) => ({
   after: claim?.after?.join(", "),
 });
 
-/** An empty field leaves a list's items as they are, so these need a box of their own. */
+/** In an edit of many items, an empty field means "unchanged". So each of these fields gets a checkbox that clears it. */
 const CLEARABLE = /** @type {const} */ ([
   ["for", "the assignee", ""],
   ["needs", "needs", []],
@@ -178,10 +185,10 @@ async function editIn(form, initial, files) {
 }
 
 /** @param {Target} target @param {Session} session */
-export async function editQuestion(target, session) {
+export async function editDialog(target, session) {
   const initial = target.match ? await currentFields(target.match, session) : {};
   const files = filePicker(session, target.match ? "Add files" : "Files, in place of those that the items have", initial.attachments);
-  return ask(
+  return steeringDialog(
     {
       route: "edit",
       verb: "Edit",

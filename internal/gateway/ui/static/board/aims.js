@@ -1,4 +1,4 @@
-// The objective and the plan.
+// The cards for the keys "objective" and "plan", in which an orchestrator tells the agents what the board is for.
 import { fileList } from "../attachments.js";
 import { useLive, useSession } from "../live.js";
 import { href } from "../route.js";
@@ -31,7 +31,10 @@ const partLinks = ({ keys, next }) =>
   html`<footer>${keys.map(({ key, version }) => recordLink(`${key}@${version}`, key))}
     ${next && html`<a href=${href("items", { pattern: "plan/**" })}>Show all parts</a>`}</footer>`;
 
-/** A schema or a token may lack either key. @param {{namespaces: Namespace[], invalidations: number}} props */
+/**
+ * Shows a card only if the board declares its key, and the token may read it.
+ * @param {{namespaces: Namespace[], invalidations: number}} props
+ */
 export function Aims({ namespaces, invalidations }) {
   const { me, counts } = useSession();
   const declared = namespaces.map((space) => space.pattern);

@@ -1,4 +1,4 @@
-// The answer to a ranked search. It reads the whole board, so it does not follow the feed.
+// The answer to a ranked search. A search reads the whole board, so it is repeated only when the user asks.
 import { mistake } from "../actions/fields.js";
 import { number, plural, visible, visiblePath } from "../format.js";
 import { refreshAll, useLive, useSession } from "../live.js";
@@ -22,7 +22,10 @@ async function find(get, { text, pattern, after }) {
   return get("find", { text, pattern, offset: after, limit: HITS_SHOWN });
 }
 
-/** The node does not say which words matched, so this shows those that begin with a word of the query. @param {string} snippet @param {string} query */
+/**
+ * The node does not say which words matched, so this shows those that begin with a word of the query.
+ * @param {string} snippet @param {string} query
+ */
 function highlighted(snippet, query) {
   const words = query
     .toLowerCase()

@@ -1,7 +1,10 @@
 // Listing the keys of several namespaces, and reading their values no more often than they change.
 import { useLive, useSession } from "../live.js";
 
-/** A star in `text` is a character like any other. @param {string} glob @param {string} text */
+/**
+ * Whether one segment of a pattern matches the text. A star in `text` is a character like any other.
+ * @param {string} glob @param {string} text
+ */
 function coversSegment(glob, text) {
   const [first, ...parts] = glob.split("*");
   const last = parts.pop();
@@ -16,8 +19,9 @@ function coversSegment(glob, text) {
 }
 
 /**
- * Returns a pattern within `limit` for the keys that both match, or none. It is wider than `pattern` only where neither
- * of two segments with stars covers the other.
+ * Intersects two patterns. It returns a list of one pattern for the keys that both match, or an empty list if there are none.
+ * Where two segments have stars and neither covers the other, it takes that of `limit`. So the result always lies within `limit`,
+ * but may match more than `pattern`.
  * @param {string} pattern @returns {string[]}
  */
 export function narrowed(pattern, limit = "**") {
@@ -36,7 +40,10 @@ export function narrowed(pattern, limit = "**") {
 /** @param {string[]} patterns @param {string} key */
 export const anyMatches = (patterns, key) => patterns.some((pattern) => narrowed(pattern, key).length > 0);
 
-/** Merges the listings of some patterns into one page. @param {Get} get @param {string[]} patterns @param {number} limit @returns {Promise<KeyPage>} */
+/**
+ * Merges the listings of some patterns into one page.
+ * @param {Get} get @param {string[]} patterns @param {number} limit @returns {Promise<KeyPage>}
+ */
 export async function listKeys(get, patterns, limit, after = "") {
   /** @type {KeyPage[]} */
   const pages = await Promise.all([...new Set(patterns)].map((pattern) => get("keys", { pattern, limit, after })));
@@ -48,7 +55,8 @@ export async function listKeys(get, patterns, limit, after = "") {
 }
 
 /**
- * The board records each read of a value, and that is itself a change. So this watches the key's row in a listing.
+ * Loads a page of a key's versions. The board records each read of a value as a change, so loading on every change would never stop.
+ * This loads only when the key's row in a listing has changed, or `invalidations`, the number of invalidations seen so far.
  * @param {string} key @param {Params} page @param {number} invalidations
  * @returns {Loaded<{stamp: string, count?: number, versions: Entry[], has_more?: boolean}>}
  */

@@ -20,7 +20,10 @@ export function excerpt({ value, bytes }) {
   return previewOf({ text: text.slice(0, EXCERPT_CHARACTERS), bytes, truncated: text.length > EXCERPT_CHARACTERS });
 }
 
-/** Brings the keyboard and a narrow screen to a card when the user has chosen what it shows. @param {unknown} choice */
+/**
+ * Focuses a card's heading when `choice` changes, which also scrolls a narrow screen to it. Returns the ref for the card.
+ * @param {unknown} choice
+ */
 export function useFocusOn(choice, wanted = true) {
   const box = useRef(/** @type {HTMLElement | null} */ (null));
   useLayoutEffect(() => {

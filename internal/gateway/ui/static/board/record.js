@@ -1,4 +1,4 @@
-// One record in full, with what it cites and what cites it.
+// One record in full: a version of a key, a message or a shared file. Its trace lists what it cites and what cites it.
 import { mistake } from "../actions/fields.js";
 import { invalidateAction } from "../actions/invalidate.js";
 import { fileList } from "../attachments.js";
@@ -42,7 +42,10 @@ async function readRecord(get, ref, spaces) {
   return { ...e, ref: exact, home: [`Open ${key}`, href("item", { key })] };
 }
 
-/** A trace marks only what is invalidated itself, but all that cites a wrong record rests on it. @param {TraceRow} row @param {Mark} traced */
+/**
+ * A row of a trace tells only whether it is invalidated itself. So this flags each row that cites a record which is in doubt.
+ * @param {TraceRow} row @param {Mark} traced
+ */
 function citation({ ref, cites_it, distance, gone, author, invalidated }, traced) {
   const flagged = cites_it && (traced.invalidated || traced.rests_on_invalidated);
   const about = [author, gone && "no longer kept", distance > 1 && `${distance} steps`].filter(Boolean);
@@ -68,14 +71,14 @@ function Citations({ name }) {
   });
 }
 
-/** The node traces nothing for a token with a key scope. @param {Opened} record */
+/** Lists only what the record cites, because the node traces nothing for a token that is limited to some keys. @param {Opened} record */
 const ownCitations = ({ cites }) => html`<article>
   <h3>Cites ${cites?.length ?? "nothing"}</h3>
   ${cites && html`<ul>${cites.map((ref) => html`<li>${ref.startsWith("kv:") ? recordLink(shortRef(ref)) : refLink(ref)}</li>`)}</ul>`}
   <small>To see what cites this record or to invalidate it, sign in with a token for the whole board.</small>
 </article>`;
 
-/** The keyboard goes on from the link that opened the record. */
+/** Gives the focus back to the link that opened the record. */
 const focusOpener = () => /** @type {HTMLElement | null} */ (document.querySelector("main .key[aria-current=true]"))?.focus();
 
 /** @param {{name: string, spaces: string[], invalidations: number}} props */

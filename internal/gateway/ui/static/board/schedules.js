@@ -30,14 +30,14 @@ function pauseAction({ name, paused }) {
   const [verb, effect] = paused
     ? ["Resume", "It posts again at its next time. The times that passed while it was paused post nothing."]
     : ["Pause", "It posts nothing until you resume it. The items that it has posted go on."];
-  /** @type {(session: Session) => Question} */
-  const question = (session) => ({
+  /** @type {(session: Session) => DialogContent} */
+  const dialog = (session) => ({
     title: `${verb} the schedule ${name}?`,
     verb,
     body: html`<p>${effect}</p>`,
     run: () => post(session, `triggers/${name}/${verb.toLowerCase()}`, {}).then(() => `${verb}d the schedule ${name}.`),
   });
-  return h(Action, { label: verb, subject: `the schedule ${name}`, roles: LEADS, quiet: !paused, question });
+  return h(Action, { label: verb, subject: `the schedule ${name}`, roles: LEADS, quiet: !paused, dialog });
 }
 
 /** @type {Column<Trigger>[]} */

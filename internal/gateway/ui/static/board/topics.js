@@ -1,4 +1,4 @@
-// The keys of the append namespaces, and the findings of one of them.
+// The list of topics, and the findings of the chosen one. A topic is a key of an append namespace, and a finding is one of its entries.
 import { fileList } from "../attachments.js";
 import { number, plural, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";

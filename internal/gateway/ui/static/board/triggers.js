@@ -13,7 +13,7 @@ export function waitingNotice(triggers, board) {
   );
 }
 
-/** Each has the sentence of its notice. @param {Trigger[]} triggers */
+/** Lists the queues that a trigger has found stalled, each with the reason that the trigger reported. @param {Trigger[]} triggers */
 export const stallTable = (triggers) =>
   table(triggers, (t) => t.name, [
     ["Status", () => badge("stalled"), "status"],

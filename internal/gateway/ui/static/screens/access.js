@@ -1,3 +1,4 @@
+// The screen Access: it invites people, workers and nodes, and lists and revokes their credentials.
 import { inviteAction, inviteNodeAction } from "../actions/invite.js";
 import { remove, switchToken } from "../api.js";
 import { Action, hasRole } from "../dialog.js";
@@ -23,8 +24,8 @@ const stateOf = ({ state }) => (state === "holds" ? "valid" : state);
 /** @param {{expires_in_ms?: number}} record */
 const expiryText = ({ expires_in_ms: left }) => (left === undefined ? "never" : `in ${duration(left)}`);
 
-/** @param {Session} session @param {AccessRecord} record @returns {Question} */
-function revokeQuestion(session, record) {
+/** @param {Session} session @param {AccessRecord} record @returns {DialogContent} */
+function revokeDialog(session, record) {
   const { id, principal, admits_nodes: join } = record;
   const own = id === session.me?.credential;
   const what = join ? `the join string ${id}` : `the ${kindOf(record)} ${id} of ${principal}`;
@@ -57,7 +58,7 @@ const revokeAction = (record) =>
     label: "Revoke",
     subject: `${record.id} of ${record.principal}`,
     roles: ["operator"],
-    question: (session) => revokeQuestion(session, record),
+    dialog: (session) => revokeDialog(session, record),
   });
 
 /** @param {string} [who] @param {string} [time] */
@@ -86,7 +87,10 @@ const columns = (me, mayRevoke) => [
   ...(mayRevoke ? [/** @type {Column<AccessRecord>} */ (["Action", revokeAction, "action"])] : []),
 ];
 
-/** Sorts by age, and keeps a page in place while others are invited and revoked. @param {AccessRecord} record */
+/**
+ * The key for sorting by age and for paging. Unlike an index, it keeps a page in place while others are invited and revoked.
+ * @param {AccessRecord} record
+ */
 const position = ({ time, id }) => `${String(time ? Date.parse(time) : 0).padStart(14, "0")}-${id}`;
 
 /** @template {AccessRecord} T @param {T[]} all @param {string} text */

@@ -1,3 +1,4 @@
+// The screen Agents: who has been on the board lately, and what each is doing.
 import { messageAction } from "../actions/messages.js";
 import { number, plural, visible } from "../format.js";
 import { useSession } from "../live.js";

@@ -1,3 +1,4 @@
+// The screen Asked: all questions that jobs wait to have answered, for the user or for other people.
 import { askList } from "../asked.js";
 import { plural } from "../format.js";
 import { isAuthenticated, useSession } from "../live.js";

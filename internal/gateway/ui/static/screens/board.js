@@ -1,24 +1,26 @@
+// The screen Board: the objective and the plan, the findings by topic, the search, and the triggers. Its cards are in ../board.
 import { Aims } from "../board/aims.js";
 import { HitList } from "../board/hits.js";
 import { RecordCard } from "../board/record.js";
 import { isSchedule, scheduleCard } from "../board/schedules.js";
 import { Topics } from "../board/topics.js";
 import { triggerCard, waitingNotice } from "../board/triggers.js";
-import { useChanges, useLive, useSession } from "../live.js";
+import { knowsTriggers, useChanges, useLive, useSession } from "../live.js";
 import { h } from "../third_party/preact.js";
 import { card, empty, filters, html, show } from "../widgets.js";
 
 export function Board() {
-  const { board, params, counts, me, scope, cluster } = useSession();
+  const session = useSession();
+  const { board, params, counts, me, scope } = session;
   const pace = { on: counts?.rev, everyMs: 3000 };
   const hasKeys = !counts?.without.includes("kv");
-  const hasTriggers = !counts?.without.includes("lease") && (cluster?.level ?? 0) >= 4;
+  const hasTriggers = !counts?.without.includes("lease") && knowsTriggers(session);
   /** @type {Loaded<Answer<"getSchema">>} */
   const schema = useLive((get) => get("schema"), [], pace);
   // A schedule's row changes with the clock, and without a new revision.
   /** @type {Loaded<Answer<"listTriggers", "triggers">>} */
   const listed = useLive(async (get) => (hasTriggers ? get("triggers") : { triggers: [] }), [hasTriggers], { everyMs: pace.everyMs });
-  // These change the marks of records whose own keys stay as they are.
+  // These events change the warnings on records whose own keys stay as they are, so the cards reload after each.
   const invalidations = useChanges({ kind: ["invalidate", "supersede"], pattern: me?.keys });
   /** @param {Answer<"getSchema">} settings */
   const content = ({ namespaces }) => {

@@ -1,3 +1,4 @@
+// The screen Cluster: its health, nodes, memory and disk budgets, and elections.
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
 import { bytes, duration, exactDuration, number, plural, visible } from "../format.js";
@@ -11,7 +12,7 @@ const stepDown = (leader, successors) =>
     label: "Step down",
     subject: leader.name,
     roles: ["operator"],
-    question: (session) => ({
+    dialog: (session) => ({
       title: `Make ${leader.name} step down?`,
       verb: "Step down",
       body: html`<p>Writes pause for a moment, and workers keep their leases.</p>
@@ -42,7 +43,10 @@ const roundTrips = (from, nodes) =>
     return html`<span class="below"><small>to ${to.name}</small> ${reachable ? time : html`<span class="badge bad">no answer</span>`}</span>`;
   });
 
-/** Nodes that were given no store share none, and that is no fault while they have no files. @param {ClusterNode[]} nodes */
+/**
+ * If no node was given an attachment store and none has files, the stores count as unused, whatever problem they report.
+ * @param {ClusterNode[]} nodes
+ */
 function storeCard(nodes) {
   const stores = nodes.flatMap(({ id, name, attachments }) => (attachments ? [{ id, name, ...attachments }] : []));
   if (!stores.length) return undefined;

@@ -1,3 +1,4 @@
+// The screen Connect: the commands and environment variables with which an agent or a worker reaches this board.
 import { inviteAction } from "../actions/invite.js";
 import { behindProxy, post } from "../api.js";
 import { Action } from "../dialog.js";
@@ -12,10 +13,10 @@ const snippet = (title, text) => card(title, html`<article><pre>${text}</pre></a
 /** @param {string} text */
 const shellWord = (text) => (/^[\w:/.,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-/** The agent's machine may still be a Linux one, so PowerShell's form comes in addition. */
+/** A browser on Windows gets PowerShell's commands as well as the shell's, because the agent may run on Linux. */
 const onWindows = () => navigator.userAgent.includes("Windows");
 
-/** Such a proxy has its own certificate, and the nodes' addresses may be out of reach behind it. */
+/** A proxy that terminates TLS has its own certificate, and the nodes' addresses may be out of reach behind it. */
 const proxyEndsTLS = () => location.protocol === "https:" && behindProxy();
 
 /** @param {Session} session @param {string} secret */
@@ -55,8 +56,8 @@ function snippets(session, secret) {
   };
 }
 
-/** @param {Session} session @param {(secret: string) => void} created @returns {Question} */
-const newToken = (session, created) => ({
+/** @param {Session} session @param {(secret: string) => void} created @returns {DialogContent} */
+const tokenDialog = (session, created) => ({
   title: `Create a token for the board ${session.board}`,
   verb: "Create",
   body: html`
@@ -76,7 +77,7 @@ const newToken = (session, created) => ({
 });
 
 /** @param {Session} session */
-const shortWay = ({ board }) =>
+const invitationCard = ({ board }) =>
   card(
     "First, invite the agent",
     html`<article>
@@ -102,12 +103,12 @@ export function Connect() {
       ? "A login goes straight to the nodes. To go through this proxy, use a token and the environment below. The commands need a proxy that passes gRPC on."
       : "A program such as curl reads no login. It needs a token, the cluster's ca.crt and the environment below. The examples above work with these too.";
   return [
-    shortWay(session),
+    invitationCard(session),
     examples,
     card(
       "Without a login",
       html`<article>${advice}</article>`,
-      h(Action, { label: "Create a token", roles: ["operator"], question: () => newToken(session, setSecret) }),
+      h(Action, { label: "Create a token", roles: ["operator"], dialog: () => tokenDialog(session, setSecret) }),
     ),
     snippet("The environment", environment),
     forWindows,

@@ -1,3 +1,4 @@
+// The screen Events: the board's changes, newest first.
 import { eventDetails, KINDS, readTail, withErrors } from "../feed.js";
 import { period, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
@@ -7,7 +8,10 @@ import { age, badge, card, empty, filters, html, itemsLink, pager, refLink, show
 
 const FOLDED_FROM = 5;
 
-/** Makes one row of many failures with one reason, and of their claims. @param {BoardEvent[]} events @param {number} least @returns {(BoardEvent & {series?: BoardEvent[]})[]} */
+/**
+ * Makes one row of many failures with one reason, and of their claims.
+ * @param {BoardEvent[]} events @param {number} least @returns {(BoardEvent & {series?: BoardEvent[]})[]}
+ */
 function folded(events, least) {
   const attempt = (/** @type {BoardEvent} */ e) => `${e.key} ${e.generation}`;
   const failures = events.filter((e) => e.kind === "fail" && e.error);

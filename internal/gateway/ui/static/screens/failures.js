@@ -1,3 +1,4 @@
+// The screen Failures: the unfinished items that have failed, grouped by their reason.
 import { bulkRequeue, groupRequeue } from "../actions/buttons.js";
 import { number, plural, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";

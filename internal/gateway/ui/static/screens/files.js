@@ -1,3 +1,4 @@
+// The screen Files: the text files that agents share.
 import { plural, visible } from "../format.js";
 import { useChanges, useLive, useSession } from "../live.js";
 import { href } from "../route.js";

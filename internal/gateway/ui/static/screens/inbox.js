@@ -1,3 +1,4 @@
+// The screen Inbox: the messages to the user.
 import { messageAction, replyAction } from "../actions/messages.js";
 import { WRITERS } from "../actions/roles.js";
 import { asProblem, post } from "../api.js";
@@ -10,7 +11,7 @@ import { badge, card, empty, focusHeading, html, pager, show, tabs } from "../wi
 
 const PAGE = 20;
 
-/** Marks only as far as the user was shown. @param {Session} session @param {Letters} unread */
+/** Marks only the messages that the user was shown as read. @param {Session} session @param {Letters} unread */
 async function markRead(session, { messages, more }) {
   try {
     await post(session, "inbox/read", { through: messages.at(-1)?.message });

@@ -1,3 +1,4 @@
+// The screen for one item or key: its state, waits, log, dependencies, versions, events and readers.
 import { itemActions } from "../actions/buttons.js";
 import { itemMessageAction } from "../actions/messages.js";
 import { askList, asksOf } from "../asked.js";
@@ -59,7 +60,7 @@ async function loadState(get, key) {
 
 const NAMES_SHOWN = 5;
 
-/** The graph has the rest. @param {string[]} [names] */
+/** Lists only the first few, because the graph of dependencies shows the rest. @param {string[]} [names] */
 const someItems = (names) =>
   names && [
     names.slice(0, NAMES_SHOWN).map((name) => html`<div>${itemsLink(name)}</div>`),
@@ -126,7 +127,7 @@ async function loadValues(get, key, before) {
 /** @param {Version} v */
 const refOf = (v) => `${v.key}@${v.version}`;
 
-/** What a version is to its item, if the item knows. @param {Version} v @param {Match} [item] */
+/** Labels a version as its item's input, result or the like, if the item refers to it. @param {Version} v @param {Match} [item] */
 function roleOf(v, item) {
   const { input, result, claim } = item ?? {};
   const earlier = claim?.previous ?? [];
@@ -141,13 +142,19 @@ function roleOf(v, item) {
   }).find(([, refs]) => refs.some((ref) => ref && shortRef(ref) === refOf(v)))?.[0];
 }
 
-/** A result may lie under another key, and an input on another page. @param {string} role @param {Version[]} shown @param {Preview} [preview] */
+/** @param {Preview} preview */
+const isReadable = ({ gone, withheld }) => !gone && !withheld;
+
+/**
+ * Shows a result or an input that is not among the listed versions, because it lies under another key or on another page.
+ * @param {string} role @param {Version[]} shown @param {Preview} [preview]
+ */
 const elsewhere = (role, shown, preview) =>
   preview &&
   !shown.some((v) => refOf(v) === preview.ref) &&
   html`<article><header><b>${role}</b><a class="key" href=${preview.ref && href("board", { ref: preview.ref })}>${preview.ref}</a></header>
     <span class="clamp tall">${previewOf(preview)}</span>
-    ${preview.ref && !preview.gone && !preview.withheld && h(FilesOf, { version: preview.ref })}</article>`;
+    ${preview.ref && isReadable(preview) && h(FilesOf, { version: preview.ref })}</article>`;
 
 /** @param {Version} v @param {string} [role] */
 const version = (v, role) => html`<article key=${v.version}>

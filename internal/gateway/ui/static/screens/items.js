@@ -1,3 +1,4 @@
+// The screen Items: a filtered list of items or keys, with actions on one or all of them.
 import { bulkActions } from "../actions/buttons.js";
 import { postAction } from "../actions/post.js";
 import { ITEM_COLUMNS, reasonOf } from "../claims.js";
@@ -10,7 +11,10 @@ import { card, filters, html, pager, show, table, tabs } from "../widgets.js";
 const STATUS_TABS = ["", "ready", "held", "stalled", "retrying", "delayed", "blocked", "parked", "cancelled", "done"];
 const LANDING_TABS = ["landing", "held_up"];
 
-/** A link must not be able to put other words on a group, so the reason comes from one of its items. @param {Match} [example] */
+/**
+ * The reason comes from one of the group's items, and not from the URL, so that a crafted link cannot mislabel the group.
+ * @param {Match} [example]
+ */
 const groupNotice = (example) => html`<div class="notice plain banner">
   <p><b>Only items that failed for one reason.</b><span class="clamp">${example && html`For example: <bdi>${reasonOf(example.claim)}</bdi>`}</span></p>
   <a href=${hrefWith({ failure: "" })}>Remove this filter</a>
@@ -32,7 +36,9 @@ export function Items() {
     pace,
   );
   const hasQueue = !counts?.without.includes("lease");
+  const offersBulkActions = hasQueue && !LANDING_TABS.includes(status);
   const example = found.data?.matches[0];
+  const groupName = failure && `like ${reasonOf(example?.claim)}`;
   return html`
     ${filters([
       ["text", "Text", "in a key, value or failure"],
@@ -45,7 +51,7 @@ export function Items() {
       card(
         plural(total, status ? `${visible(status).replace("_", "-")} item` : "key"),
         [table(matches, (m) => m.key, ITEM_COLUMNS, "Nothing matches."), pager("after", after, next)],
-        total > 0 && hasQueue && !LANDING_TABS.includes(status) && bulkActions(filter, failure && `like ${reasonOf(example?.claim)}`),
+        total > 0 && offersBulkActions && bulkActions(filter, groupName),
       ),
     )}`;
 }

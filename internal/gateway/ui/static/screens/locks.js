@@ -1,3 +1,4 @@
+// The screen Locks: who has locked which paths, and who waits for them.
 import { LEADS } from "../actions/roles.js";
 import { post } from "../api.js";
 import { Action } from "../dialog.js";
@@ -8,11 +9,14 @@ import { h } from "../third_party/preact.js";
 import { age, card, empty, facts, filters, html, pager, refLink, show, table } from "../widgets.js";
 
 const PAGE = 50;
-/** The node lists no more of the line. */
+/** The node lists at most this many waiting requests. */
 const MOST_WAITING = 200;
 
-/** The generation keeps it from ending a lock that the user did not see. @param {Session} session @param {PathLock} lock @returns {Question} */
-const unlockQuestion = (session, { path, holder, item, generation }) => ({
+/**
+ * The request names the generation, so that it cannot end a later lock that the user did not see.
+ * @param {Session} session @param {PathLock} lock @returns {DialogContent}
+ */
+const unlockDialog = (session, { path, holder, item, generation }) => ({
   title: `Take this lock from ${holder}?`,
   verb: "Force unlock",
   danger: true,
@@ -26,7 +30,7 @@ const unlockQuestion = (session, { path, holder, item, generation }) => ({
 
 /** @param {PathLock} lock */
 const unlockAction = (lock) =>
-  h(Action, { label: "Force unlock", subject: visiblePath(lock.path), roles: LEADS, question: (session) => unlockQuestion(session, lock) });
+  h(Action, { label: "Force unlock", subject: visiblePath(lock.path), roles: LEADS, dialog: (session) => unlockDialog(session, lock) });
 
 /** @type {Column<PathLock>} */
 const PATH = ["Path", (l) => html`<span class="clamp tall" title=${visiblePath(l.path)}>${pathLink(l.path)}</span>`, "item"];
@@ -50,7 +54,7 @@ const WAITING = [
 ];
 
 /** @param {PathLock[]} waiting */
-const line = (waiting) =>
+const waitingCard = (waiting) =>
   waiting.length > 0 &&
   card(
     "Waiting in line",
@@ -79,6 +83,6 @@ export function Locks() {
         [table(locks, (l) => l.path, HELD, none), pager("after", after, next)],
         waiting.length > 0 && html`<span class="badge warn">${number(waiting.length)} waiting, listed below</span>`,
       ),
-      line(waiting),
+      waitingCard(waiting),
     ])}`;
 }

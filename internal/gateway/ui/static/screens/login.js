@@ -1,3 +1,4 @@
+// The form for signing in, which replaces the dashboard when the node refuses its requests.
 import { asProblem, switchToken, token } from "../api.js";
 import { tokenToSignIn } from "../secrets.js";
 import { useState } from "../third_party/hooks.js";

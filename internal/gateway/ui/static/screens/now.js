@@ -1,3 +1,4 @@
+// The screen Now, where the dashboard opens: an overview, the card "Needs you" with all that waits for a person, and the running work.
 import { bulkRequeue, groupRequeue, itemActions } from "../actions/buttons.js";
 import { pauseAction } from "../actions/rules.js";
 import { firstAsks } from "../asked.js";
@@ -9,13 +10,13 @@ import { holderLink, ITEM_COLUMNS, jobNotes, keyAndInput } from "../claims.js";
 import { conflictTable } from "../conflicts.js";
 import { bytes, exactDuration, moment, number, plural, visible } from "../format.js";
 import { waitsToLand } from "../landing.js";
-import { allPages, knowsAttempts, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
+import { allPages, countsRounds, knowsAttempts, knowsStalls, useChanges, useLive, useSession, useWindowEvent } from "../live.js";
 import { Plots } from "../plots.js";
 import { byReason, processesOf, processTable } from "../processes.js";
 import { QuestionList } from "../questions.js";
 import { doneText, ifNoQueue, itemCount, lastChange, progress, STATUSES, timeLeft, useQueues } from "../queues.js";
 import { retryTable } from "../retries.js";
-import { countsRounds, roundsTable } from "../rounds.js";
+import { roundsTable } from "../rounds.js";
 import { href } from "../route.js";
 import { countText } from "../team.js";
 import { Fragment, h } from "../third_party/preact.js";
@@ -49,7 +50,10 @@ async function loadItems(get, session) {
   return { stalled, parked: { ...parked, groups: groups.filter((group) => group.parked).slice(0, NEEDS_SHOWN) }, held, heldUp };
 }
 
-/** More parked items than fit get a row for each reason. @param {Matches & {groups?: FailureGroup[]}} found @param {string} [pattern] */
+/**
+ * If there are too many parked items to list, they get a row for each reason instead.
+ * @param {Matches & {groups?: FailureGroup[]}} found @param {string} [pattern]
+ */
 const itemTable = ({ matches, groups = [] }, pattern) =>
   table(groups, (g) => g.id, [
     ["Status", () => badge("parked"), "status"],
@@ -63,7 +67,11 @@ const itemTable = ({ matches, groups = [] }, pattern) =>
     ["Action", (g) => groupRequeue({ status: "parked", pattern, failure: g.id }, visible(g.reason), number(g.parked)), "action"],
   ]) ?? table(matches, (m) => m.key, ITEM_COLUMNS);
 
-/** The shortest window spares the node a walk through its events. @param {Get} get @param {Session} session @returns {Promise<Trouble>} */
+/**
+ * Loads what slows the workers down.
+ * It needs no rates, so it asks for the shortest window, which spares the node a walk through its events.
+ * @param {Get} get @param {Session} session @returns {Promise<Trouble>}
+ */
 async function loadTrouble(get, session) {
   const { counts, scope } = session;
   const hasQueue = !counts?.without.includes("lease");
@@ -80,7 +88,7 @@ async function loadTrouble(get, session) {
   return { looping, backingOff, waits, stranded: stranded ? [stranded] : [], unlisted, hasWorkers, time };
 }
 
-/** @param {Stranded[]} rows */
+/** An item is stranded if no running worker has a disk that can hold its files. @param {Stranded[]} rows */
 const strandedTable = (rows) =>
   table(rows, (s) => s.needs, [
     ["Status", () => badge("warning"), "status"],
@@ -94,7 +102,14 @@ const linkToAll = (status, found) =>
   html`<footer><a href=${href("items", { status })}>Show all ${number(found.total)} ${status.replace("_", "-")} items</a>
     ${status === "parked" && html`<a href=${href("failures")}>Show all reasons</a>`}</footer>`;
 
-/** @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items @param {Conflict[]} conflicts @param {Loaded<Trouble>} trouble @param {Loaded<Answer<"listTriggers", "triggers">>} listed @param {Rule[]} budgets @param {Session} session */
+/**
+ * @param {{stalled: Matches, parked: Matches, held: Matches, heldUp: Matches}} items
+ * @param {Conflict[]} conflicts
+ * @param {Loaded<Trouble>} trouble
+ * @param {Loaded<Answer<"listTriggers", "triggers">>} listed
+ * @param {Rule[]} budgets
+ * @param {Session} session
+ */
 function needsYou({ stalled, parked, held, heldUp }, conflicts, trouble, listed, budgets, session) {
   const { board, cluster, counts, scope, questions, asked, asks } = session;
   const groups = Object.entries({ stalled, parked });
@@ -261,7 +276,7 @@ export function Now() {
   const conflicts = useLive(async (get) => (hasPhases ? allPages(get, "phase-conflicts", "conflicts") : []), [hasPhases], { on });
   const hasQueue = !counts?.without.includes("lease");
   const trouble = useLive((get) => loadTrouble(get, session), [hasQueue, scope, countsRounds(session)], { everyMs: 3000 });
-  const hasStalls = hasQueue && (session.cluster?.level ?? 0) >= 5;
+  const hasStalls = hasQueue && knowsStalls(session);
   const triggers = useLive(async (get) => (hasStalls ? get("triggers") : { triggers: [] }), [hasStalls], { everyMs: 3000 });
   const loadedQueues = useQueues();
   const rows = loadedQueues.data?.filter((row, i) => i === 0 || row.rule || itemCount(row.counts) > 0) ?? [];

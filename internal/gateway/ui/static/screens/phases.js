@@ -1,3 +1,4 @@
+// The screen Phases: a workflow's phases as a graph of their dependencies, with their conflicts and data.
 import { conflictTable } from "../conflicts.js";
 import { KINDS } from "../feed.js";
 import { plural, visible } from "../format.js";
@@ -9,7 +10,7 @@ import { badge, card, empty, facts, html, refLinks, show, toneOf, valueBlock } f
 import { whyList } from "./item.js";
 
 const BOX = { width: 184, height: 60 };
-const STEP = { x: 240, y: 80 };
+const SPACING = { x: 240, y: 80 };
 
 /** Puts each phase one column to the right of its deepest dependency. @param {Phase[]} phases */
 function layOut(phases) {
@@ -23,23 +24,23 @@ function layOut(phases) {
     let place = places.get(id);
     if (!place) {
       const column = Math.max(0, ...(byID.get(id)?.dependencies ?? []).map((other) => placeOf(other).column + 1));
-      place = { column, x: column * STEP.x, y: heights[column] ?? 0 };
-      heights[column] = place.y + STEP.y;
+      place = { column, x: column * SPACING.x, y: heights[column] ?? 0 };
+      heights[column] = place.y + SPACING.y;
       places.set(id, place);
     }
     return place;
   };
   for (const { id } of phases) placeOf(id);
-  return { placeOf, width: (heights.length - 1) * STEP.x + BOX.width, height: Math.max(...heights) };
+  return { placeOf, width: (heights.length - 1) * SPACING.x + BOX.width, height: Math.max(...heights) };
 }
 
 /** An arrow that skips columns runs between their rows. @param {{x: number, y: number}} from @param {{x: number, y: number}} to */
 function arrow(from, to) {
-  const gap = STEP.x - BOX.width;
+  const gap = SPACING.x - BOX.width;
   /** @param {number} dy */
   const bend = (dy) => `c${gap / 2} 0 ${gap / 3} ${dy} ${gap} ${dy}`;
-  const lane = to.y < from.y ? -STEP.y / 2 : STEP.y / 2;
-  const way = to.x - from.x > STEP.x ? `${bend(lane)}H${to.x - gap}${bend(to.y - from.y - lane)}` : bend(to.y - from.y);
+  const detour = to.y < from.y ? -SPACING.y / 2 : SPACING.y / 2;
+  const way = to.x - from.x > SPACING.x ? `${bend(detour)}H${to.x - gap}${bend(to.y - from.y - detour)}` : bend(to.y - from.y);
   return html`<path d="M${from.x + BOX.width} ${from.y + BOX.height / 2}${way}m-6 -4l6 4l-6 4" />`;
 }
 

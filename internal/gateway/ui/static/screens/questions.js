@@ -1,3 +1,4 @@
+// The screen Questions: all open questions that agents have sent to a person.
 import { useLive, useSession } from "../live.js";
 import { QuestionList } from "../questions.js";
 import { countText, levelNotice } from "../team.js";

@@ -1,3 +1,4 @@
+// The screen Queues: each queue's rule, progress and time left.
 import { addRuleAction, ruleActions } from "../actions/rules.js";
 import { pace } from "../format.js";
 import { canSteer, useSession } from "../live.js";

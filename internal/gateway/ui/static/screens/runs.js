@@ -1,4 +1,4 @@
-// A run is the items whose keys share their first two segments, such as claims/monday/**.
+// The screen Runs, and its card on the screen Now. A run is the items whose keys share their first two segments, such as claims/monday/**.
 import { sumsList } from "../attempts.js";
 import { moment, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
@@ -11,7 +11,7 @@ const RUNS_COMPARED = 1000;
 const RUNS_PER_PAGE = 30; // one forecast takes them all
 
 /** @param {Run} run */
-const isUnfinished = ({ counts }) => Boolean(counts.ready || counts.held || counts.delayed || counts.blocked);
+const isUnfinished = ({ counts }) => [counts.ready, counts.held, counts.delayed, counts.blocked].some(Boolean);
 
 /** @param {Run} run */
 const urgency = (run) => (run.counts.held ? 3 : isUnfinished(run) ? 2 : Math.sign(run.counts.parked ?? 0));

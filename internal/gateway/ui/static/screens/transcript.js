@@ -1,8 +1,9 @@
+// The screen Transcript: the messages of one desk, which is a channel of the conversation, or of one thread.
 import { KINDS } from "../feed.js";
 import { visible } from "../format.js";
 import { allPages, useChanges, useLive, useSession } from "../live.js";
 import { href, hrefWith } from "../route.js";
-import { age, badge, card, empty, html, pager, select, show, valueBlock, warnings } from "../widgets.js";
+import { age, badge, card, empty, flagBadges, html, pager, select, show, valueBlock, warnings } from "../widgets.js";
 
 const PAGE = 50;
 
@@ -11,7 +12,8 @@ const message = (m) => html`<article class="message" key=${m.sequence}>
   <span class="avatar" aria-hidden="true">${m.author.id[0]}</span>
   <header>
     <b>${m.author.id}</b><small>${visible(m.author.label)} #${m.sequence} · ${age(m.time)}</small>
-    ${m.author.kind === "person" && badge("person")}${m.kind !== "chat" && badge(m.kind)}${m.superseded_by && badge("superseded")}${m.archived_by && badge("archived")}
+    ${m.author.kind === "person" && badge("person")}${m.kind !== "chat" && badge(m.kind)}
+    ${flagBadges({ superseded: m.superseded_by, archived: m.archived_by })}
     ${m.parent && html`<a href=${hrefWith({ desk: m.desk, thread: m.parent })}>in reply to #${m.parent}</a>`}
     ${m.replies > 0 && html`<a href=${hrefWith({ desk: m.desk, thread: m.sequence })}>${m.replies} ${m.replies === 1 ? "reply" : "replies"}</a>`}
   </header>

@@ -1,3 +1,4 @@
+// The screen Workers: what each worker holds, has done and has failed, and the processes behind its name.
 import { duration, number, pace, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
 import { lastLine } from "../previews.js";
@@ -20,7 +21,10 @@ const lastError = ({ last_error: error }) =>
   error &&
   html`<span class="clamp">${error.gone ? "The item no longer keeps its text." : html`<bdi>${lastLine(error.truncated ? `…${error.text}` : error.text)}</bdi>`}</span><small class="clamp line">${age(error.time)} · ${refLink(error.key)}</small>`;
 
-/** Between two items a worker holds nothing for a moment. @param {WorkerRow} worker @param {string} [now] */
+/**
+ * A worker that was seen lately counts as working, because it holds nothing for a moment between two items.
+ * @param {WorkerRow} worker @param {string} [now]
+ */
 function stateOf({ held, waiting, last_seen = "", processes }, now = "") {
   const [shared = "connected", other] = new Set(processes?.map(processState));
   if (!other && shared !== "connected") return shared;
