@@ -1,8 +1,9 @@
+// The class Board, which has the package's public methods. It checks their arguments, and leaves most of the work to other modules.
 import { setting } from "./access.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { batches, itemJson } from "./backlog.js";
 import { deleteMatching, warnOfKeysBelow } from "./deleting.js";
-import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
+import { failure, hasCode, RaftboardError } from "./errors.js";
 import { saveFiles } from "./files.js";
 import { describeLostGetters } from "./getters.js";
 import { guidedEntry, guidedHits, guidedResults, withoutValue } from "./guesses.js";
@@ -14,6 +15,7 @@ import { inTurn } from "./key-turns.js";
 import { listing, refusing } from "./listing.js";
 import { Lock } from "./lock.js";
 import { applyChange, type Change } from "./mutation.js";
+import { lacks, needsUpgrade, rethrowFor } from "./older-nodes.js";
 import { checkOptions, refuseUnknownOptions, SCHEDULE_EXAMPLE } from "./options.js";
 import { refuseOtherWords, warnOfUnknownWords } from "./other-words.js";
 import { readHistory, readKeys, readNames } from "./pages.js";
@@ -55,17 +57,13 @@ function checkText(argument: unknown, example: string): void {
   if (typeof argument !== "string") throw new TypeError(`a string is missing: write the call like \`await board.${example}\``);
 }
 
-/** A node before 0.6.0 takes a new route or field for a mistake. */
-function rethrowIfTooNew(error: unknown, what: string): void {
-  if (isUnsupported(error)) throw failure("not_active", `${what} need feature level 6`, "upgrade every node to 0.6.0 or later");
-}
-
 /** A client of one board. Every call that does not succeed throws a RaftboardError, also after a conflict. */
 export class Board {
   readonly #session: Session;
   readonly #namedAgent: string | undefined;
-  /** The names of a job's posts by their idempotency keys, because a repeat must be the same request. */
+  /** For each postTo of a job whose outcome is unknown, its name from `nameCall` by its idempotency key. A repeat must send that name. */
   readonly #callsInDoubt = new Map<string | undefined, string>();
+  /** `raftboard work` has started this process as a job. */
   readonly #hasInheritedJob = Boolean(setting("LEASE") ?? setting("BATCH_ITEM"));
   #ownAgent: string | undefined;
 
@@ -120,7 +118,7 @@ export class Board {
     return listing(`board.history("${key}")`, readHistory<T>(this.#session, key, options.signal));
   }
 
-  /** Returns what others wrote, as fenced text for a prompt. In a job, the other jobs of your name count as others. */
+  /** Returns what others wrote, as quoted text for a prompt. In a job, the other jobs of your name count as others. */
   async view(patterns: string | readonly string[], options: api.ViewOptions = {}): Promise<string> {
     const pattern = [patterns].flat();
     for (const one of pattern) checkText(one, 'view("findings/**", { about: "deadlock" })');
@@ -227,7 +225,10 @@ export class Board {
     return this.#mutate(key, change, options, 1);
   }
 
-  /** A retry keeps its turn. If the call has gone ahead without one, the retry lines up again, or those in line would always beat it. */
+  /**
+   * A retry runs within the turn of its first try. If that try has gone ahead without a turn, the retry waits for one,
+   * because the callers that take turns would otherwise always beat it.
+   */
   #mutate<T>(key: string, change: Change<T>, options: MutateOptions<T>, attempts: number): Promise<api.Written & { value: T }> {
     return inTurn(`${this.#session.board} ${key}`, options.signal, async () => {
       const { entry, version } = await this.#read<T>(key, options);
@@ -321,8 +322,8 @@ export class Board {
       if (hasCode(error, "wrong_mode") && error.details.key?.startsWith(`${queue}/`)) {
         throw withHint(error, `the keys below ${queue} are no items, so give the queue another name`);
       }
-      if (!hasCode(error, "bad_request") || !isUnsupported(error)) rethrowWithOptions(error);
-      throw failure("not_active", "generated keys need nodes of 0.6.0", "upgrade them, or choose a key and use post");
+      if (lacks("generatedKeys", error)) throw needsUpgrade("generatedKeys");
+      rethrowWithOptions(error);
     }
   }
 
@@ -359,7 +360,9 @@ export class Board {
     return saveFiles(this.#session, ref, directory, options.signal);
   }
 
-  /** Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`. */
+  /**
+   * Posts any number of items, prerequisites first, and leaves existing ones as they are. On a full board each batch waits for `waitMs`.
+   */
   async postAll(items: Iterable<api.Item>, options: PostAllOptions = {}): Promise<api.Posted> {
     const list = [...items];
     if (list.some((item) => item?.key === undefined)) {
@@ -422,13 +425,13 @@ export class Board {
     return new Worker(this.#session, pattern, fn, options).run();
   }
 
-  /** Is `job.waitFor` for code that has no `job`, such as a program that `raftboard work` has started. */
+  /** This is `job.waitFor` for code that has no `job`, such as a program that `raftboard work` has started. */
   waitFor<T = unknown>(name: string, keys: api.WaitKeys, options?: api.WaitOptions): Promise<api.WaitResults<T>> {
     const key = keys === undefined ? JSON.stringify(name) : "key";
     return this.#waitsOfJob(`write \`await board.result(${key})\``).waitFor(name, keys, options);
   }
 
-  /** Is `job.sleep` for code that has no `job`. */
+  /** This is `job.sleep` for code that has no `job`. */
   sleep(name: string, ms: number): Promise<void> {
     return this.#waitsOfJob('use setTimeout of "node:timers/promises"').sleep(name, ms);
   }
@@ -439,10 +442,9 @@ export class Board {
     refuseUnknownOptions("answer", options);
     encode(value); // The body would leave out an undefined value.
     this.#warnOfGetters(key, value);
-    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } }).catch((error) => {
-      rethrowIfTooNew(error, "answers");
-      throw error;
-    });
+    const { message } = await this.#send<api.Answer>("POST", "items/answer", { ...options, body: { key, value } }).catch((error) =>
+      rethrowFor("answers", error),
+    );
     if (message) this.#session.warn(message);
   }
 
@@ -454,8 +456,8 @@ export class Board {
     const body = { ...same, name, every_ms: everyMs, max_depth: maxDepth, stalled_for_ms: stalledForMs };
     this.#warnOfGetters(name, same.value);
     const added = await this.#send<api.TriggerChange>("POST", "triggers", { body, signal }).catch((error) => {
-      if (!same.on) rethrowIfTooNew(error, "schedules");
-      throw error;
+      if (same.on) throw error;
+      return rethrowFor("schedules", error);
     });
     if (added.warning && !same.paused) this.#session.warn(added.warning);
     return added;
@@ -487,20 +489,16 @@ export class Board {
   async #steerSchedule(verb: "pause" | "resume", name: string, options: Abortable): Promise<api.TriggerChange> {
     checkText(name, `${verb}Schedule("nightly")`);
     refuseUnknownOptions(`${verb}Schedule`, options);
-    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options).catch((error) => {
-      rethrowIfTooNew(error, "schedules");
-      throw error;
-    });
+    return this.#send<api.TriggerChange>("POST", `triggers/${name}/${verb}`, options).catch((error) => rethrowFor("schedules", error));
   }
 
   /** Lets the board take the keys of a pattern, which needs the role operator. "shared" is for set, and "leased" for a queue. */
   async addNamespace(pattern: string, mode: "shared" | "append" | "leased" | "owned", options: Abortable = {}): Promise<void> {
     for (const argument of [pattern, mode]) checkText(argument, 'addNamespace("notes/**", "shared")');
     refuseUnknownOptions("addNamespace", options);
-    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal }).catch((error) => {
-      if (!hasCode(error, "bad_request") || error.details.field !== "path") throw error;
-      throw failure("not_active", "addNamespace needs nodes of 0.6.0", "upgrade them, or use `raftboard board settings`");
-    });
+    await this.#send("POST", "namespaces", { body: { pattern, mode }, signal: options.signal }).catch((error) =>
+      rethrowFor("addNamespace", error),
+    );
   }
 
   /** Returns the board's namespaces and rules, for the prompt of a model that has `tools`. */
@@ -557,6 +555,7 @@ export class Board {
     return this.#isOn(setting("BOARD") ?? "default", setting("INCARNATION"));
   }
 
+  /** Returns the lease of the job that makes this call, if that job's item is on this board. */
   async #leaseOfJob(signal?: AbortSignal): Promise<string | undefined> {
     const session = this.#session;
     const isInJob = currentAttempt.getStore() ?? setting("LEASE") ?? setting("BATCH_ITEM");
@@ -582,6 +581,7 @@ export class Board {
     return waits;
   }
 
+  /** Runs a post of a job so that it overlaps none of the job's waits. Outside a job, it simply runs the post. */
   async #betweenWaits<T>(post: () => Promise<T>): Promise<T> {
     try {
       return await (this.#waits()?.pass(post) ?? post());
@@ -591,12 +591,13 @@ export class Board {
     }
   }
 
+  /** The attempt whose job makes this call, if its item is on this board. */
   #attempt(): Attempt | undefined {
     const attempt = currentAttempt.getStore();
     return attempt && this.#isOn(attempt.lease.session.board, attempt.lease.session.incarnation) ? attempt : undefined;
   }
 
-  /** Names the item whose work a call is, here or under `raftboard work`, so that the board can end a circle of triggers. */
+  /** The headers that name the item whose job makes a call. With them, the board can stop triggers that fire each other for ever. */
   #origin(attempt = this.#attempt()): Record<string, string> {
     if (!attempt && !this.#isInherited()) return {};
     const { key = "", depth } = attempt?.lease.grant ?? { key: setting("KEY"), depth: Number(setting("DEPTH")) };

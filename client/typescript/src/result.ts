@@ -1,6 +1,7 @@
 // Waits for the result of one item.
-import { failure, hasCode, isUnsupported, RaftboardError } from "./errors.js";
+import { hasCode, RaftboardError } from "./errors.js";
 import { exampleWorker, withHint } from "./hints.js";
+import { lacks, needsUpgrade } from "./older-nodes.js";
 import type { Call, Session } from "./session.js";
 import { now } from "./time.js";
 import type { Answer } from "./types.js";
@@ -13,9 +14,9 @@ export function deadlineAfter(timeoutMs = Infinity): number {
   throw new RangeError("timeoutMs must be a number of milliseconds, 0 or more");
 }
 
-/** The revision of the post tells the item from a later one under the same key. */
+/** `rev` is the revision of the post, if it is known. With it, the board can tell the item from a later one under the same key. */
 export async function awaitResult<T>(session: Session, { key, rev }: Answer, deadline: number, call: Call): Promise<T> {
-  const toldOf = new Set(["running"]);
+  const toldOf = new Set(["running"]); // The reasons for waiting that need no further warning.
   const persists = () => now() < deadline;
   const pattern = key.replace(/\/[^/]*$/, "/*");
   let since = rev || undefined;
@@ -41,8 +42,7 @@ export async function awaitResult<T>(session: Session, { key, rev }: Answer, dea
 function explained(error: unknown, key: string): unknown {
   if (!(error instanceof RaftboardError)) return error;
   const { field } = error.details;
-  if (isUnsupported(error))
-    return failure("not_active", "result needs nodes of 0.6.0", "upgrade them, or use results with waitMs", { key });
+  if (lacks("result", error)) return needsUpgrade("result", { key });
   if (["timeout", "unavailable"].includes(error.code)) {
     return new RaftboardError({ ...error.details, key, hint: `the item stays, and \`await board.result("${key}")\` goes on waiting` });
   }

@@ -1,21 +1,29 @@
 // The queues of a board: their counts, their rules and the time that they still need.
+import { anyMatches } from "./board/keys.js";
 import { amount, duration, number, plural, rateText, visible } from "./format.js";
 import { canSteer, useLive, useSession } from "./live.js";
 import { href } from "./route.js";
-import { age, badge, html, toneOf } from "./widgets.js";
+import { h } from "./third_party/preact.js";
+import { age, flagBadges, html, toneOf } from "./widgets.js";
 
 /** @type {Status[]} */
 export const STATUSES = ["ready", "held", "delayed", "blocked", "parked", "cancelled", "done"];
 const FORECASTS_AT_ONCE = 32;
 
-/** A token's scope need not hold a queue. @template T @param {T} nothing @returns {(error: import("./api.js").Problem) => T | Promise<T>} */
+/**
+ * Returns an error handler that gives `nothing` if the pattern matches no queue, as the keys of a limited token may not.
+ * @template T @param {T} nothing @returns {(error: import("./api.js").Problem) => T | Promise<T>}
+ */
 export const ifNoQueue = (nothing) => (error) => (error.body.code === "wrong_mode" ? nothing : Promise.reject(error));
 
 /** @param {Get} get @param {string} pattern @returns {Promise<Queue[]>} */
 const countsOfScope = (get, pattern) =>
   get("queue", { pattern }).then((/** @type {{counts: Queue}} */ { counts }) => [{ ...counts, pattern }], ifNoQueue([]));
 
-/** Lists the namespaces, and then the other patterns that have a rule. @param {Get} get @param {Session} session @returns {Promise<QueueRow[]>} */
+/**
+ * Lists the namespaces, and then the other patterns that have a rule.
+ * @param {Get} get @param {Session} session @returns {Promise<QueueRow[]>}
+ */
 async function loadQueues(get, session) {
   const { counts, scope } = session;
   if (!counts || counts.without.includes("lease")) return [];
@@ -27,7 +35,7 @@ async function loadQueues(get, session) {
   );
   for (const rule of rules) rows.set(rule.pattern, { pattern: rule.pattern, counts: rule.counts ?? { pattern: rule.pattern }, rule });
   for (const patterns = scope ? [scope].filter((own) => rows.has(own)) : [...rows.keys()]; patterns.length; ) {
-    /** @type {{queues: Forecast[]}} */
+    /** @type {Answer<"getForecast">} */
     const { queues } = await get("forecast", { pattern: patterns.splice(0, FORECASTS_AT_ONCE) });
     for (const forecast of queues) {
       const [row, cause] = [rows.get(forecast.pattern), rows.get(forecast.rule ?? "")];
@@ -65,13 +73,24 @@ export const counted = ({ pattern, counts }) =>
       Boolean(counts[status]) && html` · <a href=${href("items", { pattern, status })}>${number(counts[status] ?? 0)}\u00a0${status}</a>`,
   )}</small>`;
 
-/** @type {Record<string, string>} */
-const NO_FORECAST = { empty: "nothing left", no_progress: "no progress" };
+/**
+ * The node reports no progress whenever no item has ended lately. That is no fault if no worker has anything to do,
+ * because every ready item is a question to a person and the others are delayed or blocked.
+ * @param {{counts: Queue}} props
+ */
+function WhyNothingEnds({ counts: { pattern, ready = 0, held = 0, delayed = 0 } }) {
+  const { mine = [], others = [] } = useSession().asks.data ?? {};
+  const questions = [...mine, ...others].filter(({ key }) => anyMatches([pattern], key));
+  const needsWorkers = held > 0 || ready > questions.length;
+  const awaited = [ready > 0 && "an answer", delayed > 0 && "the clock"].filter(Boolean);
+  return needsWorkers || !awaited.length ? "no progress" : `waits for ${awaited.join(" and ")}`;
+}
 
-/** @param {Forecast} [forecast] */
-export function timeLeft(forecast) {
+/** @param {{forecast?: Forecast, counts: Queue}} queue */
+export function timeLeft({ forecast, counts }) {
   if (!forecast) return "–";
-  if (forecast.unknown) return NO_FORECAST[forecast.unknown] ?? forecast.unknown;
+  if (forecast.unknown === "no_progress") return h(WhyNothingEnds, { counts });
+  if (forecast.unknown) return forecast.unknown === "empty" ? "nothing left" : forecast.unknown;
   return `${forecast.open ? "≥ " : ""}${duration(Math.max(1000, forecast.time_left_ms ?? 0))}`;
 }
 
@@ -100,7 +119,7 @@ export const ruleBadges = ({
   fair,
   budgets = [],
 }) => html`<span class="badges">
-  ${paused && badge("paused")}${open && badge("open")}${fair && limitBadge("fair turns", false)}
+  ${flagBadges({ paused, open })}${fair && limitBadge("fair turns", false)}
   ${max_running && limitBadge(`${number(running)} of ${number(max_running)} running`, running >= max_running)}
   ${rate && limitBadge(`rate ${number(recent_grants)} of ${rateText(rate)}`, recent_grants >= rate.count)}
   ${budgets.map(budgetBadges)}

@@ -8,7 +8,10 @@ import { h } from "../third_party/preact.js";
 import { facts, html, valueBlock, warnings } from "../widgets.js";
 import { WRITERS } from "./roles.js";
 
-/** Reads the whole input only when it has changed, because the board records that. @param {Get} get @param {string} key @param {Asking} [previous] @returns {Promise<Asking>} */
+/**
+ * Reads the whole input only when it has changed, because the board records each read of a value.
+ * @param {Get} get @param {string} key @param {Asking} [previous] @returns {Promise<Asking>}
+ */
 export async function loadQuestion(get, key, previous) {
   /** @type {Matches} */
   const { matches } = await get("search", { pattern: key, status: "ready", previews: true });
@@ -16,7 +19,7 @@ export async function loadQuestion(get, key, previous) {
   const found = { isOpen: matches.length > 0, input, time, ref: input?.ref };
   if (!input?.ref || input.gone || input.withheld) return found;
   if (previous && isSame(found, previous)) return { ...previous, ...found };
-  /** @type {{versions: Version[]}} */
+  /** @type {Answer<"getHistory">} */
   const { versions } = await get(`history/${key}`, { limit: 1, before_version: Number(input.ref.split("@")[1]) + 1 });
   return { ...found, value: versions[0].value, attachments: versions[0].attachments };
 }
@@ -32,16 +35,19 @@ async function answer({ key, for: person }, shown, value, session) {
   const now = await loadQuestion(reader(session.board), key, shown);
   if (!now.isOpen) throw new Problem(409, { detail: `${key} no longer waits for an answer` });
   if (!isSame(now, shown)) throw new Problem(409, { detail: "the question has changed since you opened this dialog" });
-  /** @type {{message?: string}} */
+  /** @type {Answer<"answerItem">} */
   const { message } = await post(session, "items/answer", { key: now.ref ?? key, value }, isAuthenticated(session) ? undefined : person);
   return message ? `Answered ${key} as ${person}, but ${message}.` : `Answered ${key} as ${person}.`;
 }
 
-/** Without a choice, the user types the answer. @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice] */
+/**
+ * Without a choice, the user types the answer.
+ * @param {AwaitedRow} row @param {Asking} asking @param {string} label @param {boolean} [choice]
+ */
 function answerAction(row, asking, label, choice) {
   const inWords = choice === undefined;
-  /** @type {(session: Session) => Question} */
-  const question = (session) => ({
+  /** @type {(session: Session) => DialogContent} */
+  const dialog = (session) => ({
     title: inWords ? "Answer in words" : `Answer ${label}?`,
     verb: inWords ? "Send the answer" : `Answer ${label}`,
     body: html`${questionText(asking)}
@@ -49,7 +55,7 @@ function answerAction(row, asking, label, choice) {
       ${inWords && html`<label>Your answer<textarea class="prose" name="answer" rows="3" required /></label>`}`,
     run: (form) => answer(row, asking, choice ?? form.get("answer"), session),
   });
-  return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, question });
+  return h(Action, { label, subject: `to ${row.key}`, roles: WRITERS, dialog });
 }
 
 /** @param {AwaitedRow} row @param {Asking} asking */

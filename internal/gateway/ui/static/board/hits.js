@@ -1,4 +1,4 @@
-// The answer to a ranked search. It reads the whole board, so it does not follow the feed.
+// The answer to a ranked search. A search reads the whole board, so it is repeated only when the user asks.
 import { mistake } from "../actions/fields.js";
 import { number, plural, visible, visiblePath } from "../format.js";
 import { refreshAll, useLive, useSession } from "../live.js";
@@ -22,7 +22,10 @@ async function find(get, { text, pattern, after }) {
   return get("find", { text, pattern, offset: after, limit: HITS_SHOWN });
 }
 
-/** The node does not say which words matched, so this shows those that begin with a word of the query. @param {string} snippet @param {string} query */
+/**
+ * The node does not say which words matched, so this shows those that begin with a word of the query.
+ * @param {string} snippet @param {string} query
+ */
 function highlighted(snippet, query) {
   const words = query
     .toLowerCase()
@@ -47,7 +50,7 @@ const hitRow = (hit, query) => html`<article class="finding" key=${hit.ref}>
 function SearchAgain({ rev }) {
   const { counts, me, params } = useSession();
   const filter = { pattern: params.pattern ?? me?.keys, kind: TEXT_CHANGES, limit: 1 };
-  /** @type {Loaded<{events: BoardEvent[], cursor: string}>} */
+  /** @type {Loaded<Answer<"getEvents">>} */
   const { data, error } = useLive(
     async (get, last) =>
       last?.events.length ? last : get("events", { ...filter, ...(last ? { cursor: last.cursor } : { from_rev: rev + 1 }) }),

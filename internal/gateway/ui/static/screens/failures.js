@@ -1,3 +1,4 @@
+// The screen Failures: the unfinished items that have failed, grouped by their reason.
 import { bulkRequeue, groupRequeue } from "../actions/buttons.js";
 import { number, plural, visible } from "../format.js";
 import { useLive, useSession } from "../live.js";
@@ -26,7 +27,7 @@ function failureGroup({ id, reason, count, parked, example, time }, pattern) {
 export function Failures() {
   const { params, scope, counts } = useSession();
   const { pattern = scope } = params;
-  /** @type {Loaded<{total: number, parked: number, others: number, groups: FailureGroup[]}>} */
+  /** @type {Loaded<Answer<"getFailures", "total" | "parked" | "others" | "groups">>} */
   const failures = useLive(
     (get) => get("failures", { pattern, limit: 100 }).catch(ifNoQueue({ total: 0, parked: 0, others: 0, groups: [] })),
     [pattern],

@@ -1,3 +1,4 @@
+// The screen Queues: each queue's rule, progress and time left.
 import { addRuleAction, ruleActions } from "../actions/rules.js";
 import { pace } from "../format.js";
 import { canSteer, useSession } from "../live.js";
@@ -19,7 +20,7 @@ const COLUMNS = [
   ["Progress", counted, "name"],
   [
     "Time left",
-    ({ forecast }) => html`${timeLeft(forecast)}<small class="clamp">${forecast?.time_left_ms && pace(forecast.per_second)}</small>`,
+    (row) => html`${timeLeft(row)}<small class="clamp">${row.forecast?.time_left_ms && pace(row.forecast.per_second)}</small>`,
     "number",
   ],
 ];

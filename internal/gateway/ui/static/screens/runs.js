@@ -1,4 +1,4 @@
-// A run is the items whose keys share their first two segments, such as claims/monday/**.
+// The screen Runs, and its card on the screen Now. A run is the items whose keys share their first two segments, such as claims/monday/**.
 import { sumsList } from "../attempts.js";
 import { moment, plural } from "../format.js";
 import { useLive, useSession } from "../live.js";
@@ -11,7 +11,7 @@ const RUNS_COMPARED = 1000;
 const RUNS_PER_PAGE = 30; // one forecast takes them all
 
 /** @param {Run} run */
-const isUnfinished = ({ counts }) => Boolean(counts.ready || counts.held || counts.delayed || counts.blocked);
+const isUnfinished = ({ counts }) => [counts.ready, counts.held, counts.delayed, counts.blocked].some(Boolean);
 
 /** @param {Run} run */
 const urgency = (run) => (run.counts.held ? 3 : isUnfinished(run) ? 2 : Math.sign(run.counts.parked ?? 0));
@@ -22,7 +22,7 @@ async function loadRuns(get, query, choose = (runs) => runs) {
   const { runs, next } = await get("runs", query).catch(ifNoQueue({ runs: [] }));
   const chosen = choose(runs);
   const pattern = chosen.filter(isUnfinished).map((run) => run.counts.pattern);
-  /** @type {{queues: Forecast[]}} */
+  /** @type {Answer<"getForecast", "queues">} */
   const { queues } = pattern.length ? await get("forecast", { pattern }) : { queues: [] };
   const rows = chosen.map((run) => ({ ...run, forecast: queues.find((f) => f.pattern === run.counts.pattern) }));
   return { rows, next, more: rows.length < runs.length };
@@ -42,7 +42,7 @@ const runTable = (rows) =>
       ["Counted by its jobs", (run) => sumsList(run.sums), "name reach"],
       ["Began", (run) => moment(run.began_at, false) ?? "–", "number"],
       ["Ended", (run) => moment(run.ended_at, false) ?? "–", "number"],
-      ["Time left", (run) => (run.forecast ? timeLeft(run.forecast) : "nothing left"), "number"],
+      ["Time left", (run) => (run.forecast ? timeLeft(run) : "nothing left"), "number"],
     ],
     "No run matches. A run is a group of items with nested keys, such as claims/monday/a and claims/monday/b.",
   )}</div>`;
