@@ -44,6 +44,7 @@ func SelectResults(b *state.Board, q ResultsQuery) (items []Finished, next strin
 			item := anyStatus(b, l)
 			files := filelist.Bytes(item.Input.GetAttachments()) + filelist.Bytes(item.Result.GetAttachments())
 			texts := len(key) + len(l.ResultRef) + len(l.Reason) + len(l.RepeatedStep) + len(l.KeptWork) + len(l.DoubtfulWait) + noteBytes(b, key)
+			texts += len(l.Lineage.GetGaps().GetDoubtfulSource())
 			if !page.fits(texts + files + len(item.Input.GetValue()) + len(item.Result.GetValue())) {
 				next = last
 				return false

@@ -1,6 +1,7 @@
 package board
 
 import (
+	"slices"
 	"strings"
 
 	boardpb "raftboard/fsm/pb"
@@ -20,10 +21,33 @@ func whyInputs(b *state.Board, l *boardpb.Lease) []WhyRow {
 	for _, gap := range marktext.Missing(lineage.Gaps(l)) {
 		rows = append(rows, WhyRow{What: "input", About: gap})
 	}
+	rows = append(rows, whyDoubtfulInput(b, l)...)
 	if entry := l.Lineage.GetSparedFor(); entry != "" {
 		rows = append(rows, WhyRow{What: "kept", About: "retention keeps its files for an item that comes after " + entry})
 	}
 	return rows
+}
+
+// whyDoubtfulInput names the source that gave the item a result with a warning. It points to the first item of that
+// source which still has one.
+func whyDoubtfulInput(b *state.Board, l *boardpb.Lease) []WhyRow {
+	name := lineage.Gaps(l).GetDoubtfulSource()
+	if name == "" {
+		return nil
+	}
+	source := lineage.Source{Link: lineage.After, Name: name}
+	if slices.Contains(l.Needs, name) {
+		source.Link = lineage.Needs
+	}
+	row := WhyRow{What: "input", About: marktext.Doubtful(name)}
+	b.ItemsOf(l, source, "", func(used *boardpb.Lease) bool {
+		found := lineage.HasDoubtfulResult(used)
+		if found {
+			row.Wording = hint.New("{why $key}", strings.Clone(used.Key))
+		}
+		return !found
+	})
+	return []WhyRow{row}
 }
 
 // whyOutdated names the first few sources whose results no longer stand.

@@ -12656,9 +12656,11 @@ type InputGaps struct {
 	// Unfinished items that may still add to its input through triggers, and that it does not wait for. Only InputNotes count the later ones.
 	Feeders uint64 `protobuf:"varint,4,opt,name=feeders,proto3" json:"feeders,omitempty"`
 	// A need, an entry of after or the item of its cause. The result of that was sent back, or was itself made from such a result.
-	OutdatedBy    string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OutdatedBy string `protobuf:"bytes,5,opt,name=outdated_by,json=outdatedBy,proto3" json:"outdated_by,omitempty"`
+	// A need or an entry of after that gave it a result with a warning: the first such one (feature level 6).
+	DoubtfulSource string `protobuf:"bytes,6,opt,name=doubtful_source,json=doubtfulSource,proto3" json:"doubtful_source,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *InputGaps) Reset() {
@@ -12722,6 +12724,13 @@ func (x *InputGaps) GetFeeders() uint64 {
 func (x *InputGaps) GetOutdatedBy() string {
 	if x != nil {
 		return x.OutdatedBy
+	}
+	return ""
+}
+
+func (x *InputGaps) GetDoubtfulSource() string {
+	if x != nil {
+		return x.DoubtfulSource
 	}
 	return ""
 }
@@ -19244,14 +19253,15 @@ const file_fsm_pb_board_proto_rawDesc = "" +
 	"status_rev\x18\v \x01(\x04R\tstatusRev\x121\n" +
 	"\x04gaps\x18\f \x01(\v2\x1d.raftboard.board.v1.InputGapsR\x04gaps\x12!\n" +
 	"\foutdated_rev\x18\r \x01(\x04R\voutdatedRev\x12\x1b\n" +
-	"\tno_feeder\x18\x0e \x01(\bR\bnoFeeder\"\x95\x01\n" +
+	"\tno_feeder\x18\x0e \x01(\bR\bnoFeeder\"\xbe\x01\n" +
 	"\tInputGaps\x12\x12\n" +
 	"\x04gone\x18\x01 \x01(\x04R\x04gone\x12!\n" +
 	"\fperhaps_gone\x18\x02 \x01(\x04R\vperhapsGone\x12\x16\n" +
 	"\x06parked\x18\x03 \x01(\x04R\x06parked\x12\x18\n" +
 	"\afeeders\x18\x04 \x01(\x04R\afeeders\x12\x1f\n" +
 	"\voutdated_by\x18\x05 \x01(\tR\n" +
-	"outdatedBy\"\x97\x01\n" +
+	"outdatedBy\x12'\n" +
+	"\x0fdoubtful_source\x18\x06 \x01(\tR\x0edoubtfulSource\"\x97\x01\n" +
 	"\vPatternRuns\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x122\n" +
 	"\x04runs\x18\x02 \x03(\v2\x1e.raftboard.board.v1.PatternRunR\x04runs\x12\x10\n" +

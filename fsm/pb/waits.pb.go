@@ -602,7 +602,7 @@ type Awaited struct {
 	ResultRef  string                 `protobuf:"bytes,10,opt,name=result_ref,json=resultRef,proto3" json:"result_ref,omitempty"` // the board keeps these two versions
 	InputRef   string                 `protobuf:"bytes,11,opt,name=input_ref,json=inputRef,proto3" json:"input_ref,omitempty"`
 	Reason     string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`      // stored by another: show it fenced
-	Doubtful   bool                   `protobuf:"varint,16,opt,name=doubtful,proto3" json:"doubtful,omitempty"` // the result has a warning about the steps or waits of its own job
+	Doubtful   bool                   `protobuf:"varint,16,opt,name=doubtful,proto3" json:"doubtful,omitempty"` // the result has a warning about the inputs, steps or waits of its own job
 	// In the mark of a child.
 	InputSum           []byte `protobuf:"bytes,13,opt,name=input_sum,json=inputSum,proto3" json:"input_sum,omitempty"`                                // a hash of what was posted
 	RepeatedGeneration uint64 `protobuf:"varint,14,opt,name=repeated_generation,json=repeatedGeneration,proto3" json:"repeated_generation,omitempty"` // the newest attempt that has posted it again

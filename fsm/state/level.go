@@ -207,6 +207,7 @@ var firstLevel6Field = map[protoreflect.Name]protoreflect.FieldNumber{
 	"ClusterSet":      4,
 	"ClusterRecord":   15,
 	"Event":           61,
+	"InputGaps":       6,
 
 	"TriggerAdd":       8,
 	"Schedule":         1,

@@ -11,6 +11,8 @@ import (
 
 // An item may run although some of its inputs are missing: they were removed, or are parked, or are outdated because
 // they were made from a result that was sent back. These are its gaps. Each grant records them, so that the worker is told.
+// A grant also records the first source whose result has a warning. That gives the item's own result a warning, which so
+// passes down a chain of items. The next grant looks at the sources afresh.
 
 // noteGaps stores in an item that is being granted what its input lacks.
 func (x *Txn) noteGaps(l *boardpb.Lease) {
@@ -18,7 +20,8 @@ func (x *Txn) noteGaps(l *boardpb.Lease) {
 		return
 	}
 	gaps := x.gapsOf(l)
-	if l.Lineage.GetGaps() == nil && gaps.Gone+gaps.PerhapsGone+gaps.Parked == 0 && gaps.OutdatedBy == "" {
+	hasNone := gaps.Gone+gaps.PerhapsGone+gaps.Parked == 0 && gaps.OutdatedBy == "" && gaps.DoubtfulSource == ""
+	if hasNone && l.Lineage.GetGaps() == nil {
 		return
 	}
 	lineage.Change(l, func(v *boardpb.Lineage) {
@@ -47,18 +50,20 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 	var counted map[string]bool // a key may be among both the needs and the after
 	for source := range lineage.Sources(l) {
 		x.s.budget.Spend(budget.Read)
-		outdated := false
+		outdated, doubtful := false, false
 		switch {
 		case source.Link == lineage.Trigger:
 			outdated = lineage.CauseIsOutdated(l.Lineage)
 		case source.IsPattern():
-			outdated = x.afterGroup(source.Name).now().outdated > 0
+			counts := x.afterGroup(source.Name).now()
+			outdated, doubtful = counts.outdated > 0, counts.doubtful > 0
 		default:
 			item := x.itemOf(l, source)
 			if source.Link == lineage.Needs {
 				x.needs = append(x.needs, describeNeed(source.Name, item))
 			}
 			outdated = isDone(item) && lineage.OutdatedBy(item) != ""
+			doubtful = lineage.HasDoubtfulResult(item)
 			gone, parked := item == nil || x.lostResult(item), item.Status() == boardpb.ItemStatus_ITEM_STATUS_PARKED
 			isGap := gone || parked
 			if !isGap || counted[source.Name] || slices.ContainsFunc(patterns, func(p Pattern) bool { return p.Match(source.Name) }) {
@@ -75,6 +80,9 @@ func (x *Txn) gapsOf(l *boardpb.Lease) *boardpb.InputGaps {
 		}
 		if outdated {
 			gaps.OutdatedBy = cmp.Or(gaps.OutdatedBy, source.Name)
+		}
+		if doubtful && x.AtLevel(Level6) {
+			gaps.DoubtfulSource = cmp.Or(gaps.DoubtfulSource, source.Name)
 		}
 	}
 	for i, p := range patterns {

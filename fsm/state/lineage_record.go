@@ -10,6 +10,8 @@ import (
 
 const lineageTag, stoppedAttemptTag, blamingAttemptTag = 52, 12, 13 // see attemptInputTag
 
+const doubtfulSourceTag = 6 // the number of the field in InputGaps; see attemptInputTag
+
 func (e *encoder) writeLineage(l *boardpb.Lease) {
 	for i, p := range l.Previous {
 		if p.Stopped {
@@ -35,6 +37,7 @@ func (e *encoder) writeLineage(l *boardpb.Lease) {
 			e.u64(n)
 		}
 		e.str(v.Gaps.OutdatedBy)
+		e.textField(doubtfulSourceTag, v.Gaps.DoubtfulSource)
 	}
 }
 
@@ -56,6 +59,9 @@ func (r *reader) lineage(l *boardpb.Lease) {
 		StatusRev: r.u64(), OutdatedRev: r.u64(), CauseItem: r.str(), Chain: r.str(), ParentPoster: r.str(), Feeder: r.str(), SparedFor: r.str(), NoFeeder: r.flag()}
 	if r.flag() {
 		l.Lineage.Gaps = &boardpb.InputGaps{Gone: r.u64(), PerhapsGone: r.u64(), Parked: r.u64(), Feeders: r.u64(), OutdatedBy: r.str()}
+		if r.has(doubtfulSourceTag) {
+			l.Lineage.Gaps.DoubtfulSource = r.str()
+		}
 	}
 }
 
@@ -70,7 +76,7 @@ func lineageMemory(l *boardpb.Lease) (memory int) {
 				memory += linkMemory + len(l.Key) + 2*len(head)
 			}
 		}
-		memory += len(v.Chain) + len(v.ParentPoster) + len(v.Gaps.GetOutdatedBy())
+		memory += len(v.Chain) + len(v.ParentPoster) + len(v.Gaps.GetOutdatedBy()) + len(v.Gaps.GetDoubtfulSource())
 	}
 	return memory
 }
@@ -86,6 +92,8 @@ func isSoundLineage(v *boardpb.Lineage) bool {
 	}
 	hasSoundCause := v.CauseItem == "" || CheckKey(v.CauseItem) == ""
 	textsFit := len(v.Chain) <= limits.MaxChainBytes && len(v.ParentPoster) <= MaxPrincipal
-	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor) && isPatternOrEmpty(v.Gaps.GetOutdatedBy())
-	return hasSoundCause && textsFit && hasSoundPatterns
+	hasSoundPatterns := isPatternOrEmpty(v.Feeder) && isPatternOrEmpty(v.SparedFor)
+	hasSoundGaps := isPatternOrEmpty(v.Gaps.GetOutdatedBy()) && isPatternOrEmpty(v.Gaps.GetDoubtfulSource())
+	hasSoundNames := hasSoundCause && hasSoundPatterns && hasSoundGaps
+	return textsFit && hasSoundNames
 }

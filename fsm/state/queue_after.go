@@ -28,7 +28,7 @@ type afterGroup struct {
 	countedBelow string
 }
 
-type afterCounts struct{ items, pending, parked, outdated int }
+type afterCounts struct{ items, pending, parked, outdated, doubtful int }
 
 // afterIndex holds a group for each entry that has followers, and during a Txn for those that it looks at.
 type afterIndex struct {
@@ -52,6 +52,9 @@ func (g *afterGroup) count(c *afterCounts, l *boardpb.Lease, sign int) {
 		case !isDone(l) && !l.Cancelled:
 			c.parked += sign
 		}
+		if lineage.HasDoubtfulResult(l) {
+			c.doubtful += sign
+		}
 	}
 }
 
@@ -61,7 +64,7 @@ func (g *afterGroup) now() afterCounts {
 		return afterCounts{}
 	}
 	c, d := g.counts, g.staged
-	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated}
+	return afterCounts{c.items + d.items, c.pending + d.pending, c.parked + d.parked, c.outdated + d.outdated, c.doubtful + d.doubtful}
 }
 
 func (g *afterGroup) busy() bool { return g.uncounted || g.counts.pending+g.staged.pending > 0 }

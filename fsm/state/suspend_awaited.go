@@ -11,6 +11,7 @@ import (
 	"raftboard/fsm/internal/budget"
 	boardpb "raftboard/fsm/pb"
 	"raftboard/internal/fsm/leaseinfo"
+	"raftboard/internal/fsm/lineage"
 	"raftboard/internal/testing/planted"
 )
 
@@ -131,7 +132,7 @@ func (x *Txn) noteAwaited(w *boardpb.JobWait, key string) bool {
 			a.Status = boardpb.Awaited_STATUS_WRONG_PERSON
 			break
 		}
-		a.ResultRef, a.Doubtful = l.ResultRef, hasDoubtfulResult(l)
+		a.ResultRef, a.Doubtful = l.ResultRef, lineage.HasDoubtfulResult(l)
 		a.InputRef = strings.Clone(cmp.Or(leaseinfo.ReplacedInput(l), pinOf(key, PostedVersion(l, x.Key(key)))))
 	case boardpb.Awaited_STATUS_PARKED, boardpb.Awaited_STATUS_CANCELLED:
 		a.Reason = l.Reason

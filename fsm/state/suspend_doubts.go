@@ -34,10 +34,6 @@ func (x *Txn) noteKeptWork(key string) {
 	}
 }
 
-func hasDoubtfulResult(l *boardpb.Lease) bool {
-	return cmp.Or(l.RepeatedStep, l.KeptWork, l.DoubtfulWait) != ""
-}
-
 // noteDoubtsOf runs when a wait is over. It flags the job if one of the results that it has waited for is doubtful.
 func (x *Txn) noteDoubtsOf(w *boardpb.JobWait) {
 	if w.Doubtful > 0 {

@@ -6962,7 +6962,7 @@ type ItemResult struct {
 	Sums             []*pb.Count            `protobuf:"bytes,40,rep,name=sums,proto3" json:"sums,omitempty"`                                     // of all its attempts, by name
 	RepeatedStep     string                 `protobuf:"bytes,41,opt,name=repeated_step,json=repeatedStep,proto3" json:"repeated_step,omitempty"` // of a done item: its job used this step's name twice, so the result may be wrong
 	KeptWork         string                 `protobuf:"bytes,42,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`             // of a done item: its job stored this step or child after a wait had failed, and kept it when the wait was repeated
-	DoubtfulWait     string                 `protobuf:"bytes,43,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // of a done item: this wait gave its job a result that had one of these three warnings
+	DoubtfulWait     string                 `protobuf:"bytes,43,opt,name=doubtful_wait,json=doubtfulWait,proto3" json:"doubtful_wait,omitempty"` // of a done item: this wait gave its job a result that had a warning
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }

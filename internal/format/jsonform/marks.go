@@ -53,6 +53,7 @@ func gapsObject(gaps *boardpb.InputGaps) (o Object) {
 	o.AddSet("parked", gaps.GetParked())
 	o.AddSet("feeders", gaps.GetFeeders())
 	o.AddSet("outdated_by", gaps.GetOutdatedBy())
+	o.AddSet("doubtful_source", gaps.GetDoubtfulSource())
 	return o
 }
 

@@ -37,6 +37,9 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 	if warnings = Missing(notes.GetGaps()); notes.GetGaps().GetOutdatedBy() != "" {
 		warnings = append(warnings, Outdated(notes.Gaps.OutdatedBy))
 	}
+	if source := notes.GetGaps().GetDoubtfulSource(); source != "" {
+		warnings = append(warnings, Doubtful(source))
+	}
 	if ref := notes.GetDeletedCause(); ref != "" {
 		warnings = append(warnings, "the input is a copy of "+ref+", which has been deleted since")
 	}
@@ -62,6 +65,11 @@ func InputWarnings(notes *boardpb.InputNotes) (warnings []string) {
 // Outdated says that an item's input comes from a source whose result no longer stands.
 func Outdated(source string) string {
 	return "the input is outdated: a result of " + source + " was sent back, or was made from one that was"
+}
+
+// Doubtful says that an item's input includes a result with a warning. The source is a key or a pattern.
+func Doubtful(source string) string {
+	return "the input may be wrong or incomplete, because a result of " + source + " had a warning"
 }
 
 // Missing has one sentence for each kind of item that is missing from an input. The gaps may be nil.

@@ -91,6 +91,17 @@ func Gaps(l *boardpb.Lease) *boardpb.InputGaps {
 	return nil
 }
 
+// HasDoubtfulResult tells whether an item, which may be nil, is done and has a warning about its input, steps or waits.
+// An outdated input does not count, because that has a mark of its own, which already passes from item to item.
+func HasDoubtfulResult(l *boardpb.Lease) bool {
+	if l.GetState() != boardpb.LeaseState_LEASE_STATE_DONE {
+		return false
+	}
+	gaps := l.Lineage.GetGaps()
+	lackedInput := gaps.GetGone()+gaps.GetPerhapsGone()+gaps.GetParked()+gaps.GetFeeders() > 0
+	return lackedInput || cmp.Or(gaps.GetDoubtfulSource(), l.RepeatedStep, l.KeptWork, l.DoubtfulWait) != ""
+}
+
 // RootPos is the place in the order of posting of an item, or of the first one that has led to it through triggers.
 func RootPos(l *boardpb.Lease) uint64 { return cmp.Or(l.GetLineage().GetRootPos(), l.GetPostedPos()) }
 

@@ -31,7 +31,7 @@ func recordShapes() shapes {
 		"Mark":         "invalidated?:Invalidation rests_on_invalidated?:[string] rests_on_more?:bool rests_on_unknown?:bool",
 		"MarkedRef":    "ref ...Mark",
 		"InputNotes":   "input_warnings?:[string] input_marks?:[MarkedRef] more_input_marks?:int input_gaps?:InputGaps deleted_cause?",
-		"InputGaps":    "gone?:int perhaps_gone?:int parked?:int feeders?:int outdated_by?",
+		"InputGaps":    "gone?:int perhaps_gone?:int parked?:int feeders?:int outdated_by? doubtful_source?",
 		"Invalidation": "by acting_for? time:time rev:int reason?",
 		"Lease": `key state generation:int holder? loop? expires_in_ms?:int expires_at_estimate?:time missed_keepalives?:int
 			ttl_ms?:int acquired_at?:time attempts:int max_attempts?:int posted:bool ended_by? ended_at?:time reason? result_ref? previous?:[Previous]

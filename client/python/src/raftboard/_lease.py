@@ -154,7 +154,7 @@ class ItemGrant(Grant):
 
     @property
     def input_gaps(self) -> InputGaps | None:
-        """Set if a part of the input is missing or outdated. `input_warnings` says the same in words."""
+        """Set if a part of the input is missing, outdated or doubtful. `input_warnings` says the same in words."""
         return gaps_in(self._claimed)
 
     @property

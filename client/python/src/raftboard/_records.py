@@ -254,6 +254,7 @@ class InputGaps(Record):
     parked: int = 0
     feeders: int = 0  # They are unfinished, and triggers will add to the input when they are done.
     outdated_by: str = ""  # The source whose result was sent back, or was made from one that was.
+    doubtful_source: str = ""  # The first key or pattern in `needs` or `after` whose result had a warning.
 
 
 def gaps_in(members: Object) -> InputGaps | None:

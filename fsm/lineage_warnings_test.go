@@ -1,0 +1,84 @@
+package fsm
+
+import (
+	"testing"
+
+	"raftboard/fsm/state"
+)
+
+// reportWithoutItsPart completes claims/report although the item that it comes after is parked.
+func reportWithoutItsPart(r *queueRig) {
+	r.must("enqueue claims/part/1 1")
+	r.postStep("claims/report", "claims/part/*")
+	r.must("fail claims/part/1 gen=%d park", r.must("claim claims/part/1").Generation)
+	r.finishNext("claims/report")
+}
+
+// finishWarnedOf completes an item, and checks which source its grant and its result name as doubtful.
+func (r *queueRig) finishWarnedOf(key, want string) {
+	r.t.Helper()
+	grant := r.must("claim %s", key)
+	r.must("complete %s gen=%d result=7", key, grant.Generation)
+	stored := r.restored().View().Board(r.board().Name()).Lease(key).Lineage.GetGaps()
+	if told := grant.InputNotes.GetGaps(); told.GetDoubtfulSource() != want || stored.GetDoubtfulSource() != want {
+		r.t.Errorf("%s was told {%v} and has stored {%v}, want the doubtful source %q", key, told, stored, want)
+	}
+}
+
+func TestTheWarningOfAResultPassesDownAChainUntilThatIsRedone(t *testing.T) {
+	for name, finishReport := range map[string]func(*queueRig){
+		"a missing input": reportWithoutItsPart,
+		"a repeated step": func(r *queueRig) {
+			r.must("enqueue claims/report 1")
+			r.must("claim claims/report")
+			r.must(`op store_steps {key: "claims/report" generation: 1 repeated: "s"}`)
+			r.must("complete claims/report gen=1 result=7")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := pipelineAt(t, MaxLevel, 0, "")
+			finishReport(r)
+			r.must("enqueue claims/publish/1 1 needs=claims/report")
+			r.postStep("claims/mail", "claims/publish/*")
+			r.postStep("claims/archive", "claims/mail")
+			r.finishWarnedOf("claims/publish/1", "claims/report")
+			r.finishWarnedOf("claims/mail", "claims/publish/*")
+			r.finishWarnedOf("claims/archive", "claims/mail")
+			olderSnapshotRestores(t, r.fsm.View(), state.Level5)
+
+			if r.board().Lease("claims/part/1") != nil {
+				r.must(`op retry_items {items {pattern: "claims/part/1"}}`)
+				r.finishNext("claims/part/1")
+			}
+			for _, key := range []string{"claims/report", "claims/publish/1", "claims/mail", "claims/archive"} {
+				r.must(`op retry_items {items {pattern: %q statuses: ITEM_STATUS_DONE}}`, key)
+				r.settle()
+				r.finishWarnedOf(key, "")
+			}
+		})
+	}
+}
+
+func TestTheWarningOfAResultPassesOnFromLevel6(t *testing.T) {
+	r := pipelineAt(t, state.Level5, 0, "")
+	reportWithoutItsPart(r)
+	r.must("enqueue claims/before 1 needs=claims/report")
+	r.must("enqueue claims/since 1 needs=claims/report")
+	r.postStep("claims/last", "claims/rep*")
+	r.finishWarnedOf("claims/before", "")
+	r.do(levelOf(state.Level6))
+	r.finishWarnedOf("claims/since", "claims/report")
+	r.finishWarnedOf("claims/last", "claims/rep*")
+}
+
+func TestAJobThatWaitsForAResultWithAMissingInputIsWarned(t *testing.T) {
+	r := pipelineAt(t, MaxLevel, 0, "")
+	reportWithoutItsPart(r)
+	r.must("enqueue claims/top 1")
+	r.must("claim claims/top")
+	r.must(`op wait_for {key: "claims/top" generation: 1 name: "below" items: "claims/report"}`)
+	r.must("complete claims/top gen=1 result=7")
+	if wait := r.board().Lease("claims/top").DoubtfulWait; wait != "below" {
+		t.Errorf("the result is marked with %q", wait)
+	}
+}
