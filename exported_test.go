@@ -9,7 +9,7 @@ import (
 )
 
 // A release freezes these names although no user needs them, so their number should not grow by accident.
-const namesNotForUsers = 3891
+const namesNotForUsers = 3889
 
 func TestPackagesThatAreNotForUsersExportNoMoreNames(t *testing.T) {
 	forUsers := []string{"client", "client/typed", "client/typed/boardtest", "fsm/pb", "transport", "transport/certs", "transport/pb"}

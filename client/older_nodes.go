@@ -157,23 +157,32 @@ const askAgainAfter = time.Minute
 // featureMemory remembers what the cluster has said about features, so that frequent calls are not each refused first.
 // Each Board and each worker has one. The zero value is ready for use.
 type featureMemory struct {
-	refusedAt  atomic.Pointer[sync.Map] // from *feature to time.Time; nil until the first refusal, so that the usual check is cheap
-	hasReports atomic.Bool              // the cluster has accepted featureReports, so a report is safe on any command
+	mu        sync.Mutex
+	refusedAt map[*feature]time.Time
+
+	hasRefusals atomic.Bool // it spares the usual check the lock
+	hasReports  atomic.Bool // the cluster has accepted featureReports, so a report is safe on any command
 }
 
 func (m *featureMemory) noteMissing(f *feature) {
-	m.refusedAt.CompareAndSwap(nil, &sync.Map{})
-	m.refusedAt.Load().Store(f, time.Now())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.refusedAt == nil {
+		m.refusedAt = map[*feature]time.Time{}
+	}
+	m.refusedAt[f] = time.Now()
+	m.hasRefusals.Store(true)
 }
 
 // lacks tells whether the cluster has refused a feature within askAgainAfter.
 func (m *featureMemory) lacks(f *feature) bool {
-	refusals := m.refusedAt.Load()
-	if refusals == nil {
+	if !m.hasRefusals.Load() {
 		return false
 	}
-	at, refused := refusals.Load(f)
-	return refused && time.Since(at.(time.Time)) < askAgainAfter
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	at, refused := m.refusedAt[f]
+	return refused && time.Since(at) < askAgainAfter
 }
 
 // learnOfReports takes the answer to a command that needs featureReports.

@@ -10,8 +10,7 @@ type Setting = planted.Setting
 // ErrHit is the error that a failpoint returns when its action is "hit".
 var ErrHit = planted.ErrHit
 
-// Parse forwards to planted.Parse. It is a variable only because no function here could name the result type.
-// Do not assign to it.
+// Parse is a constant: it forwards to planted.Parse, and is declared as a variable because no function here could name the result type.
 var Parse = planted.Parse
 
 func Set(s Setting) { planted.Set(s) }

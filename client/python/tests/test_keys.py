@@ -108,6 +108,13 @@ def test_a_watch_begins_when_it_is_made_and_survives_lost_answers(board, relay):
         assert [event.value for event in islice(watch, 2)] == [n, n]
 
 
+def test_a_write_warns_of_an_invalidated_source(board, caplog):
+    board.append("findings/a", 1)
+    board.invalidate("findings/a@1")
+    board.append("findings/b", 2, cites=["findings/a@1"])
+    assert "findings/b@1 rests on invalidated findings/a@1" in caplog.text
+
+
 def test_a_watch_warns_of_a_pattern_outside_the_namespaces(board, caplog):
     board.watch("typo/*")
     assert "typo/*" in caplog.text

@@ -195,12 +195,15 @@ export class Board {
     return deleteMatching((...request) => this.#send(...request), pattern, options.signal);
   }
 
-  #write(method: string, path: string, value: unknown, options: api.WriteOptions, more: Call["query"]): Promise<api.Written> {
+  async #write(method: string, path: string, value: unknown, options: api.WriteOptions, more: Call["query"]): Promise<api.Written> {
     const { summary, source, cites: cite, lease, signal, idempotencyKey } = options;
     const query = { summary, source, cite, lease, ...more };
     const body = Buffer.from(encode(value));
     this.#warnOfGetters(path.slice(path.indexOf("/") + 1), value);
-    return this.#send<api.Written>(method, path, { body, query, signal, idempotencyKey }).catch(rethrowWithOptions);
+    const call = { body, query, signal, idempotencyKey };
+    const written = await this.#send<api.Written & { warning?: string }>(method, path, call).catch(rethrowWithOptions);
+    if (written.warning) this.#session.warn(written.warning);
+    return written;
   }
 
   #warnOfGetters(key: string, value: unknown): void {

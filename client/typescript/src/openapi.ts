@@ -599,6 +599,7 @@ export type Inbox = {
 };
 
 export type InputGaps = {
+  doubtful_source?: string;
   feeders?: number;
   gone?: number;
   outdated_by?: string;
@@ -1274,6 +1275,7 @@ export type Result = {
   value?: unknown;
   value_gone?: boolean;
   version?: number;
+  warning?: string;
   your_generation?: number;
   your_lease?: Ended;
   your_version?: number;
@@ -1850,6 +1852,7 @@ export interface Answers {
     value_gone?: boolean;
     value_is_input?: boolean;
     version?: number;
+    warning?: string;
     your_generation?: number;
     your_lease?: Ended;
     your_version?: number;
@@ -1998,7 +2001,6 @@ export interface Answers {
   };
   /** POST /v1/boards/{board}/fork */
   forkBoard: Result & {
-    warning?: string;
   };
   /** GET /v1/boards/{board}/graph */
   getGraph: {
@@ -2712,6 +2714,7 @@ export interface Answers {
     value?: unknown;
     value_gone?: boolean;
     version?: number;
+    warning?: string;
     your_generation?: number;
     your_lease?: Ended;
     your_version?: number;
