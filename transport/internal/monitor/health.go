@@ -140,10 +140,10 @@ func (s *Monitor) AdminHandler(series http.Handler) http.Handler {
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 			if err := check(); err != nil {
 				w.WriteHeader(http.StatusServiceUnavailable)
-				w.Write([]byte(err.Error() + "\n"))
+				_, _ = w.Write([]byte(err.Error() + "\n"))
 				return
 			}
-			w.Write([]byte("ok\n"))
+			_, _ = w.Write([]byte("ok\n"))
 		}
 	}
 	mux.HandleFunc("GET /livez", probe(s.alive))
@@ -162,10 +162,10 @@ func ServeAdmin(listener net.Listener, handler http.Handler) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		server.Serve(listener)
+		_ = server.Serve(listener)
 	}()
 	return func() {
-		server.Close()
+		_ = server.Close()
 		<-done
 	}
 }

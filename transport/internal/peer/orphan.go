@@ -32,7 +32,7 @@ func (l *streamLayer) gone(ctx context.Context, id string) (bool, error) {
 		if addr, known := l.book.raftAddr(id); known {
 			conn, err := l.dial(ctx, addr)
 			if err == nil {
-				conn.Close()
+				_ = conn.Close()
 				if pause == goneLast { // an earlier connection may have come just before the port was closed
 					return false, nil
 				}
